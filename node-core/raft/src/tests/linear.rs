@@ -29,7 +29,7 @@ fn what_is_agreed_on_is_linearizable_and_lasts() {
 
     if let Some((seed, why)) = failure {
         panic!(
-            "seed {seed}: {why}\nreplay: COVEY_SEED={seed} cargo test -p covey-node --lib \
+            "seed {seed}: {why}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
              what_is_agreed"
         );
     }
@@ -47,7 +47,7 @@ fn disks_that_take_no_writes_lose_nothing_that_was_acknowledged() {
 
     if let Some((seed, why)) = failure {
         panic!(
-            "seed {seed}: {why}\nreplay: COVEY_SEED={seed} cargo test -p covey-node --lib \
+            "seed {seed}: {why}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
              disks_that_take_no_writes"
         );
     }
@@ -62,7 +62,7 @@ fn locks_of_shells_and_agents_are_linearizable() {
 
     if let Some((seed, why)) = failure {
         panic!(
-            "seed {seed}: {why}\nreplay: COVEY_SEED={seed} cargo test -p covey-node --lib \
+            "seed {seed}: {why}\nreplay: COVEY_SEED={seed} cargo test -p covey-raft --lib \
              locks_of_shells"
         );
     }
