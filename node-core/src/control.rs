@@ -68,7 +68,7 @@ mod tests;
 
 pub use self::core::Control;
 pub(crate) use agent_api::AgentApi;
-pub(crate) use command::write as to_json;
+pub use command::write as to_json;
 pub use command::{CommandEntry, CommandRequest, ConfirmationLevel};
 pub use commands::COMMANDS;
 pub use error::{ApiError, ApiResult, ErrorCode};
@@ -91,7 +91,7 @@ pub use guard::*;
 pub use job::*;
 pub use market::*;
 pub use mcp::{ListTools, ToolView};
-pub(crate) use mcp::{McpAccess, McpMessage, answer as mcp_answer};
+pub use mcp::{McpAccess, McpMessage, answer as mcp_answer};
 pub use message::*;
 pub use metrics::*;
 pub use model::*;

@@ -1,7 +1,7 @@
 //! Rows of CSV files (RFC 4180).
 
 /// Formats a row without its line end.
-pub(crate) fn row(cells: impl IntoIterator<Item = String>) -> String {
+pub fn row(cells: impl IntoIterator<Item = String>) -> String {
     cells.into_iter().map(escaped).collect::<Vec<_>>().join(",")
 }
 

@@ -43,11 +43,11 @@ pub(crate) enum McpList {
 
 /// Error of a request, as defined by JSON-RPC 2.0, section 5.1.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct McpError {
-    pub(crate) code: i64,
-    pub(crate) message: String,
+pub struct McpError {
+    pub code: i64,
+    pub message: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) data: Option<Box<RawValue>>,
+    pub data: Option<Box<RawValue>>,
 }
 
 /// Result of a request, as JSON.
@@ -154,7 +154,9 @@ impl McpError {
     /// Code of a failed request, from the range that JSON-RPC leaves to the server.
     const FAILED: i64 = -32_000;
 
-    pub(crate) fn failed(message: String) -> Self {
+    /// Creates the error of a request that failed for the stated reason.
+    #[must_use]
+    pub fn failed(message: String) -> Self {
         Self { code: Self::FAILED, message, data: None }
     }
 

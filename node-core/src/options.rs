@@ -273,7 +273,7 @@ pub enum OptionsError {
 /// # Errors
 ///
 /// The violated rule.
-pub(crate) fn node_name(text: &str) -> Result<String, String> {
+pub fn node_name(text: &str) -> Result<String, String> {
     let most = Node::MAX_NAME_LEN;
     let name = Node::valid_name(text).map(str::to_owned);
     name.ok_or_else(|| format!("a node's name has 1 to {most} characters, and no line breaks"))
@@ -284,9 +284,7 @@ pub(crate) fn node_name(text: &str) -> Result<String, String> {
 /// # Errors
 ///
 /// The violated rule.
-pub(crate) fn node_labels(
-    labels: BTreeMap<String, String>,
-) -> Result<BTreeMap<String, String>, String> {
+pub fn node_labels(labels: BTreeMap<String, String>) -> Result<BTreeMap<String, String>, String> {
     let (count, length) = (Node::MAX_LABELS, Node::MAX_NAME_LEN);
     let fit = Node::are_valid_labels(&labels);
     fit.then_some(labels).ok_or_else(|| {

@@ -104,7 +104,7 @@ fn services_of_compose_files_answer_and_reach_their_database_wherever_it_runs() 
 /// node, too.
 fn answer_once_imported(cluster: &Cluster, engines: &[Podman], project: &str) {
     let first = &cluster.nodes[0];
-    let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../node-core/src/cli/import/tests");
+    let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../node-core/cli/src/import/tests");
     let (name, file) = project.split_once('/').unwrap();
     let copy = tempfile::tempdir().unwrap();
     let copied = Command::new("cp").arg("-r").arg(files.join(name)).arg(copy.path()).status();

@@ -318,6 +318,7 @@ const NODE: &[&str] = &[
     "node-core/host",
     "node-core/content",
     "node-core",
+    "node-core/cli",
     "src-tauri",
     "tests/bench",
 ];

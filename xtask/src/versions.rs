@@ -11,7 +11,7 @@ use crate::{
 const ADDED: [(&str, &str, &str); 14] = [
     ("Cargo.toml", "[workspace.package]\nversion = \"", "[workspace.package]\nversion = \"1"),
     // The program is placed beside the current one.
-    ("node-core/Cargo.toml", "name = \"covey\"\n", "name = \"covey-next\"\n"),
+    ("node-core/cli/Cargo.toml", "name = \"covey\"\n", "name = \"covey-next\"\n"),
     // New event at each start.
     (
         "node-core/types/src/event.rs",
@@ -19,7 +19,7 @@ const ADDED: [(&str, &str, &str); 14] = [
         "    NodeStarted { version: String },\n    TideTurned { metres: u32 },\n",
     ),
     (
-        "node-core/src/cli/words.rs",
+        "node-core/cli/src/words.rs",
         "        EventKind::NodeStarted { version } =>",
         "        EventKind::TideTurned { metres } => format!(\"the tide turned at {metres} m\"),
         EventKind::NodeStarted { version } =>",

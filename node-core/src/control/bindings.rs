@@ -23,8 +23,7 @@ use crate::handle::TrafficView;
 pub const FILE: &str = "ui/src/lib/ipc/bindings.ts";
 
 /// Command that generates the file.
-pub const GENERATE: &str =
-    "cargo run -p covey-node --bin covey -- bindings > ui/src/lib/ipc/bindings.ts";
+pub const GENERATE: &str = "cargo run --bin covey -- bindings > ui/src/lib/ipc/bindings.ts";
 
 /// Topics in TypeScript: name, parameters, row.
 const TOPICS: [(&str, &str, &str); 10] = [

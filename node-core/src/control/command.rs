@@ -167,6 +167,6 @@ pub(super) fn read<T: DeserializeOwned>(arguments: Value) -> ApiResult<T> {
 ///
 /// If a view does not serialise: a bug in this crate, as no view has a key that JSON lacks.
 #[expect(clippy::expect_used, reason = "a view that JSON cannot express is a fault to be seen")]
-pub(crate) fn write<T: Serialize>(reply: &T) -> Value {
+pub fn write<T: Serialize>(reply: &T) -> Value {
     serde_json::to_value(reply).expect("every reply is expressible in JSON")
 }

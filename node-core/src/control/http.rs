@@ -13,7 +13,7 @@ mod panel;
 mod socket;
 
 pub use content::StoredTree;
-pub(crate) use content::streamed;
+pub use content::streamed;
 pub(crate) use guard::is_loopback;
 
 use std::{io, net::SocketAddr, ops::RangeInclusive, sync::Arc, time::Duration};

@@ -65,7 +65,7 @@ pub struct JobOutputView {
 /// Message of a client at the socket for jobs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum JobRequest {
+pub enum JobRequest {
     /// Runs jobs, which are cancelled when the socket closes.
     Run(RunJobs),
     /// Sends the output of a job, with `follows` until the job has ended. Each binary message holds
@@ -76,7 +76,7 @@ pub(crate) enum JobRequest {
 /// Message to a client at the socket for jobs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum JobReply {
+pub enum JobReply {
     /// Numbers of the jobs of a [`JobRequest::Run`], in order.
     Accepted(Vec<u64>),
     /// Jobs that have ended.
@@ -194,7 +194,7 @@ pub(super) fn to_message(frame: OutputFrame) -> Vec<u8> {
 }
 
 /// Reads a binary message; `None` at the end of the output.
-pub(crate) fn from_message(message: &[u8]) -> Option<(JobStream, &[u8])> {
+pub fn from_message(message: &[u8]) -> Option<(JobStream, &[u8])> {
     let (number, bytes) = message.split_first()?;
     Some((if *number == 1 { JobStream::Stdout } else { JobStream::Stderr }, bytes))
 }

@@ -69,7 +69,7 @@ impl McpOptions {
 
 /// Rights of a client to use Covey itself. Tools of MCP servers are open to all clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum McpAccess {
+pub enum McpAccess {
     /// Reads lists, logs and events.
     #[default]
     Read,
@@ -79,23 +79,23 @@ pub(crate) enum McpAccess {
 
 /// Message of a client; the command line reads those of the node, too.
 #[derive(Debug, Deserialize)]
-pub(crate) struct McpMessage {
+pub struct McpMessage {
     /// Absent in a notification.
     #[serde(default)]
-    pub(crate) id: Option<Box<RawValue>>,
+    pub id: Option<Box<RawValue>>,
     /// Absent in an answer.
     #[serde(default)]
-    pub(crate) method: Option<String>,
+    pub method: Option<String>,
     /// Some clients write `null` instead of none.
     #[serde(default, deserialize_with = "members_or_null")]
-    pub(crate) params: Members,
+    pub params: Members,
 }
 
 impl McpMessage {
     /// Notification of a client that wants to learn about changes.
-    pub(crate) const INITIALIZED: &str = "notifications/initialized";
+    pub const INITIALIZED: &str = "notifications/initialized";
     /// Notification of a client that needs no answer any more.
-    pub(crate) const CANCELLED: &str = "notifications/cancelled";
+    pub const CANCELLED: &str = "notifications/cancelled";
 
     /// Parses a message.
     ///
@@ -103,7 +103,7 @@ impl McpMessage {
     ///
     /// The message is no JSON, or no request; the answer has the id `null`. Lists of messages, which only
     /// the revision 2025-03-26 has, are refused.
-    pub(crate) fn read(text: &[u8]) -> Result<Self, McpError> {
+    pub fn read(text: &[u8]) -> Result<Self, McpError> {
         // The parser would take the entries of a list for the members of one message.
         if text.trim_ascii_start().starts_with(b"[") {
             let message = "lists of messages are not supported: send each message alone".to_owned();
@@ -114,7 +114,7 @@ impl McpMessage {
 
     /// Returns the id of the request that a [`CANCELLED`](Self::CANCELLED) notification with `params`
     /// names.
-    pub(crate) fn cancelled(params: &Members) -> Option<&RawValue> {
+    pub fn cancelled(params: &Members) -> Option<&RawValue> {
         params.get("requestId").map(|id| &**id)
     }
 }
@@ -140,7 +140,7 @@ pub(super) async fn tools(control: &Control, request: ListTools) -> ApiResult<Ve
 }
 
 /// Encodes the answer to the request `id`.
-pub(crate) fn answer(id: Box<RawValue>, result: McpResult) -> String {
+pub fn answer(id: Box<RawValue>, result: McpResult) -> String {
     let outcome = match result {
         Ok(result) => ("result", result),
         Err(error) => ("error", encode(&error)),

@@ -45,7 +45,7 @@ impl Token {
 
     /// Returns the key of MCP clients with the right `access`, from which the token does not follow.
     #[must_use]
-    pub(crate) fn mcp_key(&self, access: McpAccess) -> Self {
+    pub fn mcp_key(&self, access: McpAccess) -> Self {
         // Other than a proof, the key belongs to a context that no request can choose.
         let context = match access {
             McpAccess::Read => "Covey 2026-11 key of MCP clients that read",

@@ -72,7 +72,7 @@ impl Case {
 fn assert_usable(advice: &str) {
     for quoted in advice.split('`').skip(1).step_by(2) {
         if let Some(line) = quoted.strip_prefix("covey ") {
-            assert!(crate::cli::is_valid_command(line), "{quoted}");
+            assert!(covey_cli::is_valid_command(line), "{quoted}");
         } else if quoted.contains(" = ") {
             assert!(toml::from_str::<crate::StartOptions>(quoted).is_ok(), "{quoted}");
         }

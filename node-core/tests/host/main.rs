@@ -4,9 +4,6 @@
 mod builtin;
 #[cfg(test)]
 #[cfg(unix)]
-mod commands;
-#[cfg(test)]
-#[cfg(unix)]
 mod data;
 #[cfg(test)]
 #[cfg(unix)]

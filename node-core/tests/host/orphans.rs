@@ -93,7 +93,7 @@ fn rerun(test: &str) -> Command {
 }
 
 /// The live guard that a process started.
-pub(crate) fn guard_of(parent: u32) -> u64 {
+fn guard_of(parent: u32) -> u64 {
     let told = Command::new("ps").args(["-A", "-o", "pid=,ppid=,stat=,args="]).output().unwrap();
     let told = String::from_utf8(told.stdout).unwrap();
     let guard = told.lines().rev().find_map(|line| {

@@ -113,7 +113,7 @@ pub(crate) fn config(work_dir: PathBuf) -> HostConfig {
         data_dir: work_dir.with_file_name("data"),
         content: ContentStore::open(work_dir.with_file_name("content"), 1 << 30).unwrap(),
         work_dir,
-        guard: GuardProgram::at(env!("CARGO_BIN_EXE_covey").into()),
+        guard: GuardProgram::at(env!("CARGO_BIN_EXE_covey-guard").into()),
         node: NodeId([7; 32]),
         agent_api: Arc::new(Echo),
         wall: || {

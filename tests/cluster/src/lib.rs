@@ -11,7 +11,7 @@
 //!
 //! # Not here
 //!
-//! The build of the nodes: `cargo build -p covey-node` places `covey` beside the test.
+//! The build of the nodes: `cargo build --workspace` places `covey` beside the test.
 #![expect(
     clippy::panic,
     clippy::print_stderr,

@@ -466,6 +466,6 @@ fn executable() -> PathBuf {
     let built = test.parent().and_then(Path::parent).map(|target| target.join("covey"));
     let covey = built.filter(|path| path.is_file());
     covey.unwrap_or_else(|| {
-        panic!("no covey was built beside {}; run `cargo build -p covey-node`", test.display())
+        panic!("no covey was built beside {}; run `cargo build --workspace`", test.display())
     })
 }

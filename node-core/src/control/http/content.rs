@@ -132,7 +132,7 @@ fn stood_still() -> io::Error {
 
 /// Returns a body that `write` writes, on a thread that may block. An error breaks the connection:
 /// otherwise, a part would count as the whole.
-pub(crate) fn streamed(
+pub fn streamed(
     write: impl FnOnce(SyncIoBridge<DuplexStream>) -> io::Result<()> + Send + 'static,
 ) -> Body {
     let (near, far) = tokio::io::duplex(PIPE_LEN);

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use covey_cli::is_valid_command;
 use covey_core::crdt::CrdtCommand;
 use covey_host::AgentIdentity;
 use covey_os::clock;
@@ -15,11 +16,8 @@ use covey_types::{Name, certificate::Role, lease::LockKey, scope::ReplicationSco
 use serde_json::{Value, json};
 
 use super::{Site, alone, builtin, join, refused, start, until};
-use crate::{
-    cli::is_valid_command,
-    control::{
-        ApiError, COMMANDS, Control, ErrorCode, InviteLink, caller::Caller, commands::dispatch_for,
-    },
+use crate::control::{
+    ApiError, COMMANDS, Control, ErrorCode, InviteLink, caller::Caller, commands::dispatch_for,
 };
 
 #[tokio::test]

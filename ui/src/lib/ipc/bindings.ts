@@ -1,5 +1,5 @@
 // Generated from the list of commands in node-core/src/control. Do not edit; run
-// cargo run -p covey-node --bin covey -- bindings > ui/src/lib/ipc/bindings.ts
+// cargo run --bin covey -- bindings > ui/src/lib/ipc/bindings.ts
 
 /**
  * Accepts a join request.

@@ -1,0 +1,440 @@
+//! Implements `covey agent`, and the commands for one agent.
+
+mod data;
+mod guard;
+mod message;
+mod name;
+
+use std::{
+    ops::ControlFlow,
+    time::{Duration, Instant},
+};
+
+use covey_core::node::{AgentView, CandidateView, PlacementView};
+use covey_node::control::{
+    AgentLogs, ExplainAgent, GetAgentLease, ListAgents, ListNodes, MoveAgent, PreviewAgent,
+    RemoveAgent, RestartAgent, ResumeAgent, StartAgent, StopAgent, Topic,
+};
+use covey_os::clock;
+use covey_raft::AgentLeaseView;
+use covey_types::{
+    Name, NodeId, Wall,
+    agent::{AgentExit, AgentPhase, ExitReason, LogFilter, LogLine, LogStream, Port, Runtime},
+};
+
+use super::{
+    CliError, CliResult,
+    args::{AgentVerb, LogsArgs, StartArgs},
+    client::{ANSWER_TIMEOUT, Client, TopicTable},
+    find, mcp, node,
+    out::{Out, table},
+    spec, wait,
+    words::{self, NodeNameTable},
+};
+
+/// Margin beyond the start timeout of the agent, for placement and replication of the command.
+const START_MARGIN: Duration = Duration::from_secs(20);
+/// Margin per further copy: copies that start together share the processors.
+const COPY_MARGIN: Duration = Duration::from_secs(1);
+
+pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResult<()> {
+    match verb {
+        AgentVerb::Ls => list(client, out).await,
+        AgentVerb::Show { name } => {
+            show(client, out, name.clone()).await?;
+            data::describe(client, out, &name).await
+        }
+        AgentVerb::Restart { name } => {
+            let text = format!("restarting {name}");
+            client.change(out, &RestartAgent { name }, &text).await
+        }
+        AgentVerb::Resume { name } => {
+            let text = format!("resuming {name}");
+            client.change(out, &ResumeAgent { name }, &text).await
+        }
+        AgentVerb::Move { name, node, anywhere: _ } => relocate(client, out, name, node).await,
+        AgentVerb::Rm { name } => {
+            let text = format!("removed {name}");
+            client.change(out, &RemoveAgent { name }, &text).await
+        }
+        AgentVerb::Call(args) => message::call(client, out, args).await,
+        AgentVerb::Broadcast(args) => message::broadcast(client, out, args).await,
+        AgentVerb::Result { handle, wait } => message::result(client, out, handle, wait).await,
+        AgentVerb::Why { name } => {
+            explain(client, out, name.clone()).await?;
+            data::describe(client, out, &name).await
+        }
+        AgentVerb::Tools { name, search } => mcp::tools(client, out, (name, search)).await,
+        AgentVerb::Data { name, verb } => data::run(client, out, &name, verb).await,
+        AgentVerb::Topic { verb } => message::topic(client, out, verb).await,
+        AgentVerb::Name { verb } => name::run(client, out, verb).await,
+        AgentVerb::Guard { verb } => guard::run(client, out, verb).await,
+    }
+}
+
+async fn list(client: &Client, out: &Out) -> CliResult<()> {
+    let agents = client.request(&ListAgents {}).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&agents, || agent_table(&agents, &names, clock::wall()));
+    Ok(())
+}
+
+async fn show(client: &Client, out: &Out, name: Name) -> CliResult<()> {
+    let agents = client.request(&ListAgents {}).await?;
+    let agent = agents.iter().find(|agent| agent.id == name);
+    let agent = agent.ok_or_else(|| CliError::Failed(format!("there is no agent {name}")))?;
+    let lease = client.request(&GetAgentLease { name }).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&serde_json::json!({ "agent": agent, "lease": lease }), || {
+        let mut lines = vec![agent_table(std::slice::from_ref(agent), &names, clock::wall())];
+        lines.extend(lease.map(|lease| lease_line(&lease, &names)));
+        lines
+            .extend(agent.hosting_fee.map(|fee| format!("Hosting fee: {fee} credits per minute.")));
+        lines.join("\n\n")
+    });
+    Ok(())
+}
+
+/// Prints the addresses at which every member reaches the agent, one a line.
+pub(super) async fn url(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
+    let addresses = addresses(client, name).await?;
+    let reply = serde_json::json!({ "url": addresses.first(), "addresses": addresses });
+    out.result(&reply, || addresses.join("\n"));
+    Ok(())
+}
+
+/// Returns the address that a browser opens.
+pub(super) async fn web_address(client: &Client, name: &Name) -> CliResult<String> {
+    let mut addresses = addresses(client, name).await?.into_iter();
+    addresses.find(|address| address.starts_with("http://")).ok_or_else(|| {
+        CliError::Failed(format!(
+            "{name} has no port for HTTP; `covey url {name}` prints the others"
+        ))
+    })
+}
+
+/// Returns the addresses of an agent, at least one.
+async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
+    let agents = client.request(&ListAgents {}).await?;
+    let is_meant =
+        |agent: &&AgentView| [Some(&agent.id), agent.replica_of.as_ref()].contains(&Some(name));
+    let agent = agents.iter().find(is_meant);
+    let agent = agent.ok_or_else(|| CliError::Failed(format!("there is no agent {name}")))?;
+    let addresses = addresses_at(client, name, &agent.ports)?;
+    if addresses.is_empty() {
+        return Err(CliError::Failed(match agent.runtime {
+            Runtime::Endpoint { .. } => format!(
+                "{name} has no address of its own; programs use its models at \
+                 http://localhost:4702/v1"
+            ),
+            Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Container(_) => {
+                format!("{name} has no port; start it with `--port` or `--tcp`, and `--replace`")
+            }
+        }));
+    }
+    Ok(addresses)
+}
+
+/// Returns the addresses of an agent's ports: one for HTTP, another one for the local network, and
+/// one for each TCP port.
+fn addresses_at(client: &Client, name: &Name, ports: &[Port]) -> CliResult<Vec<String>> {
+    let speaks_http = ports.iter().any(|port| port.speaks.is_http());
+    let http = speaks_http.then(|| client.url_of(name)).transpose()?;
+    let tcp = ports.iter().filter_map(Port::tcp_number);
+    let tcp = tcp.map(|number| format!("localhost:{number}"));
+    let lan = Port::is_any_on_lan(ports).then(|| format!("http://{name}.local:{}", Port::LAN));
+    Ok(http.into_iter().chain(lan).chain(tcp).collect())
+}
+
+fn lease_line(lease: &AgentLeaseView, names: &NodeNameTable) -> String {
+    let span = |ms: u64| words::span(Duration::from_millis(ms));
+    let AgentLeaseView { node, token, lease_ms, remaining_ms } = lease;
+    let until = remaining_ms.map_or_else(String::new, |left| {
+        let ends = Wall(clock::wall().0.saturating_add(left));
+        format!(", ends at {} unless renewed", words::format_time(ends))
+    });
+    format!(
+        "Lease: held by {}, token {token}, duration {}{until}.",
+        names.of(*node),
+        span(*lease_ms)
+    )
+}
+
+pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall) -> String {
+    if agents.is_empty() {
+        return "No agents yet. Start one: covey start adder --builtin counter".to_owned();
+    }
+    let row = |agent: &AgentView| {
+        vec![
+            agent.id.to_string(),
+            words::agent_state(agent).to_owned(),
+            agent.node.map_or_else(|| "-".to_owned(), |node| names.of(node)),
+            agent.pin.map_or_else(|| "-".to_owned(), |node| names.of(node)),
+            agent.restarts.to_string(),
+            agent.since.map_or_else(|| "-".to_owned(), |since| words::ago(now, since)),
+            agent.last_exit.as_ref().map_or_else(|| "-".to_owned(), |exit| exit.reason.to_string()),
+        ]
+    };
+    let rows: Vec<_> = agents.iter().map(row).collect();
+    table(&["NAME", "STATE", "NODE", "PINNED", ">RESTARTS", ">SINCE", "LAST EXIT"], &rows)
+}
+
+/// Starts an agent and waits until it runs.
+pub(super) async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
+    let mut spec = spec::of(args)?;
+    spec::store_large_files(client, &mut spec).await?;
+    let (wanted, is_on_lan) = (spec.name.clone(), Port::is_any_on_lan(&spec.ports));
+    let own = Duration::from_millis(spec.limits.start_ms) + COPY_MARGIN * (spec.copies() - 1);
+    let wait = args.wait.unwrap_or(START_MARGIN + own);
+    let pin = match &args.on {
+        Some(text) => Some(member(client, text).await?),
+        None => None,
+    };
+    if args.place.plan {
+        print_placement(out, &client.request(&PreviewAgent { spec, pin }).await?);
+        return Ok(());
+    }
+    let agents = client.request(&ListAgents {}).await?;
+    // An instance that already runs under one of these names does not satisfy the wait.
+    let names: Vec<Name> = spec.instances().collect();
+    let before = |name: &Name| agents.iter().find(|agent| agent.id == *name);
+    let replace = Some(args.replace);
+    let wait_for_quorum_ms = Some(words::millis(args.wait_for_quorum));
+    let order = StartAgent { spec, pin, replace, wait_for_quorum_ms };
+    client.request_within(&order, ANSWER_TIMEOUT + args.wait_for_quorum).await?;
+    if wait.is_zero() {
+        out.done(&format!("starting {wanted}"));
+        return Ok(());
+    }
+    let end = Instant::now() + wait;
+    for name in &names {
+        let left = end.saturating_duration_since(Instant::now());
+        let runs = |agent: &AgentView| agent.phase == Some(AgentPhase::Running);
+        let agent = wait_for(client, out, (name, before(name)), left, runs).await?;
+        let node = agent.node.unwrap_or(agent.owner);
+        let titles = node::names(client).await?;
+        let addresses = addresses_at(client, &wanted, &agent.ports)?;
+        let reply = serde_json::json!({
+            "name": agent.id, "node": node, "url": addresses.first(), "addresses": addresses,
+        });
+        if names.len() > 1 && out.json {
+            out.json_line(&reply);
+        } else {
+            let colon = if addresses.is_empty() { "" } else { ": " };
+            let (place, addresses) = (titles.of(node), addresses.join(", "));
+            out.result(&reply, || format!("{} runs on {place}{colon}{addresses}", agent.id));
+        }
+    }
+    if is_on_lan {
+        out.note(&format!("everybody on the network of its computer can open {wanted}"));
+    }
+    Ok(())
+}
+
+/// Waits until a new instance of the agent, other than `before`, satisfies `is_done`.
+pub(super) async fn wait_for(
+    client: &Client,
+    out: &Out,
+    (name, before): (&Name, Option<&AgentView>),
+    limit: Duration,
+    is_done: impl Fn(&AgentView) -> bool,
+) -> CliResult<AgentView> {
+    let check = |agents: &TopicTable<AgentView>| {
+        let Some(agent) = agents.rows.get(name.as_str()) else {
+            return ControlFlow::Continue(format!("{name} is not listed yet"));
+        };
+        let life = |agent: &AgentView| (agent.node, agent.since);
+        let is_new = before.is_none_or(|before| life(before) != life(agent));
+        match agent.phase {
+            Some(_) if is_new && is_done(agent) => ControlFlow::Break(Ok(agent.clone())),
+            Some(AgentPhase::Failed | AgentPhase::Finished) if is_new => {
+                let text = describe_exit(name, words::agent_state(agent), agent.last_exit.as_ref());
+                ControlFlow::Break(Err(CliError::Failed(text)))
+            }
+            None => ControlFlow::Continue(format!(
+                "{name} has no node yet: {}",
+                agent.waiting.join("; ")
+            )),
+            Some(_) => ControlFlow::Continue(format!("{name} is {}", words::agent_state(agent))),
+        }
+    };
+    wait::until((client, out), &Topic::Agents, limit, check).await
+}
+
+/// Describes the exit of an agent that should run: state, reason and last log line.
+pub(super) fn describe_exit(name: &Name, state: &str, end: Option<&AgentExit>) -> String {
+    let Some(AgentExit { reason, tail, .. }) = end else { return format!("{name} is {state}") };
+    match (tail.last(), reason) {
+        (Some(last), _) => {
+            format!("{name} is {state}: {reason}: {last:?}; more: `covey logs {name}`")
+        }
+        (None, ExitReason::Exited { code: 0 }) => format!(
+            "{name} is {state}: {reason} and wrote nothing; an agent reads messages until its input \
+             ends"
+        ),
+        (None, _) => format!("{name} is {state}: {reason}"),
+    }
+}
+
+pub(super) async fn stop(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
+    client.change(out, &StopAgent { name: name.clone() }, &format!("stopping {name}")).await
+}
+
+async fn relocate(client: &Client, out: &Out, name: Name, node: Option<String>) -> CliResult<()> {
+    let to = match &node {
+        Some(text) => Some(member(client, text).await?),
+        None => None,
+    };
+    let text = match node {
+        Some(node) => format!("moving {name} to {node}"),
+        None => format!("{name} runs on any eligible node"),
+    };
+    client.change(out, &MoveAgent { name, to }, &text).await
+}
+
+/// Prints the log of an agent, or follows it.
+pub(super) async fn logs(client: &Client, out: &Out, args: LogsArgs) -> CliResult<()> {
+    match args {
+        LogsArgs { name, lines, follow: true, search } => {
+            follow(client, out, name, (lines, search)).await
+        }
+        LogsArgs { name, lines, follow: false, search } => {
+            newest_lines(client, out, name, (lines, search)).await
+        }
+    }
+}
+
+async fn newest_lines(
+    client: &Client,
+    out: &Out,
+    name: Name,
+    (lines, search): (u32, Option<String>),
+) -> CliResult<()> {
+    let request = AgentLogs { name, lines: Some(lines), search, before: None };
+    let page = client.request(&request).await?;
+    let names = node::names_for(client, out).await?;
+    for node in &page.silent {
+        out.note(&format!("no answer from {}: lines may be missing", names.of(*node)));
+    }
+    out.result(&page, || log_text(&page.lines, &mut None, &names));
+    Ok(())
+}
+
+async fn follow(
+    client: &Client,
+    out: &Out,
+    name: Name,
+    (lines, search): (u32, Option<String>),
+) -> CliResult<()> {
+    let names = node::names_for(client, out).await?;
+    let (filter, mut source) = (LogFilter { search, before: None }, None);
+    let mut most = usize::try_from(lines).unwrap_or(usize::MAX);
+    let mut feed = client.watch(&Topic::Logs { name }).await?;
+    while let Some(rows) = feed.next_rows(out).await? {
+        let lines = rows.into_iter().map(serde_json::from_value::<LogLine>);
+        let lines: Vec<_> = lines.collect::<Result<_, _>>().ok().ok_or(CliError::Garbled)?;
+        let lines = filter.newest(lines, most);
+        // Only the first frame has lines that were written before.
+        most = usize::MAX;
+        if out.json {
+            lines.iter().for_each(|line| out.json_line(line));
+        } else if !lines.is_empty() {
+            out.line(&log_text(&lines, &mut source, &names));
+        }
+    }
+    Ok(())
+}
+
+/// Formats log lines, with a heading where the lines of another node than `source` begin.
+fn log_text(lines: &[LogLine], source: &mut Option<NodeId>, names: &NodeNameTable) -> String {
+    let first = lines.first().and_then(|line| line.node);
+    if source.is_none() && lines.iter().all(|line| line.node == first) {
+        *source = first;
+    }
+    let mut text = Vec::new();
+    for line in lines {
+        if line.node != *source {
+            *source = line.node;
+            text.extend(line.node.map(|node| format!("--- {} ---", names.of(node))));
+        }
+        text.push(log_line(line));
+    }
+    text.join("\n")
+}
+
+fn log_line(line: &LogLine) -> String {
+    let mark = match line.stream {
+        LogStream::Stdout | LogStream::Stderr | LogStream::Log => "",
+        LogStream::Host => "covey: ",
+    };
+    let times = if line.times > 1 { format!("  ({} times)", line.times) } else { String::new() };
+    format!("{}  {mark}{}{times}", words::format_time(line.at), line.text)
+}
+
+async fn explain(client: &Client, out: &Out, name: Name) -> CliResult<()> {
+    let reply = client.request(&ExplainAgent { name }).await?;
+    print_placement(out, &reply);
+    Ok(())
+}
+
+fn print_placement(out: &Out, reply: &PlacementView) {
+    out.result(reply, || {
+        let row = |place: &CandidateView| {
+            vec![
+                place.name.clone(),
+                if place.hosts { "here" } else { "-" }.to_owned(),
+                place.colocated_replicas.to_string(),
+                rating(place),
+                if place.excluded.is_empty() { "-".to_owned() } else { place.excluded.join("; ") },
+            ]
+        };
+        let rows: Vec<_> = reply.candidates.iter().map(row).collect();
+        let places = table(&["NODE", "AGENT", ">COPIES", ">SCORE", "EXCLUDED"], &rows);
+        let waiting = reply.waiting.iter().map(|why| format!("{why}\n"));
+        format!("{}{places}", waiting.collect::<String>())
+    });
+}
+
+/// Formats the placement criterion: the score, or the ask of the node.
+fn rating(place: &CandidateView) -> String {
+    match (place.score, place.hosting_fee) {
+        (None, _) => "-".to_owned(),
+        (Some(_), Some(fee)) => format!("{fee} credits/min"),
+        (Some(score), None) => score.to_string(),
+    }
+}
+
+/// Resolves a member by name, id or id prefix.
+pub(super) async fn member(client: &Client, text: &str) -> CliResult<NodeId> {
+    let nodes = client.request(&ListNodes {}).await?;
+    find::node(text, &node::named(&nodes))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn log_names_a_node_where_its_lines_begin_among_others() {
+        let line = |node, seq: u64| LogLine {
+            seq,
+            at: Wall(0),
+            stream: LogStream::Stdout,
+            text: format!("line {seq}"),
+            times: 1,
+            node: Some(NodeId([node; 32])),
+        };
+        let text = |lines: &[LogLine], source: &mut Option<NodeId>| {
+            log_text(lines, source, &NodeNameTable::default())
+        };
+        let mut source = None;
+
+        let alone = text(&[line(1, 1), line(1, 2)], &mut source);
+        let next = text(&[line(2, 3)], &mut source);
+        let both = text(&[line(1, 1), line(2, 2)], &mut None);
+
+        assert_eq!(alone.lines().count(), 2, "{alone}");
+        assert_eq!(next.lines().next(), Some("--- 02020202 ---"));
+        assert_eq!(both.lines().count(), 4, "{both}");
+    }
+}

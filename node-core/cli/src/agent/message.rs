@@ -1,0 +1,211 @@
+//! Implements the commands that send messages to agents.
+
+use std::time::Duration;
+
+use covey_node::{
+    control::{
+        Broadcast, CallAgent, CallAnswer, CallState, GetResult, ListMembers, NotifyAgent, Publish,
+        SubmitCall, Subscribe, TargetOutcome, Unsubscribe,
+    },
+    rpc::AsyncHandle,
+};
+use covey_os::entropy::{self, EntropyError};
+use covey_types::{
+    Name,
+    ids::{SpanId, TraceId},
+    trace::TraceContext,
+};
+
+use crate::{
+    CliError, CliResult,
+    args::{BroadcastArgs, CallArgs, TopicVerb},
+    client::{ANSWER_TIMEOUT, Client},
+    node,
+    out::{Out, table},
+    words::{self, NodeNameTable},
+};
+
+pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResult<()> {
+    let CallArgs { name, method, params, timeout, session, key, notice, later, trace } = args;
+    let traceparent = trace.map(|stated| stated.map_or_else(new_trace, Ok)).transpose()?;
+    if let Some(context) = traceparent {
+        out.note(&format!("trace: covey event trace {}", context.trace));
+    }
+    let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + ANSWER_TIMEOUT;
+    let timeout_ms = timeout.map(words::millis);
+    let call = CallAgent { name, method, params, timeout_ms, session, key, traceparent };
+    if notice {
+        let name = call.name.clone();
+        let told = client.request_within(&NotifyAgent(call), limit).await?;
+        let took = words::span(Duration::from_micros(told.duration_us));
+        let text = || format!("delivered to {name} on node {} in {took}", told.node.short());
+        out.result(&told, text);
+        return Ok(());
+    }
+    if later {
+        return client.show(out, &SubmitCall { call }, |handle| handle.handle.to_string()).await;
+    }
+    let answer = client.request_within(&call, limit).await?;
+    show(out, &answer);
+    Ok(())
+}
+
+/// Returns the context of a new trace.
+fn new_trace() -> CliResult<TraceContext> {
+    let failed = |error: EntropyError| CliError::Failed(error.to_string());
+    let (trace, span) = (entropy::bytes().map_err(failed)?, entropy::bytes().map_err(failed)?);
+    Ok(TraceContext { trace: TraceId(trace), span: SpanId(span), sampled: true })
+}
+
+pub(super) async fn result(
+    client: &Client,
+    out: &Out,
+    handle: AsyncHandle,
+    wait: Duration,
+) -> CliResult<()> {
+    let request = GetResult { handle, wait_ms: Some(words::millis(wait)) };
+    let state = client.request_within(&request, wait + ANSWER_TIMEOUT).await?;
+    if out.json && state.error.is_none() {
+        out.result(&state, String::new);
+    }
+    let answer = answer_of(&state)?;
+    if !out.json {
+        show(out, answer);
+    }
+    Ok(())
+}
+
+/// Returns the answer to a submitted call, or the reason for its absence.
+fn answer_of(state: &CallState) -> CliResult<&CallAnswer> {
+    match (&state.answer, &state.error) {
+        (Some(answer), _) => Ok(answer),
+        (None, Some(error)) => Err(error.clone().into()),
+        (None, None) => Err(CliError::TimedOut("the agent has not answered yet".to_owned())),
+    }
+}
+
+fn show(out: &Out, answer: &CallAnswer) {
+    if out.json {
+        out.result(answer, String::new);
+        return;
+    }
+    out.text(&format!("{:#}", answer.value));
+    let took = words::span(Duration::from_micros(answer.duration_us));
+    out.note(&format!("node {} answered in {took}", answer.node.short()));
+}
+
+pub(super) async fn broadcast(client: &Client, out: &Out, args: BroadcastArgs) -> CliResult<()> {
+    let BroadcastArgs { method, params, to, cap, timeout, notice } = args;
+    let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + ANSWER_TIMEOUT;
+    let request = Broadcast {
+        names: to,
+        capabilities: cap,
+        method,
+        params,
+        timeout_ms: timeout.map(words::millis),
+        session: None,
+        notice: Some(notice),
+    };
+    let outcomes = client.request_within(&request, limit).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&outcomes, || outcome_table(&outcomes, &names));
+    let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();
+    check_all_reached(failed, outcomes.len())
+}
+
+/// Returns an error if some of `all` agents did not get a message, or did not answer.
+fn check_all_reached(failed: usize, all: usize) -> CliResult<()> {
+    if failed == 0 {
+        return Ok(());
+    }
+    Err(CliError::Failed(format!("{failed} of {all} agents failed")))
+}
+
+fn outcome_table(outcomes: &[TargetOutcome], names: &NodeNameTable) -> String {
+    let row = |outcome: &TargetOutcome| {
+        let (node, took, said) = match (&outcome.answer, &outcome.error) {
+            (Some(answer), _) => {
+                let took = words::span(Duration::from_micros(answer.duration_us));
+                (names.of(answer.node), took, answer.value.to_string())
+            }
+            (None, Some(error)) => ("-".to_owned(), "-".to_owned(), error.to_string()),
+            (None, None) => Default::default(),
+        };
+        vec![outcome.name.to_string(), node, took, said]
+    };
+    let rows: Vec<_> = outcomes.iter().map(row).collect();
+    let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();
+    let sum = format!("{} of {} answered", outcomes.len() - failed, outcomes.len());
+    format!("{}\n{sum}", table(&["AGENT", "NODE", ">TOOK", "ANSWER"], &rows))
+}
+
+pub(super) async fn topic(client: &Client, out: &Out, verb: TopicVerb) -> CliResult<()> {
+    match verb {
+        TopicVerb::Publish { topic, body } => {
+            let request = Publish { topic, body, timeout_ms: None, session: None };
+            let done =
+                client.request_within(&request, CallAgent::MAX_TIMEOUT + ANSWER_TIMEOUT).await?;
+            out.result(&done, || {
+                let failed = done.failed.iter().filter_map(|outcome| {
+                    let error = outcome.error.as_ref()?;
+                    Some(format!("\n{}: {error}", outcome.name))
+                });
+                format!("delivered to {} subscribers{}", done.delivered, failed.collect::<String>())
+            });
+            let (failed, delivered) = (done.failed.len(), done.delivered);
+            let delivered = usize::try_from(delivered).unwrap_or(usize::MAX);
+            check_all_reached(failed, delivered.saturating_add(failed))?;
+        }
+        TopicVerb::Subscribe { topic, agent } => {
+            let request = Subscribe { topic: topic.clone(), agent: Some(agent.clone()) };
+            client.change(out, &request, &format!("subscribed {agent} to {topic}")).await?;
+        }
+        TopicVerb::Unsubscribe { topic, agent } => {
+            let request = Unsubscribe { topic: topic.clone(), agent: Some(agent.clone()) };
+            client.change(out, &request, &format!("unsubscribed {agent} from {topic}")).await?;
+        }
+        TopicVerb::Subscribers { topic } => subscribers(client, out, &topic).await?,
+    }
+    Ok(())
+}
+
+async fn subscribers(client: &Client, out: &Out, topic: &Name) -> CliResult<()> {
+    let group = format!("topic/{topic}").parse().ok();
+    let group = group.ok_or_else(|| CliError::Failed(format!("{topic} is not a topic")))?;
+    let members = client.request(&ListMembers { group }).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&members, || {
+        let row = |agent: &Name, node| vec![agent.to_string(), names.of(node)];
+        let agents =
+            members.iter().filter_map(|member| Some((member.agent.as_ref()?, member.node)));
+        let rows: Vec<_> = agents.map(|(agent, node)| row(agent, node)).collect();
+        table(&["AGENT", "NODE"], &rows)
+    });
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::ExitCode;
+
+    use super::*;
+    use covey_node::control::ErrorCode;
+
+    #[test]
+    fn result_without_an_answer_is_no_success() {
+        let code = |error: Option<ErrorCode>| {
+            let state =
+                CallState { pending: error.is_none(), answer: None, error: error.map(Into::into) };
+            answer_of(&state).unwrap_err().exit_code()
+        };
+
+        assert_eq!(code(None), ExitCode::from(4));
+        assert_eq!(code(Some(ErrorCode::MessageTooLarge)), ExitCode::from(1));
+    }
+
+    #[test]
+    fn message_that_some_agents_lack_is_no_success() {
+        assert!(check_all_reached(0, 2).is_ok());
+        assert!(check_all_reached(1, 2).is_err());
+    }
+}

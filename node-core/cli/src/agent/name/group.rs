@@ -1,0 +1,82 @@
+//! Implements `covey agent name group` and `covey agent name namespace`.
+
+use covey_core::registry::NamespaceView;
+use covey_node::control::{
+    CleanNamespace, JoinGroup, LeaveGroup, ListGroups, ListMembers, ListNamespaces, SetNamespace,
+};
+
+use super::{fields, metadata, watch::member_name};
+use crate::{
+    CliError, CliResult,
+    args::{GroupVerb, NamespaceVerb},
+    client::Client,
+    node,
+    out::Out,
+    words::{NodeNameTable, backend_label},
+};
+
+pub(super) async fn run(client: &Client, out: &Out, verb: GroupVerb) -> CliResult<()> {
+    match verb {
+        GroupVerb::List => {
+            let groups = client.request(&ListGroups {}).await?;
+            out.result(&groups, || {
+                let line = |group: &covey_node::control::GroupSize| {
+                    format!("{}  {} members", group.id, group.members)
+                };
+                groups.iter().map(line).collect::<Vec<_>>().join("\n")
+            });
+        }
+        GroupVerb::Members { group } => {
+            let members = client.request(&ListMembers { group }).await?;
+            let names = node::names(client).await?;
+            out.result(&members, || {
+                let line = |member| {
+                    format!("{}  {}", member_name(member, &names), fields(&member.metadata))
+                };
+                members.iter().map(line).collect::<Vec<_>>().join("\n")
+            });
+        }
+        GroupVerb::Join { group, agent, meta } => {
+            client.request(&JoinGroup { group, agent, metadata: metadata(&meta) }).await?;
+            out.done("joined");
+        }
+        GroupVerb::Leave { group, agent } => {
+            client.change(out, &LeaveGroup { group, agent }, "left").await?;
+        }
+    }
+    Ok(())
+}
+
+pub(super) async fn namespaces(client: &Client, out: &Out, verb: NamespaceVerb) -> CliResult<()> {
+    match verb {
+        NamespaceVerb::List => {
+            let views = client.request(&ListNamespaces {}).await?;
+            let names = node::names(client).await?;
+            out.result(&views, || {
+                views.iter().map(|view| lines(view, &names)).collect::<Vec<_>>().join("\n")
+            });
+        }
+        NamespaceVerb::Set { namespace, backend } => {
+            client.change(out, &SetNamespace { namespace, backend }, "set").await?;
+        }
+        NamespaceVerb::Clean { yes: false, namespace } => {
+            return Err(CliError::Failed(format!(
+                "this removes all names and agents of {namespace} on every node; confirm with --yes"
+            )));
+        }
+        NamespaceVerb::Clean { namespace, .. } => {
+            client.change(out, &CleanNamespace { namespace }, "cleaned up").await?;
+        }
+    }
+    Ok(())
+}
+
+fn lines(view: &NamespaceView, names: &NodeNameTable) -> String {
+    let NamespaceView { id, backend, names: held, agents, nodes } = view;
+    let backend = backend_label(*backend);
+    let parts = nodes.iter().map(|part| {
+        format!("\n  {}  {} names, {} agents", names.of(part.node), part.names, part.agents)
+    });
+    let parts: String = parts.collect();
+    format!("{id}  {held} names, {agents} agents, backend {backend}{parts}")
+}

@@ -1,0 +1,54 @@
+//! Implements `covey agent name watch`.
+
+use covey_core::registry::{ChangeKind, ChangeView, HeldView, MemberView};
+use covey_node::control::Topic;
+use covey_types::name_claim::Precedence;
+
+use super::fields;
+use crate::{CliError, CliResult, client::Client, node, out::Out, words::NodeNameTable};
+
+pub(super) async fn run(client: &Client, out: &Out, prefix: String) -> CliResult<()> {
+    let names = node::names(client).await?;
+    let mut feed = client.watch(&Topic::Names { prefix }).await?;
+    while let Some(rows) = feed.next_rows(out).await? {
+        for row in rows {
+            if out.json {
+                out.json_line(&row);
+                continue;
+            }
+            let change: ChangeView = serde_json::from_value(row).ok().ok_or(CliError::Garbled)?;
+            out.line(&line(&change, &names));
+        }
+    }
+    Ok(())
+}
+
+fn line(change: &ChangeView, names: &NodeNameTable) -> String {
+    let name = change.name.as_ref().map_or("", |name| name.as_str());
+    let on = |held: &HeldView| names.of(held.node);
+    match &change.change {
+        ChangeKind::Registered { owner } => {
+            format!("{name}  registered on {}  {}", on(owner), fields(&owner.metadata))
+        }
+        ChangeKind::Updated { owner } => format!("{name}  updated  {}", fields(&owner.metadata)),
+        ChangeKind::Removed { owner } => format!("{name}  removed from {}", on(owner)),
+        ChangeKind::Conflict { winner, loser, reason } => {
+            let reason = match reason {
+                Precedence::Epoch => "its agent started later",
+                Precedence::Earlier => "it claimed the name first",
+                Precedence::SmallerId => "simultaneous claims, smaller node id",
+            };
+            format!("{name}  {} wins against {}: {reason}", on(winner), on(loser))
+        }
+        ChangeKind::Joined { member } => {
+            format!("{name}  joined by {}", member_name(member, names))
+        }
+        ChangeKind::Left { member } => format!("{name}  left by {}", member_name(member, names)),
+        ChangeKind::Gap { missed } => format!("missed {missed} changes"),
+    }
+}
+
+pub(super) fn member_name(member: &MemberView, names: &NodeNameTable) -> String {
+    let node = names.of(member.node);
+    member.agent.as_ref().map_or_else(|| node.clone(), |agent| format!("{agent} on {node}"))
+}

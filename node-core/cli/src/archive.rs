@@ -1,0 +1,188 @@
+//! Formats join plans and archives, and replays archives.
+
+use covey_node::{
+    archive::{Archive, ArchiveRow, ArchivedGroup, ArchivedKind, JoinPlan, Listed, Replayed},
+    control::{GetArchive, ListArchives, ReplayArchive},
+};
+use covey_types::{Wall, scope::ReplicationScope};
+
+use super::{
+    CliResult,
+    client::Client,
+    out::{Out, table},
+    words,
+};
+
+/// Returns `true` if the plan concerns more than events.
+pub(super) fn has_state(plan: &JoinPlan) -> bool {
+    plan.others > 0 || rows(plan).iter().any(|(_, listed, _)| listed.count > 0)
+}
+
+type ArchiveTableRow<'a> = (&'static str, &'a Listed, &'static str);
+
+fn rows(plan: &JoinPlan) -> [ArchiveTableRow<'_>; 10] {
+    const COMES: &str = "move with this node";
+    const STAYS: &str = "stay in the cluster";
+    const ARCHIVED: &str = "are archived";
+    [
+        ("Your agents", &plan.agents, "move with this node if it joins as an operator"),
+        ("Your secrets", &plan.secrets, "are shared there if this node joins as an operator"),
+        ("Local variables", &plan.locals, COMES),
+        ("Agents of other users", &plan.foreign_agents, STAYS),
+        ("Settings", &plan.settings, ARCHIVED),
+        ("Locks, elections and semaphores", &plan.locks, ARCHIVED),
+        ("Barriers", &plan.barriers, ARCHIVED),
+        ("Counters", &plan.counters, ARCHIVED),
+        ("Variables", &plan.variables, ARCHIVED),
+        ("Decisions", &plan.decisions, ARCHIVED),
+    ]
+}
+
+/// Formats a join plan.
+pub(super) fn plan(plan: &JoinPlan) -> String {
+    let mut lines = vec![format!("Joining leaves the cluster {}:", plan.cluster_name)];
+    for (what, listed, fate) in rows(plan).into_iter().filter(|(_, listed, _)| listed.count > 0) {
+        let Listed { count, names } = listed;
+        let more = usize::try_from(*count).is_ok_and(|count| count > names.len());
+        let more = if more { ", …" } else { "" };
+        lines.push(format!("  {what} ({count}) {fate}: {}{more}", names.join(", ")));
+    }
+    lines.push(format!("  Events of this node ({}) move with it", plan.events));
+    if plan.others > 0 {
+        lines.push(format!("  Other members ({}) stay in the cluster", plan.others));
+    }
+    lines.push(
+        "Existing names in the other cluster take precedence; conflicts are recorded as events."
+            .to_owned(),
+    );
+    lines.join("\n")
+}
+
+pub(super) async fn list(client: &Client, out: &Out) -> CliResult<()> {
+    let archives = client.request(&ListArchives {}).await?;
+    out.result(&archives, || {
+        if archives.is_empty() {
+            return "No archives.".to_owned();
+        }
+        let row = |row: &ArchiveRow| {
+            let ArchiveRow { id, cluster_name, others, path } = row;
+            vec![
+                id.0.to_string(),
+                words::format_time(*id),
+                cluster_name.clone(),
+                others.to_string(),
+                path.clone(),
+            ]
+        };
+        let rows: Vec<_> = archives.iter().map(row).collect();
+        table(&["ARCHIVE", "LEFT", "CLUSTER", ">OTHERS", "FILE"], &rows)
+    });
+    Ok(())
+}
+
+pub(super) async fn show(client: &Client, out: &Out, id: u64) -> CliResult<()> {
+    client.show(out, &GetArchive { id: Wall(id) }, text).await
+}
+
+fn text(archive: &Archive) -> String {
+    let Archive { left, state, group } = archive;
+    let agents: Vec<_> = state.agents.iter().map(|spec| spec.name.to_string()).collect();
+    let mut lines = vec![
+        format!("Left the cluster {} at {}.", state.cluster_name, words::format_time(*left)),
+        format!("Agents of this node's user: {}.", listed(&agents)),
+    ];
+    if group.is_none() {
+        lines.push("The cluster state could not be read.".to_owned());
+    }
+    let none = ArchivedGroup::default();
+    let rows = contents(archive, group.as_ref().unwrap_or(&none));
+    if !rows.is_empty() {
+        lines.push(String::new());
+        lines.push(table(&["KIND", "SCOPE", "NAME", "VALUE"], &rows));
+    }
+    lines.join("\n")
+}
+
+fn listed(names: &[String]) -> String {
+    if names.is_empty() { "none".to_owned() } else { names.join(", ") }
+}
+
+fn contents(archive: &Archive, group: &ArchivedGroup) -> Vec<Vec<String>> {
+    let row = |kind: &str, scope: ReplicationScope, name: String, value: &str| {
+        vec![kind.to_owned(), scope.to_string(), name, value.to_owned()]
+    };
+    let all = ReplicationScope::Cluster;
+    let settings = group.settings.iter().map(|change| {
+        row("setting", all, change.key.to_string(), change.value.as_deref().unwrap_or_default())
+    });
+    let locks = group.locks.iter().map(|held| {
+        let tokens: Vec<_> = held.leases.iter().map(|hold| hold.token.to_string()).collect();
+        row("held", all, held.lock.to_string(), &format!("token {}", tokens.join(", ")))
+    });
+    let barriers = group.barriers.iter().map(|there| {
+        row(
+            "barrier",
+            all,
+            there.name.to_string(),
+            &format!("{} of {}", there.arrived.len(), there.parties),
+        )
+    });
+    let counters = group.counters.iter().chain(&archive.state.counters);
+    let counters =
+        counters.map(|there| row("counter", there.scope, there.name.to_string(), &there.value));
+    let variables = group.variables.iter().chain(&archive.state.variables);
+    let variables = variables.map(|there| {
+        let value = there.value.as_deref().unwrap_or("concurrent writes");
+        row("variable", there.scope, there.name.to_string(), value)
+    });
+    let decisions =
+        group.decisions.iter().map(|it| row("decision", all, it.question.to_string(), &it.value));
+    settings
+        .chain(locks)
+        .chain(barriers)
+        .chain(counters)
+        .chain(variables)
+        .chain(decisions)
+        .collect()
+}
+
+pub(super) async fn replay(client: &Client, out: &Out, id: u64) -> CliResult<()> {
+    client.show(out, &ReplayArchive { id: Wall(id) }, outcome).await
+}
+
+fn outcome(replayed: &Replayed) -> String {
+    let Replayed { restored, existing, conflicts } = replayed;
+    let mut lines = vec![format!(
+        "{} restored, {} already present, {} conflicts",
+        restored.len(),
+        existing.len(),
+        conflicts.len()
+    )];
+    if !conflicts.is_empty() {
+        let rows: Vec<_> = conflicts
+            .iter()
+            .map(|conflict| {
+                let value =
+                    |value: &Option<String>| value.clone().unwrap_or_else(|| "–".to_owned());
+                vec![
+                    kind(conflict.kind).to_owned(),
+                    conflict.name.to_string(),
+                    value(&conflict.archived),
+                    value(&conflict.existing),
+                    conflict.reason.clone(),
+                ]
+            })
+            .collect();
+        lines.push(table(&["CONFLICT", "NAME", "ARCHIVED", "CURRENT", "REASON"], &rows));
+    }
+    lines.join("\n")
+}
+
+fn kind(kind: ArchivedKind) -> &'static str {
+    match kind {
+        ArchivedKind::Setting => "setting",
+        ArchivedKind::Counter => "counter",
+        ArchivedKind::Variable => "variable",
+        ArchivedKind::Decision => "decision",
+    }
+}

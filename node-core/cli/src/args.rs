@@ -1,0 +1,235 @@
+//! Arguments of the command line; their doc comments are the help texts.
+
+use std::{env, path::PathBuf};
+
+use clap::{Args, Parser, Subcommand};
+use covey_node::{StartOptions, options::OptionsError};
+use covey_types::{Name, agent::DataFolder, certificate::Role};
+
+use self::choices::{ROLES, choice};
+use super::{CliResult, client::Client};
+
+mod agent;
+mod auction;
+pub(super) mod choices;
+mod coordination;
+mod event;
+mod import;
+mod job;
+mod load;
+mod mcp;
+mod node;
+mod schedule;
+mod secret;
+mod session;
+mod setting;
+mod task;
+mod workflow;
+pub(super) use agent::{
+    AgentVerb, BroadcastArgs, CallArgs, DataVerb, GroupVerb, GuardVerb, LogsArgs, NameVerb,
+    NamespaceVerb, StartArgs, TermArgs, TopicVerb,
+};
+pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb, credits};
+pub(super) use coordination::{
+    BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, ElectionVerb, HoldArgs, LockVerb,
+    SemaphoreVerb, VariableVerb,
+};
+pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, QueryArgs, TailArgs};
+pub(super) use import::ImportArgs;
+pub(super) use job::{JobArgs, JobVerb, MapArgs, RunArgs};
+pub(super) use load::{AlertArgs, AlertVerb, LoadVerb, WindowArgs, export_format};
+pub(super) use mcp::{McpArgs, OfferArgs};
+pub(super) use node::{AskArgs, JoinArgs, NodeArgs, NodeVerb, RebalanceVerb, StoreVerb};
+pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
+pub(super) use secret::SecretVerb;
+pub(super) use session::{QuestionArgs, SessionArgs, SessionVerb};
+pub(super) use setting::{ChangeArgs, IfArgs, SettingVerb};
+pub(super) use task::{BalancerVerb, SubmitArgs, TaskVerb, key};
+pub(super) use workflow::WorkflowVerb;
+
+const EXIT_CODES: &str = "\
+A cluster in three steps:
+  covey node                     on each machine; keep it running
+  covey join 192.168.1.7         on the second: requests to join, prints a code
+  covey accept 407915            on the first: compare the codes, then accept
+
+Exit codes:
+  0  done
+  1  refused or failed; see standard error
+  2  invalid arguments or settings
+  3  no node runs with this data folder
+  4  timed out";
+
+/// Run the computers on a LAN as one cluster, without a server.
+#[derive(Debug, Parser)]
+#[command(name = "covey", version, after_help = EXIT_CODES, arg_required_else_help = true)]
+#[command(infer_subcommands = true)]
+pub(super) struct Covey {
+    #[command(flatten)]
+    pub(super) place: NodeSelector,
+    /// Print JSON for programs: one document, or one line per event for commands that follow
+    #[arg(long, global = true)]
+    pub(super) json: bool,
+    #[command(subcommand)]
+    pub(super) verb: Verb,
+}
+
+/// Selects the node of this machine.
+#[derive(Clone, Debug, Args)]
+pub(super) struct NodeSelector {
+    /// Profile of the node on this machine, `default` unless stated; each profile has its own data
+    /// folder; also as the variable `COVEY_PROFILE`
+    #[arg(long, global = true, value_name = "NAME")]
+    profile: Option<String>,
+    /// Data folder, instead of the profile's; also as the variable `COVEY_DATA`
+    #[arg(long, global = true, value_name = "DIR")]
+    data: Option<PathBuf>,
+}
+
+impl NodeSelector {
+    pub(super) fn options(&self) -> Result<StartOptions, OptionsError> {
+        if let Some(folder) = self.folder(stated_folder()) {
+            return StartOptions::in_folder(folder);
+        }
+        let profile = self.profile.clone().or_else(|| env::var("COVEY_PROFILE").ok());
+        StartOptions::for_profile(profile.as_deref().unwrap_or(StartOptions::DEFAULT_PROFILE))
+    }
+
+    /// Returns the stated data folder, if any: options precede the folder `variable` of the
+    /// environment.
+    pub(super) fn folder(&self, variable: Option<PathBuf>) -> Option<PathBuf> {
+        self.data.clone().or_else(|| variable.filter(|_| self.profile.is_none()))
+    }
+
+    pub(super) fn data_folder(&self) -> Result<PathBuf, OptionsError> {
+        Ok(self.options()?.data_dir)
+    }
+
+    /// Returns a client of the node, which must run.
+    pub(super) fn client(&self) -> CliResult<Client> {
+        Client::find(&self.data_folder()?)
+    }
+}
+
+/// Returns the data folder of the node that the environment names. For agents, the variable has the data
+/// folder of the agent.
+fn stated_folder() -> Option<PathBuf> {
+    let is_agent = env::var_os("COVEY_AGENT").is_some();
+    env::var_os(DataFolder::VARIABLE).filter(|_| !is_agent).map(PathBuf::from)
+}
+
+#[derive(Debug, Subcommand)]
+pub(super) enum Verb {
+    /// Start an agent and wait until it runs
+    Start(Box<StartArgs>),
+    /// Stop an agent and keep its specification; `covey node stop` stops the node
+    Stop {
+        /// Name of the agent
+        name: Option<Name>,
+    },
+    /// Open the address of an agent in the browser; without a name, the panel of this node
+    Open {
+        /// Name of the agent
+        name: Option<Name>,
+    },
+    /// Print the address of an agent with a port, the same on every member
+    Url {
+        /// Name of the agent
+        name: Name,
+    },
+    /// Print the log of an agent, from every node that ran it
+    Logs(LogsArgs),
+    /// Start the services of a compose file, Procfile or MCP configuration as agents, after showing the
+    /// plan
+    Import(ImportArgs),
+    /// Show this node, its cluster and current problems
+    Status,
+    /// Explain why nodes are not found or not reachable, and how to fix it
+    Doctor,
+    /// Join a cluster by invite link, or request to join the node at an address
+    #[command(after_help = "Examples:\n  covey join 'covey://join/…'\n  covey join 192.168.1.7")]
+    Join(JoinArgs),
+    /// Accept a join request or an invitation; compare the code on both screens first
+    Accept {
+        /// Name, id or id prefix of the node, or the six digits of its code
+        node: String,
+        /// Role of the new member; default: admin for the second node of a cluster, otherwise
+        /// operator
+        #[arg(long, value_parser = choice::<Role>(ROLES))]
+        role: Option<Role>,
+    },
+    /// Run a command once on the least busy computer, with its output here; returns its exit code
+    Run(Box<RunArgs>),
+    /// Run a command for each argument, on all computers at once
+    Map(Box<MapArgs>),
+    /// Jobs: commands that `covey run` and `covey map` have started
+    Job {
+        #[command(subcommand)]
+        verb: JobVerb,
+    },
+    /// Connect an assistant to the MCP servers of all computers, by standard input and output
+    Mcp(McpArgs),
+    /// Agents: list, move, call; their topics, names and guards
+    Agent {
+        #[command(subcommand)]
+        verb: AgentVerb,
+    },
+    /// Tasks: work for any agent with the required capabilities
+    Task {
+        #[command(subcommand)]
+        verb: TaskVerb,
+    },
+    /// Sessions: agents vote, negotiate and review by protocols; questions to people
+    Session {
+        #[command(subcommand)]
+        verb: SessionVerb,
+    },
+    /// Auctions, and the ledger of credits that pays for them
+    Auction {
+        #[command(subcommand)]
+        verb: AuctionVerb,
+    },
+    /// Events: search, follow, append, export
+    Event {
+        #[command(subcommand)]
+        verb: EventVerb,
+    },
+    /// Load of nodes and agents: busiest first, metrics, alerts
+    #[command(after_help = "Examples:\n  covey load list\n  covey load get kitchen \
+        --metric cpu --span 24h\n  covey load export --format csv > load.csv")]
+    Load {
+        #[command(subcommand)]
+        verb: LoadVerb,
+    },
+    /// Secrets that agents get as environment variables
+    Secret {
+        #[command(subcommand)]
+        verb: SecretVerb,
+    },
+    /// Locks, elections, counters, variables and more; without a verb, show them and the Raft group
+    Coordination {
+        #[command(subcommand)]
+        verb: Option<CoordinationVerb>,
+    },
+    /// Settings of the cluster and of its nodes
+    Setting {
+        #[command(subcommand)]
+        verb: SettingVerb,
+    },
+    /// Run a node without a window until Ctrl-C, SIGTERM or `covey node stop`; or manage nodes
+    Node(Box<NodeArgs>),
+    /// Print the control interface in TypeScript
+    #[command(hide = true)]
+    Bindings,
+}
+
+fn pair(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
+        Some(_) | None => Err("expected key=value".to_owned()),
+    }
+}
+
+fn json(text: &str) -> Result<serde_json::Value, String> {
+    serde_json::from_str(text).map_err(|error| format!("expected JSON: {error}"))
+}

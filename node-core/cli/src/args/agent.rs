@@ -1,0 +1,251 @@
+//! Arguments of `covey agent`, and of the commands for one agent.
+
+mod data;
+mod guard;
+mod message;
+mod name;
+mod place;
+
+use std::{path::PathBuf, time::Duration};
+
+use clap::{Args, Subcommand};
+use covey_node::rpc::AsyncHandle;
+use covey_types::{
+    Name,
+    agent::{Builtin, RestartPolicy},
+    secret::SecretName,
+};
+
+use super::{
+    choices::{BUILTINS, RESTARTS, choice},
+    pair,
+};
+use crate::words::parse_span;
+use data::DataArgs;
+use place::PlaceArgs;
+
+pub(crate) use data::DataVerb;
+pub(crate) use guard::GuardVerb;
+pub(crate) use message::{BroadcastArgs, CallArgs, TopicVerb};
+pub(crate) use name::{GroupVerb, NameVerb, NamespaceVerb, TermArgs};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum AgentVerb {
+    /// List agents
+    Ls,
+    /// Show an agent; for an exclusive agent also its fencing token and lease
+    Show {
+        /// Name of the agent
+        name: Name,
+    },
+    /// Restart an agent, or start one that stopped or failed
+    Restart {
+        /// Name of the agent
+        name: Name,
+    },
+    /// Start a stopped agent again, with the state that it exported
+    Resume {
+        /// Name of the agent
+        name: Name,
+    },
+    /// Move an agent to a node, or have it placed again
+    Move {
+        /// Name of the agent
+        name: Name,
+        /// Name, id or id prefix of the node
+        #[arg(required_unless_present = "anywhere")]
+        node: Option<String>,
+        /// Let the placement strategy choose the node
+        #[arg(long, conflicts_with = "node")]
+        anywhere: bool,
+    },
+    /// Stop an agent and delete its specification
+    Rm {
+        /// Name of the agent
+        name: Name,
+    },
+    /// Send an agent a message and print its answer
+    Call(CallArgs),
+    /// Send one message to many agents at once and print each outcome; exit code 1 if any failed
+    Broadcast(BroadcastArgs),
+    /// Print the answer to a call made with `--later`; exit code 4 if there is none yet
+    Result {
+        /// Handle that `covey agent call --later` printed
+        handle: AsyncHandle,
+        /// Time to wait for the answer, at most ten minutes
+        #[arg(long, value_name = "SPAN", default_value = "0s", value_parser = parse_span)]
+        wait: Duration,
+    },
+    /// Explain the placement of an agent
+    Why {
+        /// Name of the agent
+        name: Name,
+    },
+    /// List the tools of MCP servers
+    Tools {
+        /// Name of the agent; default: all
+        name: Option<Name>,
+        /// Words of the name or the description
+        #[arg(long, value_name = "WORDS")]
+        search: Option<String>,
+    },
+    /// List the copies of an agent's data folder, write one to a folder of this computer, or delete one
+    Data {
+        /// Name of the agent
+        name: Name,
+        #[command(subcommand)]
+        verb: Option<DataVerb>,
+    },
+    /// Topics: messages to every subscribed agent
+    Topic {
+        #[command(subcommand)]
+        verb: TopicVerb,
+    },
+    /// Names: register, look up, search, watch
+    Name {
+        #[command(subcommand)]
+        verb: NameVerb,
+    },
+    /// Circuit breakers, bulkheads and rate limits for calls from this node
+    #[command(after_help = "Examples:\n  covey agent guard\n  covey agent guard reset adder\n  \
+        covey setting set rates.rules='agent.call:* 100/s burst 200 cluster'")]
+    Guard {
+        #[command(subcommand)]
+        verb: Option<GuardVerb>,
+    },
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:
+  covey start site --port 8000 --folder . -- python3 -m http.server 8000 --bind 127.0.0.1
+  covey start app --port 0 -- node server.js      the program listens on $PORT
+  covey start greeter --messages -- python3 greeter.py
+  covey start notes --image nginx:1 --port 80 --volume notes:/usr/share/nginx/html
+  covey start journal --keep-data -- python3 journal.py
+  covey start hosted --url https://api.example.com/v1 --secret API_TOKEN
+  covey start adder --builtin counter
+  covey start sorter --spec sorter.json --on kitchen")]
+pub(crate) struct StartArgs {
+    /// Name of the agent; optional if the specification has one
+    #[arg(required_unless_present = "spec")]
+    pub(crate) name: Option<Name>,
+    /// Agent that is built into Covey
+    #[arg(long, value_parser = choice::<Builtin>(BUILTINS), group = "what")]
+    pub(crate) builtin: Option<Builtin>,
+    /// Specification as JSON; its files may be paths relative to it
+    #[arg(long, value_name = "FILE", group = "what")]
+    pub(crate) spec: Option<PathBuf>,
+    /// Address of a hosted API for language models, such as `https://api.example.com/v1`; `--secret`
+    /// names its key
+    #[arg(long, group = "what", conflicts_with_all = ["image", "file", "env", "folder", "port", "tcp", "mcp", "messages", "memory", "start_timeout"])]
+    pub(crate) url: Option<String>,
+    /// Program and arguments; files named by relative paths are sent with the agent
+    #[arg(last = true, value_name = "PROGRAM", group = "what", required_unless_present_any = ["builtin", "spec", "url", "image"])]
+    pub(crate) command: Vec<String>,
+    /// Image of a container, run by Podman or Docker; PROGRAM then replaces the arguments of the
+    /// image
+    #[arg(long, conflicts_with_all = ["builtin", "spec", "file", "folder", "messages"])]
+    pub(crate) image: Option<String>,
+    /// Volume of the container: `NAME:/PATH`, or `/FOLDER:/PATH` for a folder of the node; `:ro` at
+    /// the end makes it read-only
+    #[arg(long, requires = "image")]
+    pub(crate) volume: Vec<String>,
+    /// File to send with the agent into its folder; `FROM=NAME` renames it
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["builtin", "spec"])]
+    pub(crate) file: Vec<String>,
+    /// Environment variable of the program
+    #[arg(long, value_name = "K=V", value_parser = pair, conflicts_with_all = ["builtin", "spec"])]
+    pub(crate) env: Vec<(String, String)>,
+    /// Secret that the program gets as an environment variable; set by `covey secret set`
+    #[arg(long, value_name = "NAME", conflicts_with = "builtin")]
+    pub(crate) secret: Vec<SecretName>,
+    /// Working folder of the program, which must exist on its node; default: an empty folder
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["builtin", "spec", "file"])]
+    pub(crate) folder: Option<PathBuf>,
+    /// Port on which the program serves HTTP; 0: a free one, which the program gets as PORT
+    #[arg(long, value_name = "PORT", conflicts_with_all = ["builtin", "spec"])]
+    pub(crate) port: Option<u16>,
+    /// Port on which the program accepts TCP connections, the same on every computer; 0: Covey
+    /// chooses the number, which the program gets as `PORT_TCP`
+    #[arg(long, value_name = "PORT", conflicts_with_all = ["builtin", "spec"])]
+    pub(crate) tcp: Option<u16>,
+    /// Path that answers with a status below 400 while the program is healthy
+    #[arg(long, value_name = "PATH", requires = "port")]
+    pub(crate) health: Option<String>,
+    #[command(flatten)]
+    pub(crate) reach: ReachArgs,
+    /// The program accepts messages: JSON-RPC 2.0 on its standard input and output, one per line
+    #[arg(long, conflicts_with_all = ["builtin", "spec"])]
+    pub(crate) messages: bool,
+    /// Memory limit in MiB; default: 512 with `--messages`, otherwise unlimited
+    #[arg(long, value_name = "MIB", conflicts_with = "builtin")]
+    pub(crate) memory: Option<u32>,
+    /// Capability of the agent
+    #[arg(long, value_name = "CAPABILITY")]
+    pub(crate) cap: Vec<String>,
+    /// Preferred node: the agent runs there while that node is up
+    #[arg(long, value_name = "NODE")]
+    pub(crate) on: Option<String>,
+    /// Label that the node must have
+    #[arg(long, value_name = "K=V", value_parser = pair)]
+    pub(crate) label: Vec<(String, String)>,
+    /// Supported operating system: linux, macos, windows
+    #[arg(long)]
+    pub(crate) os: Vec<String>,
+    /// Supported architecture: `x86_64`, aarch64
+    #[arg(long)]
+    pub(crate) arch: Vec<String>,
+    #[command(flatten)]
+    pub(crate) data: DataArgs,
+    #[command(flatten)]
+    pub(crate) place: PlaceArgs,
+    /// Restart policy
+    #[arg(long, value_parser = choice::<RestartPolicy>(RESTARTS))]
+    pub(crate) restart: Option<RestartPolicy>,
+    /// Maximum time until the program listens on its port, or answers `initialize`; default: 60s
+    /// with `--port` or `--tcp`, otherwise 10s
+    #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "builtin")]
+    pub(crate) start_timeout: Option<Duration>,
+    /// Replace an existing agent of this name
+    #[arg(long)]
+    pub(crate) replace: bool,
+    /// For exclusive agents: time to wait for a majority of the voters if none is reachable
+    #[arg(long, value_name = "SPAN", default_value = "0s", value_parser = parse_span)]
+    pub(crate) wait_for_quorum: Duration,
+    /// Time to wait until the agent runs; 0s: do not wait; default: start timeout plus 20s, and one
+    /// second per further copy
+    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    pub(crate) wait: Option<Duration>,
+}
+
+#[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "flags of the command line")]
+pub(crate) struct ReachArgs {
+    /// Open the port to all devices on the network of its computer, such as phones, at
+    /// `http://NAME.local:4703`
+    #[arg(long, requires = "port")]
+    pub(crate) lan: bool,
+    /// The port serves language models in the API of OpenAI, as llama.cpp and vLLM do; every
+    /// computer then has them at `http://localhost:4702/v1`
+    #[arg(long, requires = "port")]
+    pub(crate) models: bool,
+    /// The program is an MCP server: on its standard input and output, or with `--port` at the path
+    /// `/mcp`; `--image` needs `--port`
+    #[arg(long, conflicts_with_all = ["builtin", "spec", "messages", "models"])]
+    pub(crate) mcp: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct LogsArgs {
+    /// Name of the agent
+    pub(crate) name: Name,
+    /// Number of lines, at most 1,000
+    #[arg(long, short = 'n', default_value_t = 50)]
+    pub(crate) lines: u32,
+    /// Follow the log
+    #[arg(long, short)]
+    pub(crate) follow: bool,
+    /// Print only lines that contain this text, regardless of case
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) search: Option<String>,
+}

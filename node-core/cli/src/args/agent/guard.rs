@@ -1,0 +1,25 @@
+//! Arguments of `covey agent guard`.
+
+use clap::Subcommand;
+use covey_types::Name;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum GuardVerb {
+    /// Close the circuit breaker of an agent on every node
+    Reset {
+        /// Name of the agent
+        #[arg(required_unless_present = "all")]
+        name: Option<Name>,
+        /// Close the circuit breakers of all agents
+        #[arg(long, conflicts_with = "name")]
+        all: bool,
+    },
+    /// Reset a rate limit on every node, so that its full burst is available
+    ResetRate {
+        /// Operation of the rule, as in `covey agent guard`: `agent.call:*`
+        operation: String,
+        /// Only for this caller; default: all
+        #[arg(long, value_name = "NAME")]
+        actor: Option<Name>,
+    },
+}

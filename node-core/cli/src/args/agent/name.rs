@@ -1,0 +1,204 @@
+//! Arguments of `covey agent name`.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use covey_core::registry::NameState;
+use covey_types::{Name, agent::RuntimeKind, name_claim::NameBackend};
+
+use crate::{
+    args::{
+        choices::{BACKENDS, NAME_STATES, RUNTIMES, choice},
+        pair,
+    },
+    words::parse_span,
+};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum NameVerb {
+    /// Register names for this node
+    Register {
+        /// Names to register
+        #[arg(required = true)]
+        names: Vec<Name>,
+        /// Metadata of each name, as `key=value`
+        #[arg(long, value_name = "K=V", value_parser = pair)]
+        meta: Vec<(String, String)>,
+        /// Agent of this node that holds the names; they are released when the agent ends
+        #[arg(long = "for", value_name = "AGENT")]
+        holder: Option<Name>,
+    },
+    /// Release names of this node
+    Deregister {
+        /// Names to release
+        #[arg(required_unless_present = "matching", conflicts_with_all = ["matching", "TermArgs"])]
+        names: Vec<Name>,
+        /// Release all names that match the filters
+        #[arg(long)]
+        matching: bool,
+        #[command(flatten)]
+        terms: TermArgs,
+    },
+    /// Show the holder of a name
+    Lookup {
+        /// Name to look up
+        name: Name,
+        /// Read linearizably, through a majority; for namespaces with the consensus backend
+        #[arg(long)]
+        linearizable: bool,
+    },
+    /// List names that match all filters
+    Search {
+        #[command(flatten)]
+        terms: TermArgs,
+        /// Only names after this one, for the next page
+        #[arg(long, value_name = "NAME")]
+        after: Option<Name>,
+        /// Maximum number of names
+        #[arg(long, default_value_t = 20)]
+        limit: u32,
+        /// Print only the number of matches
+        #[arg(long, conflicts_with_all = ["after", "limit"])]
+        count: bool,
+    },
+    /// Print every change of names as it happens
+    Watch {
+        /// Prefix of the names
+        #[arg(default_value = "")]
+        prefix: String,
+    },
+    /// Wait until any node registers a name
+    Wait {
+        /// Name to wait for
+        name: Name,
+        /// Time to wait
+        #[arg(long, value_name = "SPAN", default_value = "30s", value_parser = parse_span)]
+        timeout: Duration,
+    },
+    /// Replace the metadata of a name of this node
+    Set {
+        /// Name to change
+        name: Name,
+        /// Complete metadata, as `key=value`
+        #[arg(value_parser = pair)]
+        meta: Vec<(String, String)>,
+        /// Only if the name is at this revision
+        #[arg(long, value_name = "REVISION")]
+        expect: Option<u64>,
+    },
+    /// Groups: names with several owners
+    Group {
+        #[command(subcommand)]
+        verb: GroupVerb,
+    },
+    /// Namespaces: list, choose a backend, clean up
+    Namespace {
+        #[command(subcommand)]
+        verb: NamespaceVerb,
+    },
+}
+
+/// Filters for names.
+#[derive(Debug, Default, Args)]
+pub(crate) struct TermArgs {
+    /// Namespace of the name
+    #[arg(long)]
+    pub(crate) namespace: Option<String>,
+    /// Prefix of the name
+    #[arg(long)]
+    pub(crate) prefix: Option<String>,
+    /// Node that holds the name
+    #[arg(long, value_name = "NODE")]
+    pub(crate) on: Option<String>,
+    /// Agent that holds the name
+    #[arg(long = "held-for", value_name = "AGENT")]
+    pub(crate) held_for: Option<Name>,
+    /// Capability of the agent; repeatable
+    #[arg(long, value_name = "WHAT")]
+    pub(crate) capability: Vec<String>,
+    /// Runtime of the agent
+    #[arg(long = "type", value_name = "TYPE", value_parser = choice::<RuntimeKind>(RUNTIMES))]
+    pub(crate) kind: Option<RuntimeKind>,
+    /// State of the name; default: registered and running
+    #[arg(long, value_parser = choice::<NameState>(NAME_STATES))]
+    pub(crate) state: Option<NameState>,
+    /// Field with exactly this value; repeatable
+    #[arg(long = "where", value_name = "K=V", value_parser = pair)]
+    pub(crate) equals: Vec<(String, String)>,
+    /// Field with a value that has this prefix; repeatable
+    #[arg(long, value_name = "K=V", value_parser = pair)]
+    pub(crate) begins: Vec<(String, String)>,
+    /// Field that must exist; repeatable
+    #[arg(long, value_name = "K")]
+    pub(crate) has: Vec<String>,
+    /// Field that must not exist; repeatable
+    #[arg(long, value_name = "K")]
+    pub(crate) lacks: Vec<String>,
+    /// Field that is an integer of at least this value; repeatable
+    #[arg(long, value_name = "K=N", value_parser = bound)]
+    pub(crate) min: Vec<(String, i64)>,
+    /// Field that is an integer of at most this value; repeatable
+    #[arg(long, value_name = "K=N", value_parser = bound)]
+    pub(crate) max: Vec<(String, i64)>,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum GroupVerb {
+    /// List all groups with members
+    #[command(visible_alias = "ls")]
+    List,
+    /// List the members of a group
+    Members {
+        /// Name of the group
+        group: Name,
+    },
+    /// Join a group
+    Join {
+        /// Name of the group
+        group: Name,
+        /// Agent of this node that joins, instead of the node
+        #[arg(long)]
+        agent: Option<Name>,
+        /// Metadata of the member, as `key=value`
+        #[arg(long, value_name = "K=V", value_parser = pair)]
+        meta: Vec<(String, String)>,
+    },
+    /// Leave a group
+    Leave {
+        /// Name of the group
+        group: Name,
+        /// Agent of this node that leaves, instead of the node
+        #[arg(long)]
+        agent: Option<Name>,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum NamespaceVerb {
+    /// List all namespaces with names and agents per node
+    #[command(visible_alias = "ls")]
+    List,
+    /// Choose the backend of a namespace
+    Set {
+        /// Name of the namespace
+        namespace: String,
+        /// Storage backend
+        #[arg(value_parser = choice::<NameBackend>(BACKENDS))]
+        backend: NameBackend,
+    },
+    /// Remove every name and agent of a namespace, on every node
+    Clean {
+        /// Name of the namespace
+        namespace: String,
+        /// Confirm the removal
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+fn bound(text: &str) -> Result<(String, i64), String> {
+    let (field, number) = pair(text)?;
+    let number =
+        number.parse().map_err(|error| format!("{number:?} is no whole number: {error}"))?;
+    Ok((field, number))
+}

@@ -1,0 +1,240 @@
+//! Arguments of `covey auction`.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand, ValueEnum};
+use covey_types::{
+    Credits, Name,
+    account::{Account, AccountError},
+};
+
+use crate::words::parse_span;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum AuctionVerb {
+    /// Open an auction with this node's user as the seller
+    Create(CreateArgs),
+    /// Place an open bid (english)
+    Bid {
+        /// Number of the auction
+        auction: u64,
+        /// Bid in credits
+        #[arg(value_parser = credits)]
+        amount: Credits,
+        /// Agent of this node that bids with its own credits
+        #[arg(long, value_name = "NAME")]
+        agent: Option<Name>,
+    },
+    /// Accept the current price (dutch)
+    Accept {
+        /// Number of the auction
+        auction: u64,
+        /// Maximum price in credits
+        #[arg(long, value_name = "CREDITS", value_parser = credits)]
+        max: Credits,
+        /// Agent of this node that buys with its own credits
+        #[arg(long, value_name = "NAME")]
+        agent: Option<Name>,
+    },
+    /// Place a sealed bid, which this node reveals in time (`first_price`, `vickrey`)
+    ///
+    /// The amount leaves this program only encrypted; the node decrypts it when bids are revealed.
+    Seal {
+        /// Number of the auction
+        auction: u64,
+        /// Bid in credits
+        #[arg(value_parser = credits)]
+        amount: Credits,
+        /// Reveal the bid yourself: prints the nonce for `reveal`
+        #[arg(long)]
+        by_hand: bool,
+    },
+    /// Reveal a sealed bid that was made with `--by-hand`
+    Reveal {
+        /// Number of the auction
+        auction: u64,
+        /// Bid in credits
+        #[arg(value_parser = credits)]
+        amount: Credits,
+        /// Nonce that `seal --by-hand` printed
+        nonce: String,
+    },
+    /// Close an auction of this node's user before its end
+    Close {
+        /// Number of the auction
+        auction: u64,
+    },
+    /// Cancel an auction; releases all held credits
+    Cancel {
+        /// Number of the auction
+        auction: u64,
+        /// Reason, shown to bidders
+        #[arg(long, default_value = "")]
+        reason: String,
+    },
+    /// List open and recent auctions
+    #[command(visible_alias = "ls")]
+    List,
+    /// Show an auction with its bids and outcome
+    Show {
+        /// Number of the auction
+        auction: u64,
+    },
+    /// List the kinds of auctions and their options
+    Kinds,
+    /// Credits: accounts, statements, transfers, holds
+    Ledger {
+        #[command(subcommand)]
+        verb: LedgerVerb,
+    },
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:
+  covey auction create english 'an hour of a GPU' --for 60s --set reserve=50 --set increment=5
+  covey auction create dutch 'a slot at noon' --for 30s --set start=100 --set step=5
+  covey auction create vickrey 'a batch job' --for 20s --cap render --solicit")]
+pub(crate) struct CreateArgs {
+    /// Kind of auction, from `covey auction kinds`
+    pub(crate) kind: String,
+    /// Description of the lot
+    pub(crate) lot: String,
+    /// Duration of the auction
+    #[arg(long = "for", value_name = "SPAN", value_parser = parse_span)]
+    pub(crate) duration: Duration,
+    /// Option of the kind, as `name=number`
+    #[arg(long, value_name = "OPTION", value_parser = option)]
+    pub(crate) set: Vec<(String, u64)>,
+    /// Only agents with this capability may bid
+    #[arg(long = "cap", value_name = "CAPABILITY")]
+    pub(crate) capability: Option<Name>,
+    /// Only these accounts may bid
+    #[arg(long, value_name = "ACCOUNT")]
+    pub(crate) bidder: Vec<AccountArg>,
+    /// Have every node solicit bids from its eligible agents
+    #[arg(long)]
+    pub(crate) solicit: bool,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum LedgerVerb {
+    /// List all accounts and balances
+    Accounts,
+    /// Show the postings of an account
+    Statement {
+        /// `owner/NODE`, `agent/NAME`, `fees`, `escrow` or `issue`; default: this node's user
+        account: Option<AccountArg>,
+        /// Number of postings, newest first
+        #[arg(long, default_value_t = 100)]
+        limit: u32,
+    },
+    /// Issue new credits to an account
+    Issue {
+        /// Account to credit
+        to: AccountArg,
+        /// Amount in credits
+        #[arg(value_parser = credits)]
+        amount: Credits,
+    },
+    /// Transfer credits of this node's user to another account
+    Transfer {
+        /// Account to credit
+        to: AccountArg,
+        /// Amount in credits
+        #[arg(value_parser = credits)]
+        amount: Credits,
+    },
+    /// Hold credits of this node's user for another account
+    Hold {
+        /// Account that may capture the hold
+        to: AccountArg,
+        /// Amount in credits
+        #[arg(value_parser = credits)]
+        amount: Credits,
+        /// Duration of the hold; the remainder is then returned
+        #[arg(long = "for", value_name = "SPAN", value_parser = parse_span)]
+        span: Duration,
+    },
+    /// Capture a hold for this node's user; the remainder is returned
+    Capture {
+        /// Number of the hold
+        hold: u64,
+        /// Amount in credits; default: all
+        #[arg(value_parser = credits)]
+        amount: Option<Credits>,
+    },
+    /// Release a hold for this node's user
+    Release {
+        /// Number of the hold
+        hold: u64,
+    },
+    /// List held credits and their expiry
+    Holds,
+    /// Recompute every balance and report faults
+    Audit,
+    /// Export every retained posting with its cause
+    Export {
+        /// Output format; default: `csv`, or `ndjson` with `--json`
+        #[arg(long, value_enum)]
+        format: Option<LedgerFormat>,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum LedgerFormat {
+    /// One row per posting
+    Csv,
+    /// One JSON object per line
+    Ndjson,
+}
+
+impl LedgerFormat {
+    /// Returns the chosen format, or else the default; `json` is the option for programs.
+    pub(crate) fn of(chosen: Option<Self>, json: bool) -> Self {
+        chosen.unwrap_or(if json { Self::Ndjson } else { Self::Csv })
+    }
+}
+
+pub(crate) fn credits(text: &str) -> Result<Credits, String> {
+    let amount =
+        text.parse().map_err(|_no_number: std::num::ParseIntError| "expected whole credits")?;
+    Credits::new(amount).map_err(|error| error.to_string())
+}
+
+/// Account as typed on the command line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum AccountArg {
+    /// Full account name.
+    Full(Account),
+    /// `owner/NODE` with the name or id prefix of a node.
+    OwnerOf(String),
+}
+
+impl std::str::FromStr for AccountArg {
+    type Err = AccountError;
+
+    fn from_str(text: &str) -> Result<Self, AccountError> {
+        text.parse().map(Self::Full).or_else(|error| match text.strip_prefix("owner/") {
+            Some(node) if !node.is_empty() => Ok(Self::OwnerOf(node.to_owned())),
+            Some(_) | None => Err(error),
+        })
+    }
+}
+
+fn option(text: &str) -> Result<(String, u64), String> {
+    let parts = text.split_once('=').and_then(|(name, value)| Some((name, value.parse().ok()?)));
+    let (name, value) = parts.ok_or("expected name=number")?;
+    Ok((name.to_owned(), value))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn programs_get_json_unless_a_format_is_chosen() {
+        assert_eq!(LedgerFormat::of(None, true), LedgerFormat::Ndjson);
+        assert_eq!(LedgerFormat::of(None, false), LedgerFormat::Csv);
+        assert_eq!(LedgerFormat::of(Some(LedgerFormat::Csv), true), LedgerFormat::Csv);
+    }
+}

@@ -1,0 +1,154 @@
+//! Enums of the control interface as arguments: their names, with `-` for `_`, and help texts.
+
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use serde::de::DeserializeOwned;
+
+type Choices = &'static [(&'static str, &'static str)];
+
+/// Returns a parser for the values of `T` that `choices` names.
+pub(crate) fn choice<T>(choices: Choices) -> impl TypedValueParser<Value = T>
+where
+    T: DeserializeOwned + Clone + Send + Sync + 'static,
+{
+    let value = |(name, help): &(&'static str, &'static str)| {
+        PossibleValue::new(*name).help((!help.is_empty()).then_some(*help))
+    };
+    PossibleValuesParser::new(choices.iter().map(value))
+        .try_map(|name| serde_json::from_value::<T>(name.replace('-', "_").into()))
+}
+
+pub(crate) const ROLES: Choices = &[
+    ("observer", "Reads everything, changes nothing, hosts nothing"),
+    ("worker", "Hosts agents and calls them"),
+    ("operator", "Starts, stops and moves agents"),
+    ("admin", "Admits and revokes members"),
+];
+pub(crate) const PROGRAMS: Choices = &[
+    ("own", "Programs that this node's own user started"),
+    ("cluster", "Programs that any operator or admin of the cluster started"),
+];
+pub(crate) const BUILTINS: Choices = &[
+    ("echo", "Answers `echo` with its parameters"),
+    ("counter", "Keeps a counter: `add {by}` and `get`"),
+    ("ticker", "Counts seconds: `get`"),
+    ("bidder", "Bids in auctions that solicit bids: `value {lot, credits}`"),
+    ("delegate", "Takes part in sessions; decides by the load of its machine"),
+];
+pub(crate) const RESTARTS: Choices = &[
+    ("permanent", "Restart after every exit"),
+    ("transient", "Restart after every exit that is not clean"),
+    ("temporary", "Never restart"),
+];
+pub(crate) const PLACEMENTS: Choices = &[
+    ("rendezvous", "By rendezvous hashing over name and node weight, independent of other agents"),
+    ("pinned", "Only on the node given with `--on`"),
+    ("least-loaded", "On the node with the most idle processor time"),
+    ("spread", "On the node with the fewest agents relative to its weight"),
+    ("random", "On a random node"),
+    ("auction", "On the node with the lowest ask for a second of work"),
+];
+pub(crate) const PARTITION_CLASSES: Choices = &[
+    ("any-partition", "Runs in every partition; one copy remains after healing"),
+    ("majority-only", "Runs in the partition with more than half of the members"),
+    ("exclusive", "Never runs twice at any moment"),
+];
+pub(crate) const GROUP_STRATEGIES: Choices = &[
+    ("one-for-one", "No exits"),
+    ("one-for-all", "Exits of all siblings"),
+    ("rest-for-one", "Exits of siblings with a lower order"),
+];
+pub(crate) const TASK_PRIORITIES: Choices = &[("low", ""), ("normal", ""), ("high", "")];
+pub(crate) const TASK_PHASES: Choices = &[
+    ("queued", ""),
+    ("running", ""),
+    ("done", ""),
+    ("failed", ""),
+    ("expired", ""),
+    ("cancelled", ""),
+];
+pub(crate) const SESSION_PRIORITIES: Choices = &[
+    ("low", "Starts while fewer than 80 sessions run"),
+    ("normal", "Starts while fewer than 90 sessions run"),
+    ("high", "Starts while fewer than 100 sessions run"),
+];
+pub(crate) const RUNTIMES: Choices = &[
+    ("builtin", "Built into the node"),
+    ("program", "Program on the node"),
+    ("container", "Container on the node"),
+    ("endpoint", "Server that runs on the node already"),
+];
+pub(crate) const NAME_STATES: Choices = &[
+    ("registered", "Held by a node, for itself or for an agent"),
+    ("running", "Agent accepts messages"),
+    ("starting", "Agent is starting"),
+    ("backing-off", "Agent waits for its restart"),
+    ("stopping", "Agent is stopping"),
+    ("finished", "Agent finished normally"),
+    ("failed", "Agent exhausted its restarts"),
+];
+pub(crate) const BACKENDS: Choices = &[
+    ("local", "Names are local to each node"),
+    ("replicated", "Names are replicated to every node"),
+    ("consensus", "Names have at most one holder; requires consensus"),
+];
+pub(crate) const METRIC_FORMATS: Choices =
+    &[("csv", "CSV by RFC 4180"), ("json", "One JSON object")];
+pub(crate) const MISSED_RULES: Choices = &[
+    ("run", "Start the latest missed run as soon as a computer can"),
+    ("skip", "Report missed runs, and wait for the next time"),
+];
+pub(crate) const OVERLAP_RULES: Choices = &[
+    ("skip", "Skip the run"),
+    ("wait", "Start the run when its predecessor has ended; at most one run waits"),
+];
+
+#[cfg(test)]
+mod tests {
+    use covey_core::registry::NameState;
+    use covey_state::{
+        balancer::TaskPhase,
+        schedules::{MissedRule, OverlapRule},
+        sessions::SessionPriority,
+    };
+    use covey_types::{
+        agent::{
+            Builtin, GroupStrategy, PartitionClass, PlacementStrategy, ProgramPolicy,
+            RestartPolicy, RuntimeKind, TaskPriority,
+        },
+        certificate::Role,
+        name_claim::NameBackend,
+    };
+
+    use super::*;
+    use covey_node::control::ExportFormat;
+
+    #[test]
+    fn every_value_has_its_name() {
+        assert_eq!(names(ROLES), variants::<Role>());
+        assert_eq!(names(PROGRAMS), variants::<ProgramPolicy>());
+        assert_eq!(names(BUILTINS), variants::<Builtin>());
+        assert_eq!(names(RESTARTS), variants::<RestartPolicy>());
+        assert_eq!(names(PLACEMENTS), variants::<PlacementStrategy>());
+        assert_eq!(names(PARTITION_CLASSES), variants::<PartitionClass>());
+        assert_eq!(names(GROUP_STRATEGIES), variants::<GroupStrategy>());
+        assert_eq!(names(TASK_PRIORITIES), variants::<TaskPriority>());
+        assert_eq!(names(TASK_PHASES), variants::<TaskPhase>());
+        assert_eq!(names(SESSION_PRIORITIES), variants::<SessionPriority>());
+        assert_eq!(names(RUNTIMES), variants::<RuntimeKind>());
+        assert_eq!(names(NAME_STATES), variants::<NameState>());
+        assert_eq!(names(BACKENDS), variants::<NameBackend>());
+        assert_eq!(names(METRIC_FORMATS), variants::<ExportFormat>());
+        assert_eq!(names(MISSED_RULES), variants::<MissedRule>());
+        assert_eq!(names(OVERLAP_RULES), variants::<OverlapRule>());
+    }
+
+    fn names(choices: Choices) -> Vec<String> {
+        choices.iter().map(|(name, _)| name.replace('-', "_")).collect()
+    }
+
+    /// Names that serde lists when it rejects another.
+    fn variants<T: DeserializeOwned>() -> Vec<String> {
+        let error = serde_json::from_value::<T>("?".into()).err().unwrap().to_string();
+        error.split('`').skip(3).step_by(2).map(str::to_owned).collect()
+    }
+}

@@ -1,0 +1,133 @@
+//! Arguments of `covey coordination variable`.
+
+use std::ops::RangeInclusive;
+
+use clap::{Args, Subcommand};
+use covey_node::control::Fence;
+use covey_state::coordination::{MergeStrategy, ValueRule};
+use covey_types::{Name, scope::ReplicationScope};
+
+use super::{parse_fence, parse_word};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum VariableVerb {
+    /// Create a variable with a rule for its values; prints its version
+    Register {
+        /// Name of the variable; must not exist
+        variable: Name,
+        /// Initial value, at most 64 KiB
+        value: String,
+        /// `local`: this node only; `global`: all nodes, always writable, merged; `cluster`: all
+        /// nodes, by consensus, the default
+        #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
+        scope: Option<ReplicationScope>,
+        /// Merge strategy for concurrent writes in scope `global`: `last_write_wins`, the default,
+        /// `max`, `min`, `union` of JSON arrays, or `keep_all`
+        #[arg(long, value_name = "STRATEGY", value_parser = parse_word::<MergeStrategy>)]
+        strategy: Option<MergeStrategy>,
+        #[command(flatten)]
+        rule: RuleArgs,
+        /// Node whose users may write the variable, by name or id; default: all
+        #[arg(long = "writer", value_name = "NODE")]
+        writers: Vec<String>,
+    },
+    /// Write a variable; prints its version
+    Set {
+        /// Name of the variable
+        variable: Name,
+        /// New value, at most 64 KiB
+        value: String,
+        /// `local`, `global` or `cluster`, if the variable is new or exists in several scopes
+        #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
+        scope: Option<ReplicationScope>,
+        /// Only if the variable is at this version; 0: only if it does not exist
+        #[arg(long, value_name = "VERSION")]
+        expect: Option<u64>,
+        /// Only while this lock is held under this fencing token
+        #[arg(long, value_name = "LOCK:TOKEN", value_parser = parse_fence)]
+        fence: Option<Fence>,
+        /// Idempotency key: a request repeated within ten minutes writes the variable once
+        #[arg(long)]
+        key: Option<String>,
+    },
+    /// Print the value of a variable
+    Get {
+        /// Name of the variable
+        variable: Name,
+        /// `local`, `global` or `cluster`, if the variable exists in several scopes
+        #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
+        scope: Option<ReplicationScope>,
+        /// Read this node's copy, which may be stale, without asking other nodes
+        #[arg(long)]
+        stale: bool,
+    },
+    /// Print the previous values and the rule of a variable
+    History {
+        /// Name of the variable
+        variable: Name,
+        /// `local`, `global` or `cluster`, if the variable exists in several scopes
+        #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
+        scope: Option<ReplicationScope>,
+    },
+    /// Print each write as it happens, until Ctrl-C
+    Watch {
+        /// Name of the variable
+        variable: Name,
+        /// Writes after this version; 0: all that are retained
+        #[arg(long, value_name = "VERSION", default_value_t = 0)]
+        since: u64,
+    },
+    /// Remove a variable
+    Remove {
+        /// Name of the variable
+        variable: Name,
+        /// `local`, `global` or `cluster`, if the variable exists in several scopes
+        #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
+        scope: Option<ReplicationScope>,
+        /// Only if the variable is at this version
+        #[arg(long, value_name = "VERSION")]
+        expect: Option<u64>,
+    },
+}
+
+/// Rule for the values of a variable.
+#[derive(Debug, Args)]
+#[group(multiple = false)]
+pub(crate) struct RuleArgs {
+    /// A whole number within bounds
+    #[arg(long, value_name = "MIN..MAX", value_parser = parse_range, allow_hyphen_values = true)]
+    integer: Option<RangeInclusive<i64>>,
+    /// One of the listed values
+    #[arg(long, value_name = "VALUE,…", value_delimiter = ',')]
+    one_of: Vec<String>,
+    /// `true` or `false`
+    #[arg(long)]
+    boolean: bool,
+    /// A JSON document
+    #[arg(long)]
+    json: bool,
+}
+
+impl RuleArgs {
+    pub(crate) fn rule(self) -> ValueRule {
+        if let Some(range) = self.integer {
+            ValueRule::Integer { min: *range.start(), max: *range.end() }
+        } else if !self.one_of.is_empty() {
+            ValueRule::OneOf { values: self.one_of.into_iter().collect() }
+        } else if self.boolean {
+            ValueRule::Boolean
+        } else if self.json {
+            ValueRule::Json
+        } else {
+            ValueRule::Text
+        }
+    }
+}
+
+/// Parses a range of integers.
+fn parse_range(text: &str) -> Result<RangeInclusive<i64>, String> {
+    let wrong = || "expected two whole numbers, like 1..10".to_owned();
+    let (min, max) = text.split_once("..").ok_or_else(wrong)?;
+    let number = |text: &str| text.parse::<i64>().ok().ok_or_else(wrong);
+    Ok(number(min)?..=number(max)?)
+}

@@ -1,0 +1,127 @@
+//! Arguments of `covey run`, `covey map` and `covey job`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use covey_types::{Name, secret::SecretName};
+
+use super::{ScheduleVerb, WorkflowVerb, pair};
+
+#[derive(Debug, Args)]
+#[command(
+    after_help = "The command runs in an empty folder with the sent files, and ends with this one: \
+by Ctrl-C, or when the terminal closes. A signal N ends it with the exit code 128 + N. If its \
+computer is lost, the exit code is 255.
+
+Examples:
+  covey run -- uname -a
+  covey run --needs gpu=yes --send a.blend --fetch 'out/*.png' -- blender -b a.blend -o //out/ -a
+  covey run --detach -- make -C /srv/site"
+)]
+pub(crate) struct RunArgs {
+    /// Files and folders to send along; their paths in the current folder stay the same
+    #[arg(long, value_name = "PATH", num_args = 1..)]
+    pub(crate) send: Vec<PathBuf>,
+    /// Files to fetch into the current folder at the end: patterns such as 'out/*.png'
+    #[arg(long, value_name = "PATTERN", num_args = 1..)]
+    pub(crate) fetch: Vec<String>,
+    /// Return at once and print the number of the job, which continues
+    #[arg(long, conflicts_with = "fetch")]
+    pub(crate) detach: bool,
+    #[command(flatten)]
+    pub(crate) job: JobArgs,
+    /// Program and arguments
+    #[arg(last = true, required = true, value_name = "COMMAND")]
+    pub(crate) command: Vec<String>,
+}
+
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Each argument after ':::', or else each line of standard input, is one job. In \
+the command and in the paths stand: {} for the argument, {.} without its extension, {/} without its \
+folder, {//} for its folder, {/.} without both, {#} for the number of the job. Without any of them, \
+the argument is added to the command. The exit code is the number of failed jobs, at most 101.
+
+Examples:
+  covey map --send {} --fetch {}.gz -- gzip {} ::: *.log
+  ls *.wav | covey map --send {} --fetch {.}.mp3 -- ffmpeg -i {} {.}.mp3"
+)]
+pub(crate) struct MapArgs {
+    /// Files and folders to send along with each job, such as {}
+    #[arg(long, value_name = "PATH", num_args = 1..)]
+    pub(crate) send: Vec<String>,
+    /// Files to fetch into the current folder after each job, such as {.}.mp3
+    #[arg(long, value_name = "PATTERN", num_args = 1..)]
+    pub(crate) fetch: Vec<String>,
+    /// Maximum number of jobs at a time; default: one for each processor
+    #[arg(long, short, value_name = "NUMBER")]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) jobs: Option<u16>,
+    /// Run all jobs, even if some fail
+    #[arg(long)]
+    pub(crate) keep_going: bool,
+    /// Name of the whole: repeated under the same name, it runs only what has not succeeded
+    #[arg(long)]
+    pub(crate) name: Option<Name>,
+    #[command(flatten)]
+    pub(crate) job: JobArgs,
+    /// Program and arguments
+    #[arg(last = true, required = true, value_name = "COMMAND")]
+    pub(crate) command: Vec<String>,
+}
+
+/// Arguments of every job.
+#[derive(Debug, Args)]
+pub(crate) struct JobArgs {
+    /// Name, id or id prefix of the computer; default: the least busy one
+    #[arg(long, value_name = "NODE")]
+    pub(crate) on: Option<String>,
+    /// Label that the computer must have
+    #[arg(long, value_name = "K=V", value_parser = pair)]
+    pub(crate) needs: Vec<(String, String)>,
+    /// Environment variable of the command
+    #[arg(long, value_name = "K=V", value_parser = pair)]
+    pub(crate) env: Vec<(String, String)>,
+    /// Secret that the command gets as an environment variable; set by `covey secret set`
+    #[arg(long, value_name = "NAME")]
+    pub(crate) secret: Vec<SecretName>,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum JobVerb {
+    /// List open and recent jobs, newest first
+    Ls {
+        /// Maximum number of jobs, at most 1,000
+        #[arg(long, default_value_t = 20)]
+        limit: u32,
+    },
+    /// Show a job and its result
+    Show {
+        /// Number of the job
+        job: u64,
+    },
+    /// Print the output of a job
+    Logs {
+        /// Number of the job
+        job: u64,
+        /// Follow the output until the job ends
+        #[arg(long, short)]
+        follow: bool,
+    },
+    /// End jobs on their computers
+    Cancel {
+        /// Numbers of the jobs
+        #[arg(required = true)]
+        jobs: Vec<u64>,
+    },
+    /// Schedules: commands and tasks at planned times
+    Schedule {
+        #[command(subcommand)]
+        verb: ScheduleVerb,
+    },
+    /// Workflows: commands and tasks that depend on each other
+    Workflow {
+        #[command(subcommand)]
+        verb: WorkflowVerb,
+    },
+}

@@ -1,0 +1,257 @@
+//! Arguments of `covey node`, and of the commands that join a cluster.
+
+use std::{net::IpAddr, num::NonZeroU8, path::PathBuf, time::Duration};
+
+use clap::{Args, Subcommand};
+use covey_types::{agent::ProgramPolicy, certificate::Role};
+
+use super::{
+    choices::{PROGRAMS, ROLES, choice},
+    json, pair,
+};
+use crate::words::parse_span;
+
+#[derive(Debug, Args)]
+#[command(
+    args_conflicts_with_subcommands = true,
+    after_help = "What the settings file covey.toml in the data folder says holds unless an \
+option says otherwise.\n\nExamples:\n  covey node\n  covey node --profile second\n  \
+covey node --name kitchen --label room=kitchen --programs cluster\n  \
+covey node drain kitchen --deadline 5m"
+)]
+pub(crate) struct NodeArgs {
+    #[command(subcommand)]
+    pub(crate) verb: Option<NodeVerb>,
+    /// Name of the node
+    #[arg(long, value_parser = covey_node::options::node_name)]
+    pub(crate) name: Option<String>,
+    /// Port of the lobby, for nodes that are not members; 0: any
+    #[arg(long, value_name = "PORT")]
+    pub(crate) lobby_port: Option<u16>,
+    /// Port of the fabric, for members; 0: any
+    #[arg(long, value_name = "PORT")]
+    pub(crate) fabric_port: Option<u16>,
+    /// Address of this machine to listen on, repeatable; default: 0.0.0.0 and ::, all of IPv4 and
+    /// all of IPv6
+    #[arg(long, value_name = "IP")]
+    pub(crate) listen: Vec<IpAddr>,
+    /// Port of the panel on loopback; 0: the last one used, initially 4702 or the next free port
+    #[arg(long, value_name = "PORT")]
+    pub(crate) control_port: Option<u16>,
+    /// Do not discover nodes by multicast DNS
+    #[arg(long)]
+    pub(crate) no_mdns: bool,
+    /// Do not discover other instances on this machine
+    #[arg(long)]
+    pub(crate) no_same_machine: bool,
+    /// Address of a node to dial, as `host`, `host:port` or a multiaddress
+    #[arg(long, value_name = "ADDR")]
+    pub(crate) peer: Vec<String>,
+    /// DNS name of nodes, as `name` or `name:port`; SRV records `_covey._tcp.NAME` are followed
+    #[arg(long, value_name = "NAME")]
+    pub(crate) dns: Vec<String>,
+    /// File with the join key that admits unattended nodes; alternatively set `COVEY_JOIN_KEY`
+    #[arg(long, value_name = "FILE")]
+    pub(crate) join_key_file: Option<PathBuf>,
+    /// Programs that this node may run
+    #[arg(long, value_parser = choice::<ProgramPolicy>(PROGRAMS))]
+    pub(crate) programs: Option<ProgramPolicy>,
+    /// Label of this node, as `key=value`
+    #[arg(long, value_name = "K=V", value_parser = pair)]
+    pub(crate) label: Vec<(String, String)>,
+    /// Weight of this node when agents are placed; other nodes have 10 unless set
+    #[arg(long, value_name = "1-255")]
+    pub(crate) weight: Option<NonZeroU8>,
+    /// Maximum number of agents on this node
+    #[arg(long, value_name = "COUNT")]
+    pub(crate) max_agents: Option<u32>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct AskArgs {
+    /// Name, id or id prefix of the node, as in `covey node nearby`
+    pub(crate) node: String,
+    /// Wait until a person there has answered
+    #[arg(long)]
+    pub(crate) wait: bool,
+    /// Show what the node would keep and what would be archived; send no request
+    #[arg(long, conflicts_with = "wait")]
+    pub(crate) plan: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct JoinArgs {
+    /// Invite link, or `host`, `host:port` or a multiaddress
+    #[arg(required_unless_present = "plan")]
+    pub(crate) target: Option<String>,
+    /// Show what the node would keep and what would be archived; do not join
+    #[arg(long, conflicts_with = "wait")]
+    pub(crate) plan: bool,
+    /// With an address: wait until a person there has answered
+    #[arg(long)]
+    pub(crate) wait: bool,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum NodeVerb {
+    /// List the members of the cluster
+    Ls,
+    /// List nearby nodes that are not members
+    Nearby,
+    /// List join requests and invites
+    Requests,
+    /// Request to join the cluster of a nearby node, or offer a lone node the membership
+    Ask(AskArgs),
+    /// Withdraw this node's join request
+    Withdraw,
+    /// Refuse a join request
+    Refuse {
+        /// Name, id or id prefix of the node, or the six digits of its code
+        node: String,
+    },
+    /// Create an invite link that admits one node, once, without a person
+    Invite {
+        /// Role of the new member; default: as for `covey accept`
+        #[arg(long, value_parser = choice::<Role>(ROLES))]
+        role: Option<Role>,
+        /// Lifetime of the link, at most the setting `invites.max_age`
+        #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+        ttl: Option<Duration>,
+    },
+    /// Revoke an invite
+    Uninvite {
+        /// Id of the invite, from `covey node requests`
+        id: String,
+    },
+    /// Leave the cluster for good and become a cluster of one; `covey join --plan` shows what the
+    /// node keeps
+    Leave,
+    /// Change the role of a member
+    Role {
+        /// Name, id or id prefix of the member
+        node: String,
+        /// New role
+        #[arg(value_parser = choice::<Role>(ROLES))]
+        role: Role,
+    },
+    /// Remove a node from the cluster for good
+    Revoke {
+        /// Name, id or id prefix of the node
+        node: String,
+    },
+    /// Set whose programs this node runs
+    Allow {
+        /// `own`: started by this node's user; `cluster`: started by any operator
+        #[arg(long, value_parser = choice::<ProgramPolicy>(PROGRAMS))]
+        programs: ProgramPolicy,
+    },
+    /// Rename this node
+    Rename {
+        /// New name, 1 to 40 characters
+        name: String,
+    },
+    /// Replace the labels of this node, which agents can require
+    Label {
+        /// Labels as `key=value`
+        #[arg(value_parser = pair, required_unless_present = "none")]
+        labels: Vec<(String, String)>,
+        /// Remove all labels
+        #[arg(long, conflicts_with = "labels")]
+        none: bool,
+    },
+    /// Cordon a node: place no further agents on it
+    Cordon {
+        /// Name, id or id prefix of the node
+        node: String,
+    },
+    /// Allow agents on a node again; ends its drain
+    Uncordon {
+        /// Name, id or id prefix of the node
+        node: String,
+    },
+    /// Drain a node: move its agents away, and stop the remaining ones at the deadline
+    Drain {
+        /// Name, id or id prefix of the node
+        node: String,
+        /// Time for the hand-offs; default: setting `drains.deadline`
+        #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+        deadline: Option<Duration>,
+    },
+    /// Send a wake-up signal to a computer that sleeps or is off
+    Wake {
+        /// Name, id or id prefix of the node
+        node: String,
+    },
+    /// Freeze placement: running agents stay on their nodes, even if those are lost
+    Freeze,
+    /// Resume the placement of agents
+    Unfreeze,
+    /// Print the newest log lines of a node
+    Log {
+        /// Name, id or id prefix of the node; default: this node
+        node: Option<String>,
+        /// Number of lines, at most 1,000
+        #[arg(long, short = 'n', default_value_t = 50)]
+        lines: u32,
+        /// Print only lines that contain this text, regardless of case
+        #[arg(long)]
+        search: Option<String>,
+    },
+    /// Show where the agents of a node would run if the node were lost
+    WhatIf {
+        /// Name, id or id prefix of the node
+        node: String,
+    },
+    /// Rebalance agents over the nodes
+    Rebalance {
+        #[command(subcommand)]
+        verb: RebalanceVerb,
+    },
+    /// Repair the data folder of a node that is not running
+    Store {
+        #[command(subcommand)]
+        verb: StoreVerb,
+    },
+    /// Stop the node; its agents move to other nodes
+    Stop,
+    /// Execute a command of the control interface by its name, and print the reply as JSON
+    #[command(after_help = "Examples:\n  covey node api node.list\n  \
+        covey node api name.lookup '{\"name\": \"adder\"}'")]
+    Api {
+        /// Name of the command, such as `node.list`
+        command: String,
+        /// Arguments of the command, as a JSON object
+        #[arg(value_parser = json, default_value = "{}")]
+        arguments: serde_json::Value,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum RebalanceVerb {
+    /// Show the moves that would balance the cluster
+    Preview,
+    /// Start these moves, one per interval
+    Start {
+        /// Time between two moves; default: setting `rebalance.interval`
+        #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+        interval: Option<Duration>,
+    },
+    /// Start no further move until `resume`
+    Pause,
+    /// Resume a paused plan
+    Resume,
+    /// Start no further move and discard the plan
+    Abort,
+    /// Show the progress of the planned moves
+    Status,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum StoreVerb {
+    /// Quarantine a damaged database; the next start creates an empty one
+    ///
+    /// Other members refill it, if there are any.
+    /// Data that only this node held is lost: its local variables, and events that no other node
+    /// has.
+    SetAside,
+}

@@ -1,0 +1,70 @@
+//! Arguments of `covey job schedule`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use covey_state::schedules::{MissedRule, OverlapRule};
+use covey_types::Name;
+
+use super::{
+    JobArgs,
+    choices::{MISSED_RULES, OVERLAP_RULES, choice},
+};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ScheduleVerb {
+    /// Run a command at planned times, on one computer each time
+    Add(Box<ScheduleArgs>),
+    /// List schedules with their next and latest runs
+    Ls,
+    /// Show a schedule with its latest 30 runs
+    Show {
+        /// Name of the schedule
+        name: Name,
+    },
+    /// Remove a schedule; its current run continues
+    Rm {
+        /// Name of the schedule
+        name: Name,
+    },
+    /// Start a run now, besides the planned times
+    Run {
+        /// Name of the schedule
+        name: Name,
+    },
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:
+  covey job schedule add backup '0 2 * * *' -- restic backup /srv
+  covey job schedule add report '30 7 * * mon-fri' --tz Europe/Berlin --send report -- ./report
+  covey job schedule add digest @daily --cap mail -- send '{\"to\": \"ada\"}'")]
+pub(crate) struct ScheduleArgs {
+    /// Name of the schedule
+    pub(crate) name: Name,
+    /// Cron line: minute, hour, day of the month, month, day of the week; `@hourly`, `@daily`,
+    /// `@weekly` and `@monthly` work, too
+    pub(crate) cron: String,
+    /// Time zone, such as Europe/Berlin; default: that of this computer
+    #[arg(long, value_name = "ZONE")]
+    pub(crate) tz: Option<String>,
+    /// Rule for runs that no computer could start at their time
+    #[arg(long, value_parser = choice::<MissedRule>(MISSED_RULES), default_value = "run")]
+    pub(crate) missed: MissedRule,
+    /// Rule for runs whose predecessor has not ended
+    #[arg(long, value_parser = choice::<OverlapRule>(OVERLAP_RULES), default_value = "skip")]
+    pub(crate) overlap: OverlapRule,
+    /// Files and folders to send along; their paths in the current folder stay the same
+    #[arg(long, value_name = "PATH", num_args = 1..)]
+    pub(crate) send: Vec<PathBuf>,
+    #[command(flatten)]
+    pub(crate) job: JobArgs,
+    /// Submit a task for an agent with this capability: COMMAND is then the method, followed by its
+    /// parameters as JSON
+    #[arg(long, value_name = "CAPABILITY")]
+    #[arg(conflicts_with_all = ["send", "on", "needs", "env", "secret"])]
+    pub(crate) cap: Vec<String>,
+    /// Program and arguments
+    #[arg(last = true, required = true, value_name = "COMMAND")]
+    pub(crate) command: Vec<String>,
+}

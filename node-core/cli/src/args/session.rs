@@ -1,0 +1,167 @@
+//! Arguments of `covey session`.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use covey_state::sessions::SessionPriority;
+use covey_types::{Name, certificate::Role};
+
+use super::{
+    choices::{ROLES, SESSION_PRIORITIES, choice},
+    pair,
+};
+use crate::words::parse_span;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum SessionVerb {
+    /// Start a session: agents reach a result by a protocol
+    #[command(after_help = "Examples:
+  covey session start vote --about 'deploy 2.4' --with ada,ben,cal,dan,eve --wait 30s
+  covey session start vote --cap reviewer -o rule=unanimous
+  covey session start contract_net --about 'render scene 7' --cap render -o limit=50
+  covey session start allocation --with web,db -o 'resources=cpu=8, memory=64' --wait 1m")]
+    Start(Box<SessionArgs>),
+    /// List running and recent sessions
+    #[command(visible_alias = "ls")]
+    List,
+    /// Show participants, messages and the state or result
+    Show {
+        /// Number of the session
+        session: u64,
+    },
+    /// Wait until a session ends; exit code 4 if it still runs
+    Wait {
+        /// Number of the session
+        session: u64,
+        /// Time to wait
+        #[arg(long, value_name = "SPAN", default_value = "1m", value_parser = parse_span)]
+        timeout: Duration,
+    },
+    /// Send a message to a session as an agent of this node
+    Say {
+        /// Number of the session
+        session: u64,
+        /// Name of the agent
+        agent: Name,
+        /// Message as JSON: '{"option": "approve"}'
+        #[arg(value_parser = super::json)]
+        word: serde_json::Value,
+    },
+    /// Cancel a session without a result
+    Cancel {
+        /// Number of the session
+        session: u64,
+        /// Reason, shown to waiting callers
+        #[arg(default_value = "")]
+        reason: String,
+    },
+    /// Rate the result of a participant; determines its later weights
+    Assess {
+        /// Number of the session
+        session: u64,
+        /// Name of the agent
+        agent: Name,
+        /// Accuracy in percent
+        #[arg(long)]
+        accuracy: u8,
+        /// Efficiency in percent
+        #[arg(long)]
+        efficiency: u8,
+    },
+    /// List the protocols and their options
+    Protocols,
+    /// Ask people, and print the answer; exit code 1 after a rejection, 4 without an answer
+    Ask(Box<QuestionArgs>),
+    /// Answer a question of an agent or a program
+    Answer {
+        /// Number of the question
+        question: u64,
+        /// `approve`, `reject`, an option, or the fields of a form as JSON
+        answer: String,
+    },
+    /// List open and recent questions to people
+    Questions,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:
+  covey session ask 'Deploy 2.4?' && ./deploy
+  covey session ask 'Which disk?' --option sda --option sdb --default sda --timeout 10m
+  covey session ask 'Which port?' --schema '{\"properties\": {\"port\": {\"type\": \"integer\"}}}'")]
+pub(crate) struct QuestionArgs {
+    /// Text of the question
+    pub(crate) question: String,
+    /// Option to choose from, instead of an approval; repeated for each option
+    #[arg(long = "option", value_name = "TEXT")]
+    pub(crate) options: Vec<String>,
+    /// Form to fill in: JSON Schema of an object with texts, numbers and booleans
+    #[arg(long, value_name = "SCHEMA", conflicts_with = "options", value_parser = super::json)]
+    pub(crate) schema: Option<serde_json::Value>,
+    /// Answer that counts if nobody answers in time
+    #[arg(long, value_name = "ANSWER")]
+    pub(crate) default: Option<String>,
+    /// Time for an answer
+    #[arg(long, value_name = "SPAN", default_value = "1h", value_parser = parse_span)]
+    pub(crate) timeout: Duration,
+    /// Computer whose user may answer; default: any computer
+    #[arg(long, value_name = "NODE")]
+    pub(crate) to: Option<String>,
+    /// Least role of the computers whose users may answer; default: operator, or worker with `--to`
+    #[arg(long, value_parser = choice::<Role>(ROLES))]
+    pub(crate) role: Option<Role>,
+    /// Idempotency key: a repeated question returns the answer to the first one
+    #[arg(long)]
+    pub(crate) key: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct SessionArgs {
+    /// Protocol, from `covey session protocols`
+    pub(crate) protocol: String,
+    /// Subject of the session
+    #[arg(long, value_name = "TEXT", default_value = "")]
+    pub(crate) about: String,
+    /// Names of the participants
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', required_unless_present = "cap")]
+    pub(crate) with: Option<Vec<Name>>,
+    /// All agents with this capability take part; if repeated, with all of them
+    #[arg(long, value_name = "CAPABILITY", conflicts_with = "with")]
+    pub(crate) cap: Option<Vec<String>>,
+    /// Option of the protocol; see `covey session protocols`
+    #[arg(short, long = "option", value_name = "NAME=VALUE", value_parser = pair)]
+    pub(crate) options: Vec<(String, String)>,
+    /// Substitutes for participants that fail
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    pub(crate) spares: Vec<Name>,
+    /// Abort the session when a participant fails
+    #[arg(long, conflicts_with = "spares")]
+    pub(crate) abort: bool,
+    /// Deadline for each answer
+    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    pub(crate) answer: Option<Duration>,
+    /// Deadline for the session
+    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    pub(crate) time: Option<Duration>,
+    /// Quorum: percentage of participants that must answer
+    #[arg(long, value_name = "PERCENT")]
+    pub(crate) quorum: Option<u8>,
+    /// Maximum number of messages sent and received
+    #[arg(long, value_name = "COUNT")]
+    pub(crate) messages: Option<u32>,
+    /// Priority when session slots are scarce
+    #[arg(
+        long,
+        value_parser = choice::<SessionPriority>(SESSION_PRIORITIES),
+        default_value = "normal"
+    )]
+    pub(crate) priority: SessionPriority,
+    /// Domain of knowledge, for the weights of participants
+    #[arg(long, value_name = "NAME")]
+    pub(crate) domain: Option<Name>,
+    /// Tag for searches
+    #[arg(long = "tag", value_name = "WORD")]
+    pub(crate) tags: Vec<String>,
+    /// Time to wait for the end of the session; exit code 4 if it still runs
+    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    pub(crate) wait: Option<Duration>,
+}

@@ -1,0 +1,151 @@
+//! Arguments of `covey task`.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use covey_state::{
+    balancer::{Queue, StrategyKind, TaskPhase},
+    request_key::IdempotencyKey,
+};
+use covey_types::{Credits, Name, agent::TaskPriority};
+
+use super::{
+    auction::credits,
+    choices::{TASK_PHASES, TASK_PRIORITIES, choice},
+    json,
+};
+use crate::words::parse_span;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum TaskVerb {
+    /// Submit a task for any agent with the required capabilities
+    Submit(SubmitArgs),
+    /// Show the state and the result of a task
+    Show {
+        /// Number of the task
+        task: u64,
+    },
+    /// List open and recent tasks, newest first
+    #[command(visible_alias = "ls")]
+    List {
+        /// Only tasks of one queue: its capabilities joined by '+'
+        #[arg(long)]
+        queue: Option<Queue>,
+        /// Only tasks in this state
+        #[arg(long, value_parser = choice::<TaskPhase>(TASK_PHASES))]
+        state: Option<TaskPhase>,
+        /// Maximum number of tasks, at most 1,000
+        #[arg(long, default_value_t = 20)]
+        limit: u32,
+    },
+    /// Wait until tasks end; exit code 1 if any was not done
+    Wait {
+        /// Numbers of the tasks
+        #[arg(required = true)]
+        tasks: Vec<u64>,
+        /// Time to wait, at most ten minutes
+        #[arg(long, value_name = "SPAN", value_parser = parse_span, default_value = "10m")]
+        timeout: Duration,
+    },
+    /// Cancel open tasks
+    Cancel {
+        /// Numbers of the tasks
+        #[arg(required = true)]
+        tasks: Vec<u64>,
+    },
+    /// Show how tasks are distributed over agents; choose the strategy
+    Balancer {
+        #[command(subcommand)]
+        verb: Option<BalancerVerb>,
+    },
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:
+  covey task submit --cap ocr read '{\"page\": 7}'
+  covey task submit --cap ocr --cap gpu read --times 100 --wait
+  covey task submit --cap ocr read --pay 10 --check '{\"type\": \"string\"}'
+  covey task submit --cap mail send '{\"to\": \"ada\"}' --key order-17 --expires 1h --priority high")]
+pub(crate) struct SubmitArgs {
+    /// Method to call
+    pub(crate) method: String,
+    /// Parameters as JSON: an object or a list
+    #[arg(default_value = "null", value_parser = json)]
+    pub(crate) params: serde_json::Value,
+    /// Required capability of the agent; if repeated, all are required
+    #[arg(long, value_name = "CAPABILITY", required = true)]
+    pub(crate) cap: Vec<String>,
+    /// Priority in the queue
+    #[arg(long, value_parser = choice::<TaskPriority>(TASK_PRIORITIES), default_value = "normal")]
+    pub(crate) priority: TaskPriority,
+    /// Time until an unfinished task expires; default: never
+    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    pub(crate) expires: Option<Duration>,
+    /// Maximum duration of one attempt, from its start by the agent, at most 30 days; default: two
+    /// minutes
+    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    pub(crate) timeout: Option<Duration>,
+    /// Number of attempts that may end without an answer or with their agent; default: five
+    #[arg(long)]
+    pub(crate) attempts: Option<u32>,
+    /// Idempotency key: submitting again under the same key within ten minutes, or while the task
+    /// is open, returns the same task
+    #[arg(long, conflicts_with = "times")]
+    pub(crate) key: Option<String>,
+    /// Maximum price in credits; requires the strategy 'auction' for the queue
+    #[arg(long, value_name = "CREDITS", value_parser = credits)]
+    pub(crate) pay: Option<Credits>,
+    /// JSON Schema that the answer must match; otherwise the task is tried again while attempts are
+    /// left
+    #[arg(long, value_name = "SCHEMA", value_parser = json)]
+    pub(crate) check: Option<serde_json::Value>,
+    /// Number of identical tasks, at most 1,000
+    #[arg(long, default_value_t = 1)]
+    pub(crate) times: u32,
+    /// Wait until all tasks end, at most ten minutes
+    #[arg(long)]
+    pub(crate) wait: bool,
+    /// Caller of the task
+    #[arg(long, value_name = "NAME")]
+    pub(crate) session: Option<Name>,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum BalancerVerb {
+    /// Simulate a burst of tasks under current loads, compared with the current strategy
+    Preview {
+        /// Strategy to simulate
+        #[arg(value_parser = strategy)]
+        strategy: StrategyKind,
+        /// Required capability of the tasks; if repeated, all are required
+        #[arg(long, value_name = "CAPABILITY", required = true)]
+        cap: Vec<String>,
+        /// Number of tasks
+        #[arg(long)]
+        burst: Option<u32>,
+    },
+    /// Choose the strategy by which agents are selected
+    Set {
+        /// Strategy, from `covey task balancer`
+        #[arg(value_parser = strategy)]
+        strategy: StrategyKind,
+        /// Only for one queue: its capabilities joined by '+'; default: all queues without a
+        /// strategy
+        #[arg(long)]
+        queue: Option<Queue>,
+    },
+    /// Return a queue to the default strategy
+    Unset {
+        /// Queue: its capabilities joined by '+'
+        queue: Queue,
+    },
+}
+
+pub(crate) fn key(text: &str) -> Option<IdempotencyKey> {
+    IdempotencyKey::new(text)
+}
+
+fn strategy(text: &str) -> Result<StrategyKind, String> {
+    let words = || StrategyKind::ALL.iter().map(|kind| kind.word()).collect::<Vec<_>>().join(", ");
+    StrategyKind::named(text).ok_or_else(|| format!("one of {}", words()))
+}

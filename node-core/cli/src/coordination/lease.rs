@@ -1,0 +1,141 @@
+//! Implements the commands for locks, elections and semaphores.
+
+use std::time::Duration;
+
+use covey_node::control::{AcquireLease, ReleaseLease, RenewLease, RevokeLease, WatchLease};
+use covey_state::coordination::LockView;
+use covey_types::lease::LockKey;
+
+use crate::{
+    CliResult,
+    args::{ElectionVerb, HoldArgs, LockVerb, SemaphoreVerb},
+    client::{ANSWER_TIMEOUT, Client},
+    node,
+    out::Out,
+    words::{self, NodeNameTable},
+};
+
+/// Long-poll timeout of one request for changes.
+const WATCH: Duration = Duration::from_mins(5);
+
+pub(super) async fn lock(client: &Client, out: &Out, verb: LockVerb) -> CliResult<()> {
+    match verb {
+        LockVerb::Acquire { name, hold } => {
+            acquire(client, out, (LockKey::lock(name), 1), hold).await
+        }
+        LockVerb::Renew { name, token } => renew(client, out, LockKey::lock(name), token).await,
+        LockVerb::Release { name, token } => {
+            let lock = LockKey::lock(name);
+            client.change(out, &ReleaseLease { lock, token, key: None }, "lock released").await
+        }
+        LockVerb::Revoke { name, token } => {
+            let lock = LockKey::lock(name);
+            client.change(out, &RevokeLease { lock, token }, "lock revoked").await
+        }
+    }
+}
+
+pub(super) async fn election(client: &Client, out: &Out, verb: ElectionVerb) -> CliResult<()> {
+    match verb {
+        ElectionVerb::Campaign { name, hold } => {
+            acquire(client, out, (LockKey::election(name), 1), hold).await
+        }
+        ElectionVerb::Renew { name, term } => {
+            renew(client, out, LockKey::election(name), term).await
+        }
+        ElectionVerb::Resign { name, term } => {
+            let request = ReleaseLease { lock: LockKey::election(name), token: term, key: None };
+            client.change(out, &request, "resigned; the next candidate leads").await
+        }
+        ElectionVerb::Depose { name, term } => {
+            let lock = LockKey::election(name);
+            client.change(out, &RevokeLease { lock, token: term }, "leader deposed").await
+        }
+        ElectionVerb::Observe { name, once } => {
+            observe(client, out, LockKey::election(name), once).await
+        }
+    }
+}
+
+pub(super) async fn semaphore(client: &Client, out: &Out, verb: SemaphoreVerb) -> CliResult<()> {
+    match verb {
+        SemaphoreVerb::Acquire { name, permits, hold } => {
+            acquire(client, out, (LockKey::semaphore(name), permits), hold).await
+        }
+        SemaphoreVerb::Renew { name, token } => {
+            renew(client, out, LockKey::semaphore(name), token).await
+        }
+        SemaphoreVerb::Release { name, token } => {
+            let lock = LockKey::semaphore(name);
+            client.change(out, &ReleaseLease { lock, token, key: None }, "permit released").await
+        }
+        SemaphoreVerb::Revoke { name, token } => {
+            let lock = LockKey::semaphore(name);
+            client.change(out, &RevokeLease { lock, token }, "permit revoked").await
+        }
+    }
+}
+
+async fn acquire(
+    client: &Client,
+    out: &Out,
+    (lock, permits): (LockKey, u32),
+    hold: HoldArgs,
+) -> CliResult<()> {
+    let HoldArgs { session, lease, wait, key } = hold;
+    let asked = AcquireLease {
+        lock,
+        permits: Some(permits),
+        session,
+        lease_ms: lease.map(words::millis),
+        wait_ms: wait.map(words::millis),
+        key,
+    };
+    let limit = wait.unwrap_or_default().saturating_add(ANSWER_TIMEOUT);
+    let held = client.request_within(&asked, limit).await?;
+    out.result(&held, || held.token.to_string());
+    Ok(())
+}
+
+async fn renew(client: &Client, out: &Out, lock: LockKey, token: u64) -> CliResult<()> {
+    client.change(out, &RenewLease { lock, token }, "lease renewed").await
+}
+
+/// Prints the leader and each successor. Short terms may be missed, but no term is printed twice.
+async fn observe(client: &Client, out: &Out, lock: LockKey, once: bool) -> CliResult<()> {
+    let names = node::names_for(client, out).await?;
+    let mut known = None;
+    let mut wait = Duration::ZERO;
+    while !out.closed() {
+        let asked = WatchLease { lock: lock.clone(), known, wait_ms: Some(words::millis(wait)) };
+        let read = client.request_within(&asked, wait.saturating_add(ANSWER_TIMEOUT)).await?;
+        let token = token(read.found.as_ref());
+        if token != known || wait.is_zero() {
+            if out.json {
+                out.json_line(&read);
+            } else {
+                out.line(&leader(read.found.as_ref(), &names));
+            }
+        }
+        if once {
+            return Ok(());
+        }
+        known = token;
+        wait = WATCH;
+    }
+    Ok(())
+}
+
+fn token(found: Option<&LockView>) -> Option<u64> {
+    found.and_then(|lock| lock.leases.first()).map(|hold| hold.token)
+}
+
+fn leader(found: Option<&LockView>, names: &NodeNameTable) -> String {
+    match found.and_then(|lock| lock.leases.first()) {
+        Some(hold) => {
+            let node = names.of(hold.holder.node);
+            format!("{} on {node} leads in term {}", hold.holder.session, hold.token)
+        }
+        None => "no leader".to_owned(),
+    }
+}

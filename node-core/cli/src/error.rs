@@ -1,0 +1,103 @@
+//! Errors of the command line and their exit codes.
+
+use std::{io, process::ExitCode};
+
+use covey_node::{
+    control::{ApiError, ErrorCode, http::HttpEndpointError},
+    driver::{Holder, StartError, StoreQuarantineError},
+    options::OptionsError,
+};
+
+/// Outcome of a command line.
+pub(super) type CliResult<T> = Result<T, CliError>;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum CliError {
+    /// A job ended with this exit code, or a person rejected: neither needs a message.
+    #[error("exit code {0}")]
+    Exit(u8),
+    /// The node refused the request.
+    #[error("{0}")]
+    Refused(Box<ApiError>),
+    /// The operation failed, or its subject does not exist.
+    #[error("{0}")]
+    Failed(String),
+    /// The arguments parse but contradict each other.
+    #[error("{0}")]
+    Usage(String),
+    /// No node runs with the data folder.
+    #[error("no node runs with the data folder {folder}; start one with `covey node`")]
+    NoNode { folder: String },
+    /// The data folder is shared with another machine, and the node runs there.
+    #[error(
+        "the data folder {folder} is in use by {holder}: run this command there, or choose another \
+         folder with --data"
+    )]
+    Elsewhere {
+        folder: String,
+        /// Machine and process that hold the folder.
+        holder: Holder,
+    },
+    /// The operation timed out.
+    #[error("{0}")]
+    TimedOut(String),
+    /// The connection was lost after the request was sent: the outcome is unknown.
+    #[error("the node was lost before it answered; the command may have been executed")]
+    Lost,
+    /// The response does not match this version of the control interface.
+    #[error("unknown response of the node: use the same version of Covey for both")]
+    Garbled,
+    /// An operation of the operating system failed.
+    #[error("cannot {what}: {source}")]
+    Io {
+        /// Operation that failed.
+        what: &'static str,
+        source: io::Error,
+    },
+    /// The settings file is invalid.
+    #[error("invalid settings")]
+    Options(#[from] OptionsError),
+    /// The node did not start.
+    #[error("the node did not start")]
+    Start(#[from] StartError),
+    /// The database could not be quarantined.
+    #[error(transparent)]
+    Aside(#[from] StoreQuarantineError),
+    /// The control endpoint did not open.
+    #[error("the control endpoint did not open")]
+    Endpoint(#[from] HttpEndpointError),
+    /// The node stopped on an error.
+    #[error("the node stopped")]
+    Stopped(#[source] std::sync::Arc<covey_node::driver::StopCause>),
+}
+
+impl CliError {
+    pub(super) fn exit_code(&self) -> ExitCode {
+        ExitCode::from(match self {
+            Self::Exit(code) => *code,
+            Self::Usage(_) | Self::Options(_) => 2,
+            Self::NoNode { .. } | Self::Elsewhere { .. } => 3,
+            Self::TimedOut(_) => 4,
+            Self::Refused(error)
+                if matches!(error.cause, ErrorCode::NoAnswer | ErrorCode::TimedOut { .. }) =>
+            {
+                4
+            }
+            Self::Refused(_)
+            | Self::Failed(_)
+            | Self::Lost
+            | Self::Garbled
+            | Self::Io { .. }
+            | Self::Start(_)
+            | Self::Aside(_)
+            | Self::Endpoint(_)
+            | Self::Stopped(_) => 1,
+        })
+    }
+}
+
+impl From<ApiError> for CliError {
+    fn from(error: ApiError) -> Self {
+        Self::Refused(Box::new(error))
+    }
+}

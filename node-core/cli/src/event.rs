@@ -1,0 +1,149 @@
+//! Implements `covey event`.
+
+mod append;
+mod export;
+mod tail;
+mod trace;
+
+use std::time::Duration;
+
+use covey_node::control::{
+    CheckEvents, EventOrder, EventQuery, GetEvent, GetEventStatistics, ListNodes,
+};
+use covey_os::clock;
+use covey_types::{
+    Wall,
+    event::{EventId, EventRecord},
+};
+
+use super::{
+    CliError, CliResult,
+    args::{EventVerb, FilterArgs, QueryArgs},
+    client::Client,
+    find, node,
+    out::{Out, table},
+    words::{self, NodeNameTable},
+};
+
+/// Timeout for verifying every stored event; a million events take some seconds.
+const CHECK_TIMEOUT: Duration = Duration::from_mins(10);
+
+pub(super) async fn run(client: &Client, out: &Out, verb: EventVerb) -> CliResult<()> {
+    match verb {
+        EventVerb::Append(args) => append::append(client, out, args).await,
+        EventVerb::Tail(args) => tail::run(client, out, args).await,
+        EventVerb::Query(args) => query(client, out, args).await,
+        EventVerb::Show { event } => show(client, out, event).await,
+        EventVerb::Trace { id } => trace::run(client, out, id).await,
+        EventVerb::Stats => stats(client, out).await,
+        EventVerb::Check => check(client, out).await,
+        EventVerb::Export { format, filter } => export::run(client, out, format, filter).await,
+    }
+}
+
+async fn query(client: &Client, out: &Out, args: QueryArgs) -> CliResult<()> {
+    let QueryArgs { filter, oldest, before, after, limit } = args;
+    let order = Some(if oldest { EventOrder::Oldest } else { EventOrder::Newest });
+    let limit = Some(limit);
+    let query = EventQuery { order, before, after, limit, ..read(client, filter).await? };
+    let page = client.request(&query).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&page, || {
+        let lines: Vec<_> = page.events.iter().map(|event| line(event, &names)).collect();
+        if lines.is_empty() { "No matching events.".to_owned() } else { lines.join("\n") }
+    });
+    if let (false, Some(next)) = (out.json, page.next) {
+        let way = if oldest { "--after" } else { "--before" };
+        out.note(&format!("more events: {way} {next}"));
+    }
+    Ok(())
+}
+
+/// Converts the filter arguments into a query.
+async fn read(client: &Client, filter: FilterArgs) -> CliResult<EventQuery> {
+    let FilterArgs { kind, node, name, correlation, parent, text, since, until } = filter;
+    let origin = match node {
+        Some(text) => {
+            let nodes = client.request(&ListNodes {}).await?;
+            Some(find::node(&text, &node::named(&nodes))?)
+        }
+        None => None,
+    };
+    let now = clock::wall();
+    let back = |span: Duration| Wall(now.0.saturating_sub(words::millis(span)));
+    let kinds = (!kind.is_empty()).then_some(kind);
+    let (since, until) = (since.map(back), until.map(back));
+    Ok(EventQuery {
+        kinds,
+        origin,
+        name,
+        correlation,
+        parent,
+        text,
+        since,
+        until,
+        ..EventQuery::default()
+    })
+}
+
+async fn show(client: &Client, out: &Out, event: EventId) -> CliResult<()> {
+    let found = client.request(&GetEvent { event }).await?;
+    let found = found
+        .ok_or_else(|| CliError::Failed(format!("event {event} is not stored on this node")))?;
+    let names = node::names_for(client, out).await?;
+    out.result(&*found, || line(&found, &names));
+    Ok(())
+}
+
+async fn stats(client: &Client, out: &Out) -> CliResult<()> {
+    let stats = client.request(&GetEventStatistics {}).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&stats, || {
+        let mib = |bytes: u64| format!("{}.{} MiB", bytes >> 20, (bytes >> 10) % 1_024 / 103);
+        let lag = |node| {
+            let lag = stats.lags.iter().find(|lag| lag.node == node);
+            lag.map_or_else(String::new, |lag| lag.events.to_string())
+        };
+        let when = |at: Option<Wall>| at.map_or_else(String::new, words::format_time);
+        let row = |origin: &covey_node::control::EventOrigin| {
+            vec![
+                names.of(origin.node),
+                (origin.last + 1).saturating_sub(origin.first).to_string(),
+                origin.first.to_string(),
+                origin.last.to_string(),
+                when(origin.oldest),
+                when(origin.newest),
+                lag(origin.node),
+            ]
+        };
+        let rows: Vec<_> = stats.origins.iter().map(row).collect();
+        let head = ["NODE", ">EVENTS", ">FIRST", ">LAST", "OLDEST", "NEWEST", ">LAG"];
+        let days = stats.max_age_ms / 86_400_000;
+        format!(
+            "{} events use {} of {}, stored for {days} days; database size {}\n{}",
+            stats.events,
+            mib(stats.bytes),
+            mib(stats.max_bytes),
+            mib(stats.file_bytes),
+            table(&head, &rows)
+        )
+    });
+    Ok(())
+}
+
+async fn check(client: &Client, out: &Out) -> CliResult<()> {
+    let check = client.request_within(&CheckEvents {}, CHECK_TIMEOUT).await?;
+    out.result(&check, || {
+        let sound = format!("{} events checked, no faults", check.events);
+        if check.faults.is_empty() { sound } else { check.faults.join("\n") }
+    });
+    match check.faults.len() {
+        0 => Ok(()),
+        count => Err(CliError::Failed(format!("{count} faults in the stored events"))),
+    }
+}
+
+fn line(event: &EventRecord, names: &NodeNameTable) -> String {
+    let at = words::format_time(event.stamp.wall);
+    format!("{at}  {}  {}", words::source(event, names), words::event(event, names))
+}

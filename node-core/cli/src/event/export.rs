@@ -1,0 +1,65 @@
+//! Implements `covey event export`.
+
+use covey_node::{
+    control::{EventOrder, EventQuery},
+    csv,
+};
+use covey_types::event::EventRecord;
+
+use crate::{
+    CliResult,
+    args::{EventExportFormat, FilterArgs},
+    client::Client,
+    out::Out,
+    words,
+};
+
+const HEAD: &str = "origin,seq,time,wall_ms,counter,actor,kind,type,correlation,parent,fact";
+
+pub(super) async fn run(
+    client: &Client,
+    out: &Out,
+    format: EventExportFormat,
+    filter: FilterArgs,
+) -> CliResult<()> {
+    let (order, limit) = (Some(EventOrder::Oldest), Some(EventQuery::MAX_LIMIT));
+    let mut query = EventQuery { order, limit, ..super::read(client, filter).await? };
+    if format == EventExportFormat::Csv {
+        out.text(HEAD);
+    }
+    while !out.closed() {
+        let page = client.request(&query).await?;
+        for event in &page.events {
+            match format {
+                EventExportFormat::Ndjson => out.json_line(event),
+                EventExportFormat::Csv => out.text(&row(event)),
+            }
+        }
+        if page.next.is_none() {
+            break;
+        }
+        query.after = page.next;
+    }
+    Ok(())
+}
+
+/// Formats an event as a CSV row with the columns of [`HEAD`].
+fn row(event: &EventRecord) -> String {
+    let fact = covey_node::control::to_json(&event.fact);
+    let report = event.report();
+    let text = |value: Option<&str>| value.unwrap_or_default().to_owned();
+    let cells = [
+        event.origin.to_string(),
+        event.seq.to_string(),
+        words::format_time(event.stamp.wall),
+        event.stamp.wall.0.to_string(),
+        event.stamp.counter.to_string(),
+        event.actor.map(|actor| actor.to_string()).unwrap_or_default(),
+        text(fact.get("kind").and_then(serde_json::Value::as_str)),
+        text(report.map(|report| report.kind.as_str())),
+        text(report.and_then(|report| report.correlation.as_deref())),
+        report.and_then(|it| it.parent).map(|parent| parent.to_string()).unwrap_or_default(),
+        fact.to_string(),
+    ];
+    csv::row(cells)
+}

@@ -1,0 +1,98 @@
+//! Implements `covey event trace`.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use covey_node::{
+    control::{GetTrace, ListTraces, TraceEvents, TraceView},
+    traces::TraceSummary,
+};
+use covey_types::{NodeId, Wall, ids::SpanId};
+
+use crate::{
+    CliResult,
+    client::Client,
+    node,
+    out::{Out, table},
+    words::{self, NodeNameTable},
+};
+
+/// Shows the newest traces, the steps of a trace, or the events with a correlation id.
+pub(super) async fn run(client: &Client, out: &Out, id: Option<String>) -> CliResult<()> {
+    let Some(id) = id else { return list(client, out).await };
+    if let Ok(trace) = id.parse() {
+        let view = client.request(&GetTrace { trace }).await?;
+        if !view.spans.is_empty() {
+            let names = node::names_for(client, out).await?;
+            out.result(&view, || steps(&view, &names));
+            note_silent(out, &view.silent, &names);
+            return Ok(());
+        }
+    }
+    events(client, out, id).await
+}
+
+async fn list(client: &Client, out: &Out) -> CliResult<()> {
+    let list = client.request(&ListTraces {}).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&list, || {
+        let row = |trace: &TraceSummary| {
+            vec![
+                trace.trace.to_string(),
+                words::format_time(Wall(trace.start_us / 1_000)),
+                words::span(Duration::from_micros(trace.duration_us)),
+                trace.spans.to_string(),
+                trace.errors.to_string(),
+                trace.name.clone(),
+            ]
+        };
+        let rows: Vec<_> = list.traces.iter().map(row).collect();
+        table(&["TRACE", "BEGAN", ">TOOK", ">STEPS", ">ERRORS", "REQUEST"], &rows)
+    });
+    note_silent(out, &list.silent, &names);
+    Ok(())
+}
+
+/// Formats the steps of a trace as a tree.
+fn steps(view: &TraceView, names: &NodeNameTable) -> String {
+    let began = view.spans.iter().map(|span| span.start_us).min().unwrap_or_default();
+    let mut depths: BTreeMap<SpanId, usize> = BTreeMap::new();
+    let mut rows = Vec::new();
+    for span in &view.spans {
+        let above = span.parent.and_then(|parent| depths.get(&parent));
+        let depth = above.map_or(0, |depth| depth + 1);
+        depths.insert(span.id, depth);
+        rows.push(vec![
+            format!("{}{}", "  ".repeat(depth), span.name),
+            span.agent.to_string(),
+            names.of(span.node),
+            words::span(Duration::from_micros(span.start_us - began)),
+            words::span(Duration::from_micros(span.duration_us)),
+            span.error.clone().unwrap_or_default(),
+        ]);
+    }
+    table(&["STEP", "AGENT", "NODE", ">AFTER", ">TOOK", "ERROR"], &rows)
+}
+
+fn note_silent(out: &Out, silent: &[NodeId], names: &NodeNameTable) {
+    if !silent.is_empty() {
+        let silent: Vec<_> = silent.iter().map(|node| names.of(*node)).collect();
+        out.note(&format!("steps may be missing: no answer from {}", silent.join(", ")));
+    }
+}
+
+async fn events(client: &Client, out: &Out, correlation: String) -> CliResult<()> {
+    let trace = client.request(&TraceEvents { correlation }).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&trace, || {
+        let lines: Vec<_> = trace.events.iter().map(|event| super::line(event, &names)).collect();
+        if lines.is_empty() {
+            "No trace and no events with this id.".to_owned()
+        } else {
+            lines.join("\n")
+        }
+    });
+    if let (false, true) = (out.json, trace.more) {
+        out.note("more events: search with --correlation and --oldest");
+    }
+    Ok(())
+}

@@ -1,0 +1,166 @@
+//! Configurations of assistants, such as `.mcp.json`: each MCP server that they start becomes an agent.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
+
+use covey_types::{
+    Name,
+    agent::{AgentLimits, AgentSpec, PlacementStrategy, Program, Runtime, Stdio},
+    secret::SecretName,
+};
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::{
+    ImportSource,
+    plan::{ImportNoteKind, ImportNotes, ImportPlan, ImportedAgent, agent_name},
+    variables::Variables,
+};
+use crate::spec::SERVER_START_MS;
+
+/// Configuration of an assistant; the part about MCP servers.
+#[derive(Deserialize)]
+struct AssistantConfiguration {
+    #[serde(default, alias = "mcpServers")]
+    servers: BTreeMap<String, ConfiguredServer>,
+}
+
+/// MCP server in a configuration.
+#[derive(Deserialize)]
+struct ConfiguredServer {
+    #[serde(default)]
+    command: String,
+    #[serde(default)]
+    args: Vec<String>,
+    #[serde(default)]
+    env: BTreeMap<String, String>,
+    cwd: Option<String>,
+    url: Option<String>,
+    #[serde(flatten)]
+    others: BTreeMap<String, Value>,
+}
+
+/// Folders for settings within a project.
+const SETTINGS_FOLDERS: [&str; 2] = [".vscode", ".cursor"];
+/// Beginning of a value that an assistant asks for.
+const INPUT: &str = "${input:";
+
+/// Returns the plan for the configuration of an assistant.
+pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
+    if !source.profiles.is_empty() {
+        return Err("a configuration has no profiles; leave out `--with-profile`".to_owned());
+    }
+    let AssistantConfiguration { servers } =
+        serde_json::from_str(&source.text).map_err(|error| error.to_string())?;
+    if servers.is_empty() {
+        return Err("the file has neither `mcpServers` nor `servers`".to_owned());
+    }
+    let is_project = |folder: &&Path| !SETTINGS_FOLDERS.iter().any(|name| folder.ends_with(name));
+    let project = source.folder.ancestors().find(is_project).unwrap_or(&source.folder);
+    let mut environment = source.environment.clone();
+    environment.insert("workspaceFolder".to_owned(), project.display().to_string());
+    let home = environment.get("HOME").cloned().unwrap_or_default();
+    environment.insert("userHome".to_owned(), home);
+    let mut variables = Variables::new(environment, "")?;
+    let (mut agents, mut notes) = (Vec::new(), ImportNotes::default());
+    for (name, mut server) in servers {
+        if let Some(url) = &server.url {
+            let note = format!("it runs at {url} already; keep its entry in the configuration");
+            notes.add(ImportNoteKind::LeftOut, Some(&name), note);
+            continue;
+        }
+        if has_partial_input(&server) {
+            let note = "state `${input:…}` as the whole value of a variable in `env`, which becomes a \
+                        secret";
+            notes.add(ImportNoteKind::LeftOut, Some(&name), note.to_owned());
+            continue;
+        }
+        for text in server.args.iter_mut().chain([&mut server.command]).chain(&mut server.cwd) {
+            *text = expand(text, &mut variables).map_err(|error| format!("{name}: {error}"))?;
+        }
+        let secrets = take_inputs(&mut server.env, &name, &mut notes)?;
+        for value in server.env.values_mut() {
+            *value = expand(value, &mut variables).map_err(|error| format!("{name}: {error}"))?;
+        }
+        for key in server.others.keys().filter(|key| *key != "type") {
+            let note = format!("{key}: it has no counterpart");
+            notes.add(ImportNoteKind::NotTakenOver, Some(&name), note);
+        }
+        let mut spec = spec(agent_name(source.prefix, &name)?, server, project);
+        if spec.placement.strategy == PlacementStrategy::Pinned {
+            let note = "stays on this computer, where its files are".to_owned();
+            notes.add(ImportNoteKind::Changed, Some(&name), note);
+        }
+        spec.secrets = secrets;
+        spec.check().map_err(|error| format!("{name}: {error}"))?;
+        let (after, taken_over) = (Vec::new(), BTreeSet::new());
+        agents.push(ImportedAgent { service: name, spec, after, ends_first: false, taken_over });
+    }
+    for name in variables.unset() {
+        let note = format!("the variable {name} is not set, and stands for an empty text");
+        notes.add(ImportNoteKind::ToDo, None, note);
+    }
+    let note = "assistants reach the servers by `covey mcp`, in place of their entries in the file";
+    notes.add(ImportNoteKind::Changed, None, note.to_owned());
+    ImportPlan::new(agents, notes)
+}
+
+/// Replaces references such as `${HOME}`, `${PORT:-8000}` and `${env:HOME}`. A `$` alone is no
+/// reference.
+fn expand(text: &str, variables: &mut Variables) -> Result<String, String> {
+    let parts: Vec<String> = text.split("${").map(|part| part.replace('$', "$$")).collect();
+    variables.expand(&parts.join("${").replace("${env:", "${"))
+}
+
+/// Returns `true` if an assistant asks for a part of the command or of a variable. Only the whole value
+/// of a variable can be a secret.
+fn has_partial_input(server: &ConfiguredServer) -> bool {
+    let words = server.args.iter().chain([&server.command]).chain(&server.cwd);
+    let values = server.env.values().filter(|value| !is_input(value));
+    words.chain(values).any(|text| text.contains(INPUT))
+}
+
+/// Returns `true` for a value that an assistant asks for as a whole.
+fn is_input(value: &str) -> bool {
+    let id = value.strip_prefix(INPUT).and_then(|rest| rest.strip_suffix('}'));
+    id.is_some_and(|id| !id.contains('}'))
+}
+
+/// Removes the variables whose values an assistant asks for, and returns them as secrets.
+fn take_inputs(
+    env: &mut BTreeMap<String, String>,
+    server: &str,
+    notes: &mut ImportNotes,
+) -> Result<Vec<SecretName>, String> {
+    let mut secrets = Vec::new();
+    for (name, _) in env.extract_if(.., |_, value| is_input(value)) {
+        let secret =
+            SecretName::new(&name).map_err(|error| format!("{server}: {name}: {error}"))?;
+        let note = format!("`covey secret set {name}`");
+        notes.add(ImportNoteKind::ToDo, Some(server), note);
+        secrets.push(secret);
+    }
+    Ok(secrets)
+}
+
+/// Returns the specification of a server. One with files of this computer stays here.
+fn spec(name: Name, server: ConfiguredServer, project: &Path) -> AgentSpec {
+    let ConfiguredServer { command, args, env, cwd, .. } = server;
+    let is_file =
+        |word: &String| (word.contains('/') || word.contains('.')) && project.join(word).exists();
+    let has_relative =
+        args.iter().chain([&command]).any(|word| !word.starts_with('/') && is_file(word));
+    let folder = cwd.or_else(|| has_relative.then(|| project.display().to_string()));
+    let is_tied = folder.is_some() || args.iter().any(is_file);
+    let command = std::iter::once(command).chain(args).collect();
+    let program = Program { command, env, folder, stdio: Stdio::Mcp, ..Program::default() };
+    let mut spec = AgentSpec::new(name, Runtime::Program(program));
+    spec.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
+    spec.limits.start_ms = SERVER_START_MS;
+    if is_tied {
+        spec.placement.strategy = PlacementStrategy::Pinned;
+    }
+    spec
+}

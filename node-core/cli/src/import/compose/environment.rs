@@ -1,0 +1,100 @@
+//! Environment variables and secrets of services.
+
+use std::{collections::BTreeMap, fs, io::ErrorKind};
+
+use covey_types::secret::SecretName;
+
+use super::{
+    service::{ComposeService, ServiceReader},
+    values::{quoted, text},
+};
+use crate::import::{plan::ImportNoteKind, yaml::Yaml};
+
+/// Folder in which containers of Compose find their secrets.
+const SECRETS: &str = "/run/secrets";
+/// End of the variables that name the file of a secret, by convention of many images.
+const FILE_SUFFIX: &str = "_FILE";
+
+impl ServiceReader<'_> {
+    /// Reads `env_file` and `environment`, which takes precedence.
+    pub(super) fn environment(
+        &mut self,
+        service: &str,
+        value: &Yaml,
+    ) -> Result<BTreeMap<String, String>, String> {
+        let mut variables = BTreeMap::new();
+        for file in value.get("env_file").into_iter().flat_map(Yaml::items) {
+            let path = self.folder.join(text(file.get("path").unwrap_or(file))?);
+            if file.get("format").is_some() {
+                let reason = "the file is read like `.env`, with its variables replaced";
+                self.refuse(service, "env_file.format", reason);
+            }
+            let is_optional = file.get("required").and_then(Yaml::text) == Some("false");
+            match fs::read_to_string(&path) {
+                Ok(text) => variables.extend(self.variables.read_file(&text)?),
+                Err(error) if is_optional && error.kind() == ErrorKind::NotFound => {}
+                Err(error) => return Err(format!("cannot read {}: {error}", path.display())),
+            }
+        }
+        let Some(stated) = value.get("environment") else { return Ok(variables) };
+        let mut pairs: Vec<(&str, Option<&str>)> =
+            stated.pairs().iter().map(|(name, value)| (name.as_str(), value.text())).collect();
+        if let Yaml::List(entries) = stated {
+            for entry in entries.iter() {
+                let entry = text(entry)?;
+                let pair = entry.split_once('=').map(|(name, value)| (name, Some(value)));
+                pairs.push(pair.unwrap_or((entry, None)));
+            }
+        }
+        for (name, value) in pairs {
+            // A name alone passes the variable on.
+            match value.or_else(|| self.variables.get(name)) {
+                Some(value) => {
+                    variables.insert(name.to_owned(), value.to_owned());
+                }
+                None => self.refuse(service, &format!("environment {name}"), "it has no value"),
+            }
+        }
+        Ok(variables)
+    }
+
+    /// Reads `secrets`. Agents get secrets as environment variables, in place of the variables that
+    /// name their files.
+    pub(super) fn secrets(
+        &mut self,
+        service: &mut ComposeService,
+        value: &Yaml,
+    ) -> Result<(), String> {
+        for entry in value.get("secrets").into_iter().flat_map(Yaml::items) {
+            let source = text(entry.get("source").unwrap_or(entry))?;
+            let target = entry.get("target").and_then(Yaml::text).unwrap_or(source);
+            let path = if target.starts_with('/') {
+                target.to_owned()
+            } else {
+                format!("{SECRETS}/{target}")
+            };
+            let env = &mut service.container.env;
+            let of_file = env.iter().filter(|(_, value)| **value == path);
+            let variables = of_file.filter_map(|(name, _)| name.strip_suffix(FILE_SUFFIX));
+            let variables: Vec<String> = variables.map(str::to_owned).collect();
+            if variables.is_empty() {
+                let reason = "agents get secrets as environment variables, not as files";
+                self.refuse(&service.name, &format!("secret {source}"), reason);
+            }
+            let defined = self.root.get("secrets").and_then(|secrets| secrets.get(source));
+            let file = defined.and_then(|secret| secret.get("file")).and_then(Yaml::text);
+            let input = file.map(|file| format!(" < {}", quoted(file))).unwrap_or_default();
+            for variable in variables {
+                let secret =
+                    SecretName::new(&variable).map_err(|error| format!("{variable}: {error}"))?;
+                let replaced = format!("{variable}{FILE_SUFFIX}");
+                env.remove(&replaced);
+                let note =
+                    format!("`covey secret set {secret}{input}`: the secret replaces {replaced}");
+                self.notes.add(ImportNoteKind::ToDo, Some(&service.name), note);
+                service.spec.secrets.push(secret);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,331 @@
+//! Services of a compose file, with the values for their agents.
+
+use std::{collections::BTreeSet, path::Path};
+
+use covey_types::{
+    Name,
+    agent::{
+        AgentLimits, AgentSpec, Container, OnLoss, Placement, PlacementStrategy, RestartPolicy,
+        RestartRule, Runtime,
+    },
+};
+
+use super::{
+    health::{self, ServiceHealth},
+    hosts, keys,
+    ports::{self, ServicePort},
+    values::{mebibytes, parsed, quoted, text, texts, words},
+};
+use crate::import::{
+    plan::{ImportNoteKind, ImportNotes, agent_name},
+    variables::Variables,
+    yaml::Yaml,
+};
+
+/// Service that becomes an agent.
+#[derive(Debug)]
+pub(super) struct ComposeService {
+    pub(super) name: String,
+    /// Names under which other services know it.
+    pub(super) hosts: Vec<String>,
+    /// Specification; runtime, ports and dependencies follow once all services are known.
+    pub(super) spec: AgentSpec,
+    pub(super) container: Container,
+    pub(super) ports: Vec<ServicePort>,
+    pub(super) health: Option<ServiceHealth>,
+    pub(super) depends_on: Vec<ServiceDependency>,
+    pub(super) taken_over: BTreeSet<String>,
+}
+
+/// Entry of `depends_on`.
+#[derive(Debug)]
+pub(super) struct ServiceDependency {
+    pub(super) on: String,
+    pub(super) loss: OnLoss,
+    /// `true` if the other service has to end successfully.
+    pub(super) ends: bool,
+}
+
+/// Reader of services, with the context of their file.
+#[derive(Debug)]
+pub(super) struct ServiceReader<'f> {
+    pub(super) folder: &'f Path,
+    /// Name of the project in Compose.
+    pub(super) project: &'f str,
+    pub(super) prefix: Option<&'f Name>,
+    pub(super) root: &'f Yaml,
+    pub(super) variables: &'f mut Variables,
+    pub(super) notes: &'f mut ImportNotes,
+}
+
+impl ServiceDependency {
+    /// Creates a dependency that determines the order of the start alone.
+    fn on(on: String) -> Self {
+        Self { on, loss: OnLoss::Ignore, ends: false }
+    }
+}
+
+impl ServiceReader<'_> {
+    /// Reads a service; `None` if no agent can do its work.
+    pub(super) fn service(
+        &mut self,
+        name: &str,
+        value: &Yaml,
+    ) -> Result<Option<ComposeService>, String> {
+        if value.get("extends").is_some() {
+            let note = "extends another service; import the output of `docker compose config`, which \
+                        contains both";
+            self.notes.add(ImportNoteKind::LeftOut, Some(name), note.to_owned());
+            return Ok(None);
+        }
+        let agent = agent_name(self.prefix, name)?;
+        if !agent.as_str().ends_with(name) {
+            let note = format!("the name of the agent is {agent}");
+            self.notes.add(ImportNoteKind::Changed, Some(name), note);
+        }
+        let mut spec = AgentSpec::new(agent, Runtime::Container(Container::default()));
+        spec.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
+        spec.restart.policy = RestartPolicy::Transient;
+        let mut service = ComposeService {
+            name: name.to_owned(),
+            hosts: hosts::names_of(self.root, name, value),
+            spec,
+            container: Container::default(),
+            ports: Vec::new(),
+            health: None,
+            depends_on: Vec::new(),
+            taken_over: BTreeSet::new(),
+        };
+        for (key, value) in value.pairs() {
+            let is_taken = self.key(&mut service, key, value);
+            if is_taken.map_err(|error| format!("{name}: {key}: {error}"))? {
+                service.taken_over.insert(key.clone());
+            }
+        }
+        for (on, _) in hosts::links(value) {
+            if !service.depends_on.iter().any(|needs| needs.on == on) {
+                service.depends_on.push(ServiceDependency::on(on.to_owned()));
+            }
+        }
+        let of_service = |error: String| format!("{name}: {error}");
+        service.container.env = self.environment(name, value).map_err(of_service)?;
+        self.secrets(&mut service, value).map_err(of_service)?;
+        if value.get("build").is_some() {
+            let image = &mut service.container.image;
+            if image.is_empty() {
+                // The name that Compose gives to the image.
+                *image = format!("{}-{name}", self.project);
+            }
+            let word = quoted(name);
+            let note = format!("`docker compose build {word}`: agents do not build {image}");
+            self.notes.add(ImportNoteKind::ToDo, Some(name), note);
+        }
+        let swarm_restart = value.get("deploy").and_then(|deploy| deploy.get("restart_policy"));
+        if value.get("restart").or(swarm_restart).is_none() {
+            let note = "restart: agents restart after a failure, unless the file states `no`";
+            self.notes.add(ImportNoteKind::Changed, Some(name), note.to_owned());
+        }
+        Ok(Some(service))
+    }
+
+    /// Reads the value of a key; returns `false` if agents have no counterpart.
+    fn key(
+        &mut self,
+        service: &mut ComposeService,
+        key: &str,
+        value: &Yaml,
+    ) -> Result<bool, String> {
+        let (spec, container) = (&mut service.spec, &mut service.container);
+        match key {
+            "image" => container.image = text(value)?.to_owned(),
+            "command" | "entrypoint" => {
+                let words = words(value)?;
+                if words.is_empty() {
+                    // `docker compose config` writes `null` for the one of the image.
+                    if !matches!(value, Yaml::Null) {
+                        self.refuse(&service.name, key, "agents keep the one of the image");
+                    }
+                    return Ok(false);
+                }
+                if key == "command" {
+                    container.command = words;
+                } else {
+                    container.entrypoint = words;
+                }
+            }
+            "user" => container.user = stated(value)?,
+            "working_dir" => container.folder = stated(value)?,
+            "restart" => restart(&mut spec.restart, text(value)?)?,
+            "scale" => spec.replicas = parsed(value)?,
+            "mem_limit" => spec.limits.memory_mib = memory_limit(value)?,
+            "mem_reservation" => spec.placement.free_memory_mib = mebibytes(value)?,
+            "platform" => platform(&mut spec.placement, text(value)?),
+            "deploy" => self.deploy(service, value)?,
+            "ports" | "expose" => {
+                for entry in value.items() {
+                    self.port(service, key, entry)?;
+                }
+            }
+            "volumes" => {
+                for entry in value.items() {
+                    container.volumes.extend(self.volume(&service.name, entry)?);
+                }
+                if !container.volumes.is_empty() {
+                    spec.placement.strategy = PlacementStrategy::Pinned;
+                    let note = "stays on this computer, where its volumes are";
+                    self.notes.add(ImportNoteKind::Changed, Some(&service.name), note.to_owned());
+                }
+            }
+            "depends_on" => service.depends_on = dependencies(value)?,
+            "healthcheck" => return self.healthcheck(service, value),
+            // Read apart from the other keys.
+            "environment" | "env_file" | "links" | "profiles" | "secrets" => {}
+            "build" => return Ok(false),
+            // Compose ignores extensions, too.
+            key if key.starts_with("x-") => return Ok(false),
+            key => {
+                self.refuse(&service.name, key, keys::reason(key));
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn healthcheck(&mut self, service: &mut ComposeService, value: &Yaml) -> Result<bool, String> {
+        service.health = health::read(value)?;
+        let name = &service.name;
+        if service.health.is_none() {
+            self.refuse(name, "healthcheck", "the check is a connection to each port");
+            return Ok(false);
+        }
+        for (key, reason) in [
+            ("timeout", "a check may take as long as its interval"),
+            ("start_interval", "starting agents are checked all the time"),
+        ] {
+            if value.get(key).is_some() {
+                self.refuse(name, &format!("healthcheck.{key}"), reason);
+            }
+        }
+        Ok(true)
+    }
+
+    fn port(
+        &mut self,
+        service: &mut ComposeService,
+        key: &str,
+        value: &Yaml,
+    ) -> Result<(), String> {
+        let Some(ports) = ports::read(value)? else {
+            self.refuse(&service.name, key, "agents have no UDP ports");
+            return Ok(());
+        };
+        let is_local = |address: &&str| matches!(*address, "127.0.0.1" | "::1" | "[::1]");
+        if let Some(address) = ports::address(value).filter(|address| !is_local(address)) {
+            let reason = "ports of agents open on 127.0.0.1 of each computer";
+            self.refuse(&service.name, &format!("{key} at {address}"), reason);
+        }
+        for mut port in ports {
+            port.is_shared = key == "expose";
+            match service.ports.iter_mut().find(|known| known.number == port.number) {
+                Some(known) => known.is_shared |= port.is_shared,
+                None => service.ports.push(port),
+            }
+        }
+        Ok(())
+    }
+
+    fn deploy(&mut self, service: &mut ComposeService, value: &Yaml) -> Result<(), String> {
+        let (name, spec) = (&service.name, &mut service.spec);
+        for (key, value) in value.pairs() {
+            match key.as_str() {
+                "replicas" => spec.replicas = parsed(value)?,
+                "restart_policy" | "resources" => {}
+                key => self.refuse(name, &format!("deploy.{key}"), "it is for Docker Swarm"),
+            }
+        }
+        for (key, value) in value.get("restart_policy").into_iter().flat_map(Yaml::pairs) {
+            match key.as_str() {
+                "condition" => restart(&mut spec.restart, text(value)?)?,
+                key => {
+                    let reason = "agents restart after a growing delay";
+                    self.refuse(name, &format!("deploy.restart_policy.{key}"), reason);
+                }
+            }
+        }
+        for (part, values) in value.get("resources").into_iter().flat_map(Yaml::pairs) {
+            for (key, value) in values.pairs() {
+                match (part.as_str(), key.as_str()) {
+                    ("limits", "memory") => spec.limits.memory_mib = memory_limit(value)?,
+                    ("reservations", "memory") => {
+                        spec.placement.free_memory_mib = mebibytes(value)?;
+                    }
+                    _ => {
+                        let key = format!("deploy.resources.{part}.{key}");
+                        self.refuse(name, &key, "agents have limits of memory alone");
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes a key without a counterpart.
+    pub(super) fn refuse(&mut self, service: &str, key: &str, reason: &str) {
+        let note = format!("{key}: {reason}");
+        self.notes.add(ImportNoteKind::NotTakenOver, Some(service), note);
+    }
+}
+
+/// Returns a text; an empty one, as of a variable without a value, stands for that of the image.
+fn stated(value: &Yaml) -> Result<Option<String>, String> {
+    Ok(Some(text(value)?.to_owned()).filter(|text| !text.is_empty()))
+}
+
+/// Reads a limit of memory; zero is none.
+fn memory_limit(value: &Yaml) -> Result<u32, String> {
+    Ok(match mebibytes(value)? {
+        0 => AgentLimits::MAX_MEMORY_MIB,
+        mib => mib,
+    })
+}
+
+/// Reads the restart policy of Compose or Docker Swarm.
+fn restart(rule: &mut RestartRule, text: &str) -> Result<(), String> {
+    let (policy, most) = text.split_once(':').unwrap_or((text, ""));
+    rule.policy = match policy {
+        "always" | "unless-stopped" | "any" => RestartPolicy::Permanent,
+        "on-failure" => RestartPolicy::Transient,
+        "no" | "none" | "false" => RestartPolicy::Temporary,
+        _ => return Err(format!("{text:?} is no restart policy")),
+    };
+    if let Ok(most) = most.parse() {
+        rule.max_restarts = most;
+    }
+    Ok(())
+}
+
+/// Reads the platform of an image, such as `linux/arm64`.
+fn platform(placement: &mut Placement, text: &str) {
+    let mut parts = text.split('/');
+    placement.os.extend(parts.next().map(str::to_owned));
+    placement.arch.extend(parts.next().map(|arch| match arch {
+        "amd64" => "x86_64".to_owned(),
+        "arm64" => "aarch64".to_owned(),
+        other => other.to_owned(),
+    }));
+}
+
+/// Reads `depends_on`: a list of services, or a mapping with conditions.
+fn dependencies(value: &Yaml) -> Result<Vec<ServiceDependency>, String> {
+    if let Yaml::Map(pairs) = value {
+        let entry = |(on, details): &(String, Yaml)| {
+            let stated = |key| details.get(key).and_then(Yaml::text);
+            let loss =
+                if stated("restart") == Some("true") { OnLoss::Restart } else { OnLoss::Ignore };
+            let ends = stated("condition") == Some("service_completed_successfully");
+            ServiceDependency { on: on.clone(), loss, ends }
+        };
+        return Ok(pairs.iter().map(entry).collect());
+    }
+    Ok(texts(value)?.into_iter().map(ServiceDependency::on).collect())
+}

@@ -1,0 +1,71 @@
+//! Procfiles: each line becomes an agent that runs a command of the shell.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use covey_types::agent::{AgentLimits, AgentSpec, Port, Program, RestartPolicy, Runtime};
+
+use super::{
+    ImportSource,
+    plan::{ImportNoteKind, ImportNotes, ImportPlan, ImportedAgent, agent_name},
+    variables::Variables,
+};
+use crate::spec::SERVER_START_MS;
+
+/// Process that serves HTTP at the port `PORT`.
+const WEB: &str = "web";
+/// Process that ends before the start of all others.
+const RELEASE: &str = "release";
+
+/// Returns the plan for a Procfile.
+pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
+    if !source.profiles.is_empty() {
+        return Err("a Procfile has no profiles; leave out `--with-profile`".to_owned());
+    }
+    let mut variables = Variables::new(source.environment.clone(), "")?;
+    let env = variables.read_file(&source.dot_env).map_err(|error| format!(".env: {error}"))?;
+    let env: BTreeMap<String, String> = env.into_iter().collect();
+    let folder = source.folder.display().to_string();
+    let mut notes = ImportNotes::default();
+    let note = format!("the agents work in {folder}; a computer without this folder runs none");
+    notes.add(ImportNoteKind::Changed, None, note);
+    let mut agents = Vec::new();
+    for (line, number) in source.text.lines().zip(1..) {
+        if line.trim().is_empty() || line.starts_with('#') {
+            continue;
+        }
+        let entry = line.split_once(':').filter(|(_, command)| !command.trim().is_empty());
+        let (name, command) =
+            entry.ok_or_else(|| format!("line {number}: expected `name: command`"))?;
+        let name = name.trim();
+        let mut env = env.clone();
+        if name == WEB && env.remove("PORT").is_some() {
+            let note = "PORT is chosen at each start, in place of the one in `.env`";
+            notes.add(ImportNoteKind::Changed, Some(name), note.to_owned());
+        }
+        let command = ["sh", "-c", command.trim()].map(str::to_owned).to_vec();
+        let program = Program { command, env, folder: Some(folder.clone()), ..Program::default() };
+        let agent = agent_name(source.prefix, name)?;
+        let mut spec = AgentSpec::new(agent, Runtime::Program(program));
+        spec.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
+        if name == WEB {
+            spec.ports.push(Port::default());
+            spec.limits.start_ms = SERVER_START_MS;
+        }
+        if name == RELEASE {
+            spec.restart.policy = RestartPolicy::Transient;
+        }
+        spec.check().map_err(|error| format!("line {number}: {error}"))?;
+        agents.push(ImportedAgent {
+            service: name.to_owned(),
+            spec,
+            after: Vec::new(),
+            ends_first: name == RELEASE,
+            taken_over: BTreeSet::new(),
+        });
+    }
+    let release = agents.iter().find(|agent| agent.ends_first).map(|agent| agent.spec.name.clone());
+    for agent in agents.iter_mut().filter(|agent| !agent.ends_first) {
+        agent.after.extend(release.clone());
+    }
+    ImportPlan::new(agents, notes)
+}

@@ -1,0 +1,26 @@
+//! Model servers that run on this computer already.
+
+use std::collections::BTreeSet;
+
+use covey_node::control::{ListModels, ModelOffer};
+
+use super::plan::{ImportNotes, ImportPlan, ImportedAgent};
+use crate::{CliError, CliResult, client::Client};
+
+/// Reason why there is nothing to share.
+pub(super) const NONE: &str = "no further model server answers on this computer; one that has \
+    started is found within seconds, and `docs/models.md` tells how to share a server at another port";
+
+/// Returns the agents that share the servers of this computer.
+pub(super) async fn plan(client: &Client) -> CliResult<ImportPlan> {
+    let agent = |ModelOffer { software, spec, .. }: ModelOffer| ImportedAgent {
+        service: software,
+        spec,
+        after: Vec::new(),
+        ends_first: false,
+        taken_over: BTreeSet::new(),
+    };
+    let offers = client.request(&ListModels {}).await?.offers;
+    let agents = offers.into_iter().map(agent).collect();
+    ImportPlan::new(agents, ImportNotes::default()).map_err(CliError::Failed)
+}

@@ -1,0 +1,223 @@
+//! Plans of files in the form in which projects write them, and errors in such files.
+
+use std::{collections::BTreeMap, env, fs, path::Path};
+
+use clap::Parser as _;
+use covey_types::agent::{AgentLimits, Runtime};
+use serde_json::json;
+
+use super::{plan::ImportPlan, read, variables::Variables, yaml::Yaml};
+use crate::args::{Covey, Verb};
+
+/// Folders with a file to import, further arguments, and the plan in `plan.txt`.
+const FILES: [(&str, &str, &[&str]); 12] = [
+    ("shop", "compose.yaml", &[]),
+    ("blog", "docker-compose.yml", &[]),
+    ("monitoring", "compose.yaml", &["--with-profile", "alerts"]),
+    ("notes", "compose.yaml", &[]),
+    ("queue", "compose.yaml", &[]),
+    ("photos", "compose.yaml", &[]),
+    ("workflows", "compose.yaml", &[]),
+    ("cloud", "docker-compose.yml", &[]),
+    ("forge", "compose.yaml", &[]),
+    ("media", "docker-compose.yml", &["--with-profile", "remote"]),
+    ("site", "Procfile", &["--prefix", "lab"]),
+    ("assistant", ".vscode/mcp.json", &[]),
+];
+
+/// With the variable `COVEY_WRITE_PLANS`, the test writes the plans instead of comparing them.
+#[test]
+fn plan_states_every_difference_from_the_file() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/import/tests");
+    for (name, file, options) in FILES {
+        let folder = root.join(name).canonicalize().unwrap();
+        let folder = folder.to_str().unwrap();
+
+        let plan = plan(&format!("{folder}/{file}"), options).unwrap();
+
+        if file.ends_with("ml") {
+            assert_complete(&plan, &format!("{folder}/{file}"));
+        }
+        let (text, expected) =
+            (plan.text().replace(folder, "FOLDER") + "\n", format!("{folder}/plan.txt"));
+        if env::var_os("COVEY_WRITE_PLANS").is_some() {
+            fs::write(&expected, &text).unwrap();
+        }
+        assert_eq!(text, fs::read_to_string(&expected).unwrap(), "{name}");
+    }
+}
+
+/// Checks that the plan takes over or names every key of its services.
+fn assert_complete(plan: &ImportPlan, file: &str) {
+    let text = fs::read_to_string(file).unwrap();
+    let root = Yaml::read(&text, |text| Ok(text.to_owned())).unwrap();
+    let notes = serde_json::to_value(&plan.notes).unwrap();
+    for agent in &plan.agents {
+        let service = root.get("services").and_then(|all| all.get(&agent.service)).unwrap();
+        for (key, _) in service.pairs() {
+            let is_named = notes.as_array().unwrap().iter().any(|note| {
+                let services = note["services"].as_array().unwrap();
+                services.contains(&json!(agent.service))
+                    && note["text"].as_str().unwrap().contains(key.as_str())
+            });
+            assert!(is_named || agent.taken_over.contains(key), "{file}: {}: {key}", agent.service);
+        }
+    }
+}
+
+#[test]
+fn file_that_cannot_be_imported_is_refused_with_the_place_of_the_mistake() {
+    let folder = tempfile::tempdir().unwrap();
+    for (text, error) in [
+        ("services:\n  web:\n    image: a\n    image: b\n", "line 4: the key image"),
+        ("services:\n  web: &web\n    labels: *web\n", "line 3: a value contains itself"),
+        ("services: {}\n---\nservices: {}\n", "line 3: a second document"),
+        ("services:\n  web:\n    image: ${TAG:?set it}\n", "line 3: the variable TAG is required"),
+        ("services:\n  web:\n    image: a\n    ports: [http]\n", "web: ports: \"http\" is no port"),
+        ("volumes: {}\n", "the file has no `services`"),
+        (
+            "services:\n  a: { image: x, depends_on: [b] }\n  b: { image: x, depends_on: [a] }\n",
+            "circular dependency among a, b",
+        ),
+    ] {
+        let file = folder.path().join("compose.yaml");
+        fs::write(&file, text).unwrap();
+
+        let refused = plan(file.to_str().unwrap(), &[]).unwrap_err();
+
+        assert!(refused.contains(error), "{refused}");
+    }
+}
+
+#[test]
+fn details_without_a_counterpart_are_in_the_plan() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("compose.yaml");
+    let text = r#"
+services:
+  web:
+    image: nginx:1
+    env_file: [{ path: web.env, format: raw }]
+    ports: ["10.0.0.1:8080:80", "127.0.0.1:8081:81"]
+"#;
+    fs::write(&file, text).unwrap();
+    fs::write(folder.path().join("web.env"), "TZ=UTC\n").unwrap();
+
+    let plan = plan(file.to_str().unwrap(), &[]).unwrap().text();
+
+    assert!(plan.contains("ports at 10.0.0.1: "), "{plan}");
+    assert!(plan.contains("env_file.format: "), "{plan}");
+    assert!(!plan.contains("at 127.0.0.1:"), "{plan}");
+}
+
+#[test]
+fn values_mean_the_same_in_the_agent() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("compose.yaml");
+    let text = r#"
+services:
+  web:
+    image: nginx:1
+    user: "1000"
+    working_dir: /srv
+    mem_limit: 0
+    volumes: ["data:/data"]
+  db:
+    image: postgres:16
+    container_name: ${DB_CONTAINER:-}
+    working_dir: ${DB_FOLDER:-}
+    expose: ["5432"]
+volumes:
+  data:
+    external:
+      name: library
+"#;
+    fs::write(&file, text).unwrap();
+
+    let plan = plan(file.to_str().unwrap(), &[]).unwrap();
+
+    let spec = &plan.agents[0].spec;
+    assert_eq!(spec.limits.memory_mib, AgentLimits::MAX_MEMORY_MIB, "no limit");
+    let Runtime::Container(container) = &spec.runtime else { panic!("{spec:?}") };
+    assert_eq!(container.volumes, ["library:/data"]);
+    assert_eq!(container.user.as_deref(), Some("1000"));
+    assert_eq!(container.folder.as_deref(), Some("/srv"));
+    assert_eq!(plan.agents.len(), 2, "empty texts are those of the image");
+}
+
+/// People copy the commands of a plan.
+#[test]
+fn text_of_the_file_adds_no_command_and_no_line_to_the_plan() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("compose.yaml");
+    let text = r#"
+services:
+  db:
+    image: postgres:16
+    secrets: [key]
+    environment:
+      KEY_FILE: /run/secrets/key
+    "x\nTaken over": 1
+secrets:
+  key:
+    file: a; reboot
+"#;
+    fs::write(&file, text).unwrap();
+
+    let plan = plan(file.to_str().unwrap(), &[]).unwrap().text();
+
+    assert!(plan.contains("`covey secret set KEY < 'a; reboot'`"), "{plan}");
+    assert!(!plan.contains("\nTaken over: unknown key"), "{plan}");
+}
+
+#[test]
+fn references_follow_the_rules_of_compose() {
+    let environment = BTreeMap::from([("SET".to_owned(), "a".to_owned())]);
+    let file = "# comment\nexport QUOTED=\"x $SET\\n\\$\" # more\nSET=b\nEMPTY=\nRAW='$SET'\n";
+    let mut variables = Variables::new(environment, file).unwrap();
+
+    for (text, expanded) in [
+        ("$SET-${SET}$$SET", "a-a$SET"),
+        ("${QUOTED}", "x a\n$"),
+        ("$RAW", "$SET"),
+        ("${EMPTY:-d}${EMPTY-d}${UNSET-d}", "dd"),
+        ("${UNSET:-${SET}/x}", "a/x"),
+        ("${SET:+yes}${EMPTY:+no}${EMPTY+yes}", "yesyes"),
+    ] {
+        assert_eq!(variables.expand(text).as_deref(), Ok(expanded), "{text}");
+    }
+    assert_eq!(variables.unset().count(), 0);
+    assert_eq!(variables.expand("<$UNSET>").as_deref(), Ok("<>"));
+    assert_eq!(variables.unset().collect::<Vec<_>>(), ["UNSET"]);
+    for text in ["$5", "${SET", "${SET!}", "${EMPTY:?gone}"] {
+        assert!(variables.expand(text).is_err(), "{text}");
+    }
+}
+
+#[test]
+fn lines_that_repeat_the_last_one_are_refused_before_they_fill_the_memory() {
+    let lines = (1..60).map(|line| format!("V{line}=$V{0}$V{0}\n", line - 1));
+    let file = format!("V0=xx\n{}", lines.collect::<String>());
+
+    let refused = Variables::new(BTreeMap::new(), &file).unwrap_err();
+
+    assert!(refused.contains("more than"), "{refused}");
+}
+
+#[test]
+fn own_keys_take_precedence_over_merged_ones() {
+    let text = "a: &a { x: 1, y: 1 }\nb: &b { y: 2, z: 2 }\nc: { <<: [*a, *b], x: 3 }\n";
+    let root = Yaml::read(text, |text| Ok(text.to_owned())).unwrap();
+
+    let merged = root.get("c").unwrap().pairs();
+
+    let merged: Vec<_> = merged.iter().map(|(key, value)| (&**key, value.text())).collect();
+    assert_eq!(merged, [("x", Some("3")), ("y", Some("1")), ("z", Some("2"))]);
+}
+
+/// The plan for a file, without variables of the environment.
+fn plan(file: &str, options: &[&str]) -> Result<ImportPlan, String> {
+    let line = ["covey", "import", file].into_iter().chain(options.iter().copied());
+    let Verb::Import(args) = Covey::parse_from(line).verb else { panic!("no import") };
+    read(args.file.as_ref().unwrap(), &args, BTreeMap::new())
+}

@@ -1,0 +1,191 @@
+//! YAML documents: anchors, merge keys, and variables in their values.
+
+use std::{collections::BTreeMap, rc::Rc};
+
+use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
+use serde_json::Value;
+
+/// Maximum nesting: each level takes space on the stack, and compose files have about eight.
+const MAX_DEPTH: usize = 64;
+
+/// Value of a YAML document. Scalars keep their text, since the reader of a field knows its type.
+/// Aliases share the value of their anchor.
+#[derive(Clone, Debug)]
+pub(crate) enum Yaml {
+    Null,
+    /// Text without quotes, which may be a number.
+    Scalar(String),
+    /// Text in quotes, or over several lines.
+    Quoted(String),
+    List(Rc<[Self]>),
+    /// Keys and values, in the order of the file.
+    Map(Rc<[(String, Self)]>),
+}
+
+impl Yaml {
+    /// Reads the only document of `text`; `expand` replaces the variables in a value.
+    pub(crate) fn read(
+        text: &str,
+        expand: impl FnMut(&str) -> Result<String, String>,
+    ) -> Result<Self, String> {
+        let parser = Parser::new_from_str(text);
+        let mut reader = YamlReader { parser, anchors: BTreeMap::new(), expand };
+        let mut root = None;
+        loop {
+            let (event, line) = reader.next_event()?;
+            match event {
+                Event::StreamEnd => return Ok(root.unwrap_or(Self::Null)),
+                Event::Nothing
+                | Event::StreamStart
+                | Event::DocumentStart(_)
+                | Event::DocumentEnd => {}
+                Event::Alias(_)
+                | Event::Scalar(..)
+                | Event::SequenceStart(..)
+                | Event::SequenceEnd
+                | Event::MappingStart(..)
+                | Event::MappingEnd => {
+                    if root.is_some() {
+                        let text = "a second document begins; import each from a file of its own";
+                        return Err(format!("line {line}: {text}"));
+                    }
+                    root = Some(reader.value(event, line, 0)?);
+                }
+            }
+        }
+    }
+
+    /// Returns the value of a key; `None` without the key.
+    pub(super) fn get(&self, key: &str) -> Option<&Self> {
+        self.pairs().iter().find(|(name, _)| name == key).map(|(_, value)| value)
+    }
+
+    /// Returns the text of a scalar.
+    pub(super) fn text(&self) -> Option<&str> {
+        if let Self::Scalar(text) | Self::Quoted(text) = self { Some(text) } else { None }
+    }
+
+    /// Returns keys and values; an empty slice for values other than mappings.
+    pub(super) fn pairs(&self) -> &[(String, Self)] {
+        if let Self::Map(pairs) = self { pairs } else { &[] }
+    }
+
+    /// Returns the elements of a list; a single value counts as a list of one.
+    pub(super) fn items(&self) -> &[Self] {
+        match self {
+            Self::Null => &[],
+            Self::List(items) => items,
+            Self::Scalar(_) | Self::Quoted(_) | Self::Map(_) => std::slice::from_ref(self),
+        }
+    }
+
+    /// Returns the value as JSON.
+    pub(crate) fn to_json(&self) -> Value {
+        match self {
+            Self::Null => Value::Null,
+            Self::Scalar(text) => {
+                let typed = serde_json::from_str(text).ok();
+                let is_scalar = |value: &Value| value.is_number() || value.is_boolean();
+                typed.filter(is_scalar).unwrap_or_else(|| text.as_str().into())
+            }
+            Self::Quoted(text) => text.as_str().into(),
+            Self::List(items) => items.iter().map(Self::to_json).collect(),
+            Self::Map(pairs) => pairs.iter().map(|(key, it)| (key.clone(), it.to_json())).collect(),
+        }
+    }
+}
+
+struct YamlReader<'t, F> {
+    parser: Parser<'t, StrInput<'t>>,
+    /// Finished values by the number of their anchor.
+    anchors: BTreeMap<usize, Yaml>,
+    expand: F,
+}
+
+impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
+    /// Returns the next event and its line.
+    fn next_event(&mut self) -> Result<(Event<'t>, usize), String> {
+        match self.parser.next_event() {
+            Some(Ok((event, span))) => Ok((event, span.start.line())),
+            Some(Err(error)) => Err(format!("line {}: {}", error.marker().line(), error.info())),
+            None => Err("the file ends too early".to_owned()),
+        }
+    }
+
+    fn value(&mut self, event: Event<'t>, line: usize, depth: usize) -> Result<Yaml, String> {
+        if depth > MAX_DEPTH {
+            return Err(format!("line {line}: values are nested more than {MAX_DEPTH} times"));
+        }
+        let (anchor, value) = match event {
+            Event::Alias(anchor) => {
+                let value = self.anchors.get(&anchor).cloned();
+                return value.ok_or_else(|| format!("line {line}: a value contains itself"));
+            }
+            Event::Scalar(text, style, anchor, _) => {
+                let is_null = style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null");
+                let expanded =
+                    (self.expand)(&text).map_err(|error| format!("line {line}: {error}"));
+                let value = match expanded? {
+                    _ if is_null => Yaml::Null,
+                    text if style == ScalarStyle::Plain => Yaml::Scalar(text),
+                    text => Yaml::Quoted(text),
+                };
+                (anchor, value)
+            }
+            Event::SequenceStart(anchor, _) => (anchor, self.list(depth)?),
+            Event::MappingStart(anchor, _) => (anchor, self.map(depth)?),
+            Event::Nothing
+            | Event::StreamStart
+            | Event::StreamEnd
+            | Event::DocumentStart(_)
+            | Event::DocumentEnd
+            | Event::SequenceEnd
+            | Event::MappingEnd => return Err(format!("line {line}: expected a value")),
+        };
+        if anchor > 0 {
+            self.anchors.insert(anchor, value.clone());
+        }
+        Ok(value)
+    }
+
+    fn list(&mut self, depth: usize) -> Result<Yaml, String> {
+        let mut items = Vec::new();
+        loop {
+            let (event, line) = self.next_event()?;
+            if event == Event::SequenceEnd {
+                return Ok(Yaml::List(items.into()));
+            }
+            items.push(self.value(event, line, depth + 1)?);
+        }
+    }
+
+    /// Reads a mapping. Its own keys take precedence over those of the merge keys `<<`.
+    fn map(&mut self, depth: usize) -> Result<Yaml, String> {
+        let mut pairs: Vec<(String, Yaml)> = Vec::new();
+        let mut merged: Vec<Yaml> = Vec::new();
+        loop {
+            let (event, line) = self.next_event()?;
+            if event == Event::MappingEnd {
+                break;
+            }
+            let Event::Scalar(key, ..) = event else {
+                return Err(format!("line {line}: a key has to be text"));
+            };
+            let (event, line) = self.next_event()?;
+            let value = self.value(event, line, depth + 1)?;
+            if key == "<<" {
+                merged.extend_from_slice(value.items());
+            } else if pairs.iter().any(|(name, _)| *name == key) {
+                return Err(format!("line {line}: the key {key} stands here a second time"));
+            } else {
+                pairs.push((key.into_owned(), value));
+            }
+        }
+        for (key, value) in merged.iter().flat_map(Yaml::pairs) {
+            if !pairs.iter().any(|(name, _)| name == key) {
+                pairs.push((key.clone(), value.clone()));
+            }
+        }
+        Ok(Yaml::Map(pairs.into()))
+    }
+}

@@ -1,0 +1,243 @@
+//! Implements `covey run`, `covey map` and `covey job`.
+
+pub(super) mod files;
+mod map;
+mod replacement;
+mod socket;
+mod workflow;
+
+use std::{env, pin::pin, time::Duration};
+
+use covey_node::control::{CancelTasks, GetJob, ListJobs, ListNodes, RunJobs};
+use covey_state::balancer::{JobView, TaskPhase};
+use covey_types::job::JobSpec;
+use tokio::time::sleep;
+
+use super::{
+    CliError, CliResult,
+    args::{JobArgs, JobVerb, RunArgs},
+    client::Client,
+    find, node,
+    out::{Out, table},
+    schedule, task,
+    words::{self, NodeNameTable},
+};
+use socket::{JobMessage, JobSocket};
+
+pub(super) use map::run as map;
+
+/// Exit code for a job without one, as of `ssh` after a lost connection.
+const LOST: u8 = 255;
+/// Exit code of a shell for a program whose reader has gone.
+const BROKEN_PIPE: u8 = 141;
+/// Exit codes of shells for programs that are missing, or cannot be executed.
+const CANNOT_RUN: [u8; 2] = [126, 127];
+/// Time after which the wait for a computer is explained.
+const SILENCE: Duration = Duration::from_secs(2);
+
+/// Runs one command.
+pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<()> {
+    let RunArgs { send, fetch, detach, job, command } = args;
+    let common = spec(client, job).await?;
+    let (send, stdin) = (files::send(client, send).await?, files::send_input(client, out).await?);
+    let jobs = vec![JobSpec { command, send, stdin, fetch, ..common }];
+    let jobs = RunJobs { jobs, name: None, attempts: None, parent: parent() };
+    if detach {
+        let accepted = client.request(&jobs).await?;
+        let number = accepted.tasks.first().copied().ok_or(CliError::Garbled)?;
+        out.result(&serde_json::json!({ "job": number }), || number.to_string());
+        return Ok(());
+    }
+    let mut socket = JobSocket::open(client).await?;
+    socket.run(jobs).await?;
+    let JobMessage::Accepted(accepted) = socket.next().await? else {
+        return Err(CliError::Garbled);
+    };
+    let number = accepted.first().copied().ok_or(CliError::Garbled)?;
+    let view = {
+        let mut ending = pin!(follow(&mut socket, out, number));
+        tokio::select! {
+            view = &mut ending => view?,
+            () = sleep(SILENCE) => {
+                explain_wait(client, out, number).await;
+                ending.await?
+            }
+        }
+    };
+    finish(client, out, &view).await
+}
+
+/// Returns the job in which this program runs.
+fn parent() -> Option<u64> {
+    env::var(JobSpec::VARIABLE).ok()?.parse().ok()
+}
+
+/// Prints the output of a job until its end, and returns its result.
+async fn follow(socket: &mut JobSocket, out: &Out, number: u64) -> CliResult<JobView> {
+    let mut messages = Vec::new();
+    if !out.json {
+        messages = socket.print(out, (number, true)).await?;
+    }
+    if out.closed() {
+        // The reader has left, for example `head` in `covey run … | head`.
+        return Err(CliError::Exit(BROKEN_PIPE));
+    }
+    loop {
+        let message = match messages.pop() {
+            Some(message) => message,
+            None => socket.next().await?,
+        };
+        if let JobMessage::Ended(views) = message
+            && let Some(view) = views.into_iter().find(|view| view.job == number)
+        {
+            return Ok(view);
+        }
+    }
+}
+
+/// Tells why a job has not begun.
+async fn explain_wait(client: &Client, out: &Out, job: u64) {
+    if let Ok(JobView { state: TaskPhase::Queued, reason: Some(reason), .. }) =
+        client.request(&GetJob { job }).await
+    {
+        out.note(&format!("waiting: {reason} ..."));
+    }
+}
+
+/// Fetches the files of a job that has ended, and returns its exit code as an error.
+async fn finish(client: &Client, out: &Out, view: &JobView) -> CliResult<()> {
+    if out.json {
+        out.json_line(view);
+    }
+    let Some(result) = &view.result else {
+        out.note(&format!("covey: {}", describe_failure(view)));
+        return Err(CliError::Exit(LOST));
+    };
+    if let Some(fetched) = result.fetched {
+        files::fetch(client, fetched).await?;
+    }
+    if let Some(text) = describe_missing_files(view) {
+        out.note(&text);
+    }
+    let status = result.exit.status();
+    if CANNOT_RUN.contains(&status) {
+        let names = node::names(client).await?;
+        let name = names.of(result.node);
+        out.note(&format!("covey: the job ran on {name}; `--on` and `--needs` choose another one"));
+    }
+    if status == 0 { Ok(()) } else { Err(CliError::Exit(status)) }
+}
+
+/// Describes a job that ended without a result.
+fn describe_failure(view: &JobView) -> String {
+    let reason = view.reason.as_deref().unwrap_or("it has no result");
+    format!("job {} is {}: {reason}", view.job, task::phase(view.state))
+}
+
+/// Describes that a job with a result has left none of the requested files.
+fn describe_missing_files(view: &JobView) -> Option<String> {
+    let result = view.result.as_ref()?;
+    let is_missing = result.fetched.is_none() && !view.spec.fetch.is_empty();
+    is_missing.then(|| format!("covey: job {} has left no files that match `--fetch`", view.job))
+}
+
+/// Returns the specification of a job without its command and files.
+pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
+    let JobArgs { on, needs, env, secret } = args;
+    let node = match on {
+        Some(text) => {
+            let nodes = client.request(&ListNodes {}).await?;
+            Some(find::node(&text, &node::named(&nodes))?)
+        }
+        None => None,
+    };
+    let (needs, env) = (needs.into_iter().collect(), env.into_iter().collect());
+    Ok(JobSpec { node, needs, env, secrets: secret, ..JobSpec::default() })
+}
+
+/// Implements `covey job`.
+pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResult<()> {
+    match verb {
+        JobVerb::Ls { limit } => {
+            let jobs = client.request(&ListJobs { before: None, limit: Some(limit) }).await?;
+            let names = node::names_for(client, out).await?;
+            out.result(&jobs, || rows(&jobs, &names));
+        }
+        JobVerb::Show { job } => {
+            let view = client.request(&GetJob { job }).await?;
+            let names = node::names_for(client, out).await?;
+            out.result(&view, || {
+                let details = view
+                    .result
+                    .as_ref()
+                    .map(|result| format!("{:#}", covey_node::control::to_json(result)));
+                let parts = [Some(rows(std::slice::from_ref(&view), &names)), view.reason.clone()];
+                parts.into_iter().chain([details]).flatten().collect::<Vec<_>>().join("\n")
+            });
+        }
+        JobVerb::Logs { job, follow } => {
+            JobSocket::open(client).await?.print(out, (job, follow)).await?;
+        }
+        JobVerb::Cancel { jobs } => {
+            let done = client.request(&CancelTasks { tasks: jobs }).await?;
+            out.result(&done, || format!("cancelled {} jobs", done.tasks.len()));
+        }
+        JobVerb::Schedule { verb } => schedule::run(client, out, verb).await?,
+        JobVerb::Workflow { verb } => workflow::run(client, out, verb).await?,
+    }
+    Ok(())
+}
+
+fn rows(jobs: &[JobView], names: &NodeNameTable) -> String {
+    let none = || "-".to_owned();
+    let row = |job: &JobView| {
+        let took = job.result.as_ref().map(|result| Duration::from_millis(result.took_ms));
+        vec![
+            job.job.to_string(),
+            task::phase(job.state).to_owned(),
+            job.node.map_or_else(none, |node| names.of(node)),
+            job.result.as_ref().map_or_else(none, |result| result.exit.status().to_string()),
+            took.map_or_else(none, words::span),
+            words::format_time(job.at),
+            shlex::try_join(job.spec.command.iter().map(String::as_str)).unwrap_or_default(),
+        ]
+    };
+    let rows: Vec<_> = jobs.iter().map(row).collect();
+    table(&[">JOB", "STATE", "NODE", ">EXIT", ">TOOK", "SUBMITTED", "COMMAND"], &rows)
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{
+        ContentId, NodeId, Wall,
+        job::{JobExit, JobOutput, JobResult},
+    };
+
+    use super::*;
+
+    #[test]
+    fn missing_files_are_reported_if_any_were_requested() {
+        let view = |fetch: &[&str], fetched| {
+            let (exit, node) = (JobExit::Code(0), NodeId([1; 32]));
+            let (stdout, stderr) = (JobOutput::default(), JobOutput::default());
+            let result = JobResult { exit, node, took_ms: 1, stdout, stderr, out: None, fetched };
+            let fetch = fetch.iter().map(|pattern| (*pattern).to_owned()).collect();
+            JobView {
+                job: 7,
+                spec: JobSpec { fetch, ..JobSpec::default() },
+                state: TaskPhase::Done,
+                node: Some(node),
+                name: None,
+                by: node,
+                at: Wall(0),
+                elapsed_ms: 1,
+                result: Some(result),
+                reason: None,
+            }
+        };
+
+        assert!(describe_missing_files(&view(&["*.gz"], None)).is_some());
+        assert_eq!(describe_missing_files(&view(&["*.gz"], Some(ContentId([1; 32])))), None);
+        assert_eq!(describe_missing_files(&view(&[], None)), None);
+    }
+}

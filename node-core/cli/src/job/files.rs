@@ -1,0 +1,226 @@
+//! Files between the current folder and the content store of the node, as tar archives.
+
+use std::{
+    ffi::OsStr,
+    fs::{self, File, Metadata},
+    io::{self, ErrorKind, Read as _, Seek as _},
+    path::{Component, Path, PathBuf},
+    time::Duration,
+};
+
+use covey_types::ContentId;
+use tar::{Builder, Header};
+use tokio::{task::spawn_blocking, time::timeout};
+
+use crate::{CliError, CliResult, client::Client, out::Out};
+
+/// Time after which the wait for the end of standard input is explained.
+const SILENCE: Duration = Duration::from_secs(1);
+
+/// Sends files and folders to the node; `None` without any.
+pub(crate) async fn send(client: &Client, paths: Vec<PathBuf>) -> CliResult<Option<ContentId>> {
+    if paths.is_empty() {
+        return Ok(None);
+    }
+    for path in &paths {
+        let unreadable =
+            |error| CliError::Usage(format!("cannot read {}: {error}", path.display()));
+        fs::metadata(path).map_err(unreadable)?;
+    }
+    let stored =
+        client.store_files(move |archive| paths.iter().try_for_each(|path| add(archive, path)));
+    Ok(Some(stored.await?.id))
+}
+
+/// Sends standard input to the node, if it is a pipe or a file with any content.
+pub(super) async fn send_input(client: &Client, out: &Out) -> CliResult<Option<ContentId>> {
+    if !has_input() {
+        return Ok(None);
+    }
+    let mut reading = spawn_blocking(|| {
+        // An archive begins with the length.
+        let mut file = tempfile::tempfile()?;
+        let length = io::copy(&mut io::stdin().lock(), &mut file)?;
+        file.rewind()?;
+        Ok((file, length))
+    });
+    let read = match timeout(SILENCE, &mut reading).await {
+        Ok(read) => read,
+        Err(_) => {
+            out.note("waiting for the end of standard input; `< /dev/null` sends none ...");
+            reading.await
+        }
+    };
+    let failed = |source| CliError::Io { what: "read standard input", source };
+    let (file, length): (File, u64) = read.map_err(io::Error::other).flatten().map_err(failed)?;
+    if length == 0 {
+        return Ok(None);
+    }
+    let stored = client.store_files(move |archive| {
+        let mut header = Header::new_gnu();
+        header.set_mode(0o600);
+        header.set_size(length);
+        archive.append_data(&mut header, "stdin", file)
+    });
+    Ok(Some(stored.await?.id))
+}
+
+/// Writes stored files to the current folder.
+pub(super) async fn fetch(client: &Client, id: ContentId) -> CliResult<()> {
+    client.fetch_files(&format!("content/tree/{id}"), Path::new("."), true).await
+}
+
+/// Adds a file, or a folder with everything in it. Links in the folder stay links: they may lead nowhere,
+/// or back to the folder.
+fn add(archive: &mut Builder<impl io::Write>, path: &Path) -> io::Result<()> {
+    archive.follow_symlinks(false);
+    add_entry(archive, (path, &fs::metadata(path)?), &sent_name(path))
+}
+
+/// Adds a file, folder or link under the path `name`. Sockets, pipes and devices are left out, and so are
+/// files in a folder that vanish meanwhile.
+fn add_entry(
+    archive: &mut Builder<impl io::Write>,
+    (path, metadata): (&Path, &Metadata),
+    name: &Path,
+) -> io::Result<()> {
+    let at =
+        |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", path.display()));
+    if metadata.is_symlink() {
+        archive.append_path_with_name(path, name)?;
+    } else if metadata.is_file() {
+        let (mut file, mut header) = (File::open(path).map_err(at)?, Header::new_gnu());
+        header.set_metadata(metadata);
+        // The archive states the length first, and others may write to the file, such as a log.
+        archive.append_data(&mut header, name, file.by_ref().take(metadata.len())).map_err(at)?;
+        if file.stream_position()? < metadata.len() {
+            return Err(at(io::Error::other("the file became shorter while it was read")));
+        }
+    } else if metadata.is_dir() {
+        if name != Path::new("") {
+            archive.append_dir(name, path)?;
+        }
+        for entry in fs::read_dir(path).map_err(at)? {
+            let entry = entry.map_err(at)?;
+            let (path, name) = (entry.path(), name.join(entry.file_name()));
+            let found = entry.metadata();
+            match found.and_then(|found| add_entry(archive, (&path, &found), &name)) {
+                Err(error) if error.kind() == ErrorKind::NotFound => {}
+                added => added?,
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the path of a sent file in the folder of its job: a path in the current folder stays the
+/// same, and of others only the name is left.
+fn sent_name(path: &Path) -> PathBuf {
+    let is_inside = |part: Component<'_>| matches!(part, Component::Normal(_) | Component::CurDir);
+    if path.components().all(is_inside) {
+        return path.components().filter(|part| *part != Component::CurDir).collect();
+    }
+    path.file_name().map(OsStr::to_owned).unwrap_or_default().into()
+}
+
+/// Returns `true` if standard input is a pipe or a file, and no terminal or device.
+#[cfg(unix)]
+fn has_input() -> bool {
+    use std::os::{fd::AsFd as _, unix::fs::FileTypeExt as _};
+
+    let input = io::stdin().as_fd().try_clone_to_owned().map(File::from);
+    let kind = input.and_then(|input| Ok(input.metadata()?.file_type()));
+    kind.is_ok_and(|kind| kind.is_fifo() || kind.is_file() || kind.is_socket())
+}
+
+/// Returns `true` if standard input is no terminal.
+#[cfg(not(unix))]
+fn has_input() -> bool {
+    !io::IsTerminal::is_terminal(&io::stdin())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_in_the_current_folder_stay_the_same() {
+        for (path, name) in [("./a/b.png", "a/b.png"), ("/srv/c.png", "c.png"), ("../d", "d")] {
+            assert_eq!(sent_name(Path::new(path)), Path::new(name));
+        }
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn links_in_a_sent_folder_stay_links() {
+        use std::{collections::BTreeMap, os::unix::fs::symlink};
+
+        let folder = tempfile::tempdir().unwrap();
+        let target = folder.path().join("target");
+        fs::create_dir(&target).unwrap();
+        fs::write(target.join("file"), "text").unwrap();
+        for (name, to) in [("itself", "."), ("nowhere", "missing")] {
+            symlink(to, target.join(name)).unwrap();
+        }
+        symlink("target", folder.path().join("sent")).unwrap();
+        let mut archive = Builder::new(Vec::new());
+
+        add(&mut archive, &folder.path().join("sent")).unwrap();
+        add(&mut archive, &folder.path().join("sent/file")).unwrap();
+
+        let archive = archive.into_inner().unwrap();
+        let mut archive = tar::Archive::new(&archive[..]);
+        let mut found = BTreeMap::new();
+        for entry in archive.entries().unwrap() {
+            let entry = entry.unwrap();
+            found.insert(entry.path().unwrap().into_owned(), entry.header().entry_type());
+        }
+        let (file, link) = (tar::EntryType::Regular, tar::EntryType::Symlink);
+        let expected = [
+            ("file", file),
+            ("sent", tar::EntryType::Directory),
+            ("sent/file", file),
+            ("sent/itself", link),
+            ("sent/nowhere", link),
+        ];
+        let expected = expected.map(|(name, kind)| (PathBuf::from(name), kind));
+        assert_eq!(found, BTreeMap::from(expected));
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn sockets_in_a_sent_folder_are_left_out() {
+        let folder = tempfile::tempdir().unwrap();
+        let _socket = std::os::unix::net::UnixListener::bind(folder.path().join("socket")).unwrap();
+        let mut archive = Builder::new(Vec::new());
+
+        add(&mut archive, folder.path()).unwrap();
+
+        let archive = archive.into_inner().unwrap();
+        assert_eq!(tar::Archive::new(&archive[..]).entries().unwrap().count(), 1);
+    }
+
+    #[test]
+    fn file_that_changes_meanwhile_does_not_damage_the_archive() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("log");
+        fs::write(&path, [7; 100]).unwrap();
+        let metadata = fs::metadata(&path).unwrap();
+        let mut archive = Builder::new(Vec::new());
+        let mut add = |length: usize, name: &str| {
+            fs::write(&path, vec![7; length]).unwrap();
+            add_entry(&mut archive, (&path, &metadata), Path::new(name))
+        };
+
+        add(5_000, "longer").unwrap();
+        add(100, "same").unwrap();
+        assert!(add(99, "shorter").is_err());
+
+        let archive = archive.into_inner().unwrap();
+        let mut archive = tar::Archive::new(&archive[..]);
+        let entries = archive.entries().unwrap().take(2);
+        let names: Vec<PathBuf> =
+            entries.map(|entry| entry.unwrap().path().unwrap().into_owned()).collect();
+        assert_eq!(names, [Path::new("longer"), Path::new("same")]);
+    }
+}

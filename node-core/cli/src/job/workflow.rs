@@ -1,0 +1,164 @@
+//! Implements `covey job workflow`.
+
+use std::{collections::BTreeMap, fs, path::Path, time::Duration};
+
+use covey_node::control::{CancelWorkflow, GetWorkflow, ListWorkflows, StartWorkflow};
+use covey_state::workflows::{StepState, StepView, WorkflowPhase, WorkflowRow, WorkflowView};
+use covey_types::{Name, event::Excerpt};
+
+use super::parent;
+use crate::{
+    CliError, CliResult,
+    args::WorkflowVerb,
+    client::Client,
+    import::yaml::Yaml,
+    out::{Out, table},
+    words,
+};
+
+/// Time until the steps are read again, in milliseconds.
+const CHECK_INTERVAL_MS: u64 = 1_000;
+
+pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliResult<()> {
+    match verb {
+        WorkflowVerb::Start { file, wait } => {
+            let in_file = |error: String| CliError::Usage(format!("{}: {error}", file.display()));
+            let workflow = read(&file).map_err(in_file)?;
+            let workflow = StartWorkflow { parent: parent(), ..workflow };
+            client.request(&workflow).await?;
+            if wait {
+                return follow(client, out, workflow.name).await;
+            }
+            out.done(&format!("started {}", workflow.name));
+        }
+        WorkflowVerb::Ls => {
+            client.show(out, &ListWorkflows {}, |workflows| rows(workflows)).await?;
+        }
+        WorkflowVerb::Show { name } => {
+            client.show(out, &GetWorkflow { name, wait_ms: None }, details).await?;
+        }
+        WorkflowVerb::Cancel { name } => {
+            client.request(&CancelWorkflow { name: name.clone() }).await?;
+            out.done(&format!("cancelled {name}; its effects are being undone"));
+        }
+    }
+    Ok(())
+}
+
+/// Reads a workflow from a file; JSON is YAML as well.
+fn read(file: &Path) -> Result<StartWorkflow, String> {
+    let text = fs::read_to_string(file).map_err(|error| error.to_string())?;
+    let value = Yaml::read(&text, |text| Ok(text.to_owned()))?;
+    serde_json::from_value(value.to_json()).map_err(|error| error.to_string())
+}
+
+/// Prints the steps as they end, and the workflow at its end.
+async fn follow(client: &Client, out: &Out, name: Name) -> CliResult<()> {
+    let request = GetWorkflow { name, wait_ms: Some(CHECK_INTERVAL_MS) };
+    let mut seen = BTreeMap::new();
+    let view = loop {
+        let view = client.request(&request).await?;
+        for step in &view.steps {
+            let has_changed = seen.insert(step.name.clone(), step.state) != Some(step.state);
+            if has_changed && !matches!(step.state, StepState::Waiting | StepState::Running) {
+                out.note(&format!("{}: {}", step.name, outcome(step)));
+            }
+        }
+        if matches!(view.workflow.state, WorkflowPhase::Done | WorkflowPhase::Failed) {
+            break view;
+        }
+    };
+    out.result(&view, || details(&view));
+    match view.workflow.state {
+        WorkflowPhase::Failed => Err(CliError::Exit(1)),
+        WorkflowPhase::Running | WorkflowPhase::Undoing | WorkflowPhase::Done => Ok(()),
+    }
+}
+
+fn rows(workflows: &[WorkflowRow]) -> String {
+    if workflows.is_empty() {
+        return "No workflows yet. Start one: covey job workflow start FILE".to_owned();
+    }
+    let row = |row: &WorkflowRow| {
+        vec![
+            row.name.to_string(),
+            phase(row.state).to_owned(),
+            format!("{}/{}", row.ended, row.total),
+            words::format_time(row.at),
+            words::span(Duration::from_millis(row.elapsed_ms)),
+            row.reason.as_ref().map_or("", Excerpt::as_str).to_owned(),
+        ]
+    };
+    let rows: Vec<_> = workflows.iter().map(row).collect();
+    table(&["NAME", "STATE", ">STEPS", "STARTED", ">TOOK", "REASON"], &rows)
+}
+
+fn details(view: &WorkflowView) -> String {
+    let row = |step: &StepView| {
+        let tasks: Vec<String> = step.tasks.iter().map(u64::to_string).collect();
+        vec![
+            step.name.clone(),
+            outcome(step),
+            step.needs.join(" "),
+            // A list may have a thousand elements.
+            tasks.first().map_or_else(String::new, |first| match tasks.len() {
+                1 => first.clone(),
+                count => format!("{first} and {} more", count - 1),
+            }),
+        ]
+    };
+    let rows: Vec<_> = view.steps.iter().map(row).collect();
+    let steps = table(&["STEP", "STATE", "NEEDS", "TASKS"], &rows);
+    format!("{}\n\n{steps}", self::rows(std::slice::from_ref(&view.workflow)))
+}
+
+/// Returns the state of a step, with the progress of a list and the reason of a failure.
+fn outcome(step: &StepView) -> String {
+    let state = match step.state {
+        StepState::Waiting => "waiting",
+        StepState::Running => "running",
+        StepState::Done => "done",
+        StepState::Failed => "failed",
+        StepState::Skipped => "skipped",
+        StepState::Undoing => "undoing",
+        StepState::Undone => "undone",
+        StepState::UndoFailed => "not undone",
+    };
+    let progress = match step.total {
+        0 | 1 => String::new(),
+        total => format!(" {}/{total}", step.ended),
+    };
+    let reason = step.reason.as_ref().map(|reason| format!(": {}", reason.as_str()));
+    format!("{state}{progress}{}", reason.unwrap_or_default())
+}
+
+fn phase(phase: WorkflowPhase) -> &'static str {
+    match phase {
+        WorkflowPhase::Running => "running",
+        WorkflowPhase::Undoing => "undoing",
+        WorkflowPhase::Done => "done",
+        WorkflowPhase::Failed => "failed",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn values_of_a_file_have_their_types() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("release.yaml");
+        let text = "name: release\nsteps:\n  build:\n    run: |\n      make\n    retries: 3\n    \
+                    each: [1, \"1\", true, v1]\n    if:\n";
+        fs::write(&file, text).unwrap();
+
+        let workflow = read(&file).unwrap();
+
+        let each = json!([1, "1", true, "v1"]);
+        let build = json!({ "run": "make\n", "retries": 3, "each": each, "if": null });
+        assert_eq!(workflow.steps["build"], build);
+    }
+}

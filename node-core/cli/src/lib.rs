@@ -1,0 +1,106 @@
+//! Command line: the headless node, and a client command for every action of the panel.
+//!
+//! Each command but `node` is a client: it finds the running node by `control.json` in the data
+//! folder and calls its control endpoint. Results go to standard output, as tables for people or,
+//! with `--json`, as JSON for programs; progress and errors go to standard error.
+
+mod agent;
+mod archive;
+mod args;
+mod auction;
+mod client;
+mod coordination;
+mod doctor;
+mod error;
+mod event;
+mod find;
+mod import;
+mod job;
+mod load;
+mod mcp;
+mod node;
+mod open;
+mod out;
+mod pairing;
+mod schedule;
+mod secret;
+mod session;
+mod setting;
+mod spec;
+mod task;
+#[cfg(test)]
+mod tests;
+mod wait;
+mod words;
+
+use std::process::ExitCode;
+
+use clap::Parser as _;
+
+use args::{Covey, Verb};
+use error::{CliError, CliResult};
+use out::Out;
+
+/// Error for `covey stop`, which may mean an agent or the node.
+const NOTHING_TO_STOP: &str =
+    "name the agent: `covey stop NAME`; to stop the node: `covey node stop`";
+
+/// Runs the command line of this process.
+#[must_use]
+pub fn main() -> ExitCode {
+    let covey = Covey::parse();
+    let out = Out::new(covey.json);
+    let runtime = match covey_node::threads::runtime() {
+        Ok(runtime) => runtime,
+        Err(error) => return out.fail(&CliError::Io { what: "start threads", source: error }),
+    };
+    match runtime.block_on(Box::pin(run(covey, &out))) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => out.fail(&error),
+    }
+}
+
+/// Returns `true` if `line` is a valid command line: the arguments of `covey`, separated by spaces.
+#[must_use]
+pub fn is_valid_command(line: &str) -> bool {
+    let Ok(covey) = Covey::try_parse_from(["covey"].into_iter().chain(line.split(' '))) else {
+        return false;
+    };
+    let Verb::Coordination { verb: Some(verb) } = covey.verb else { return true };
+    coordination::check_confirmed(&verb).is_ok()
+}
+
+async fn run(covey: Covey, out: &Out) -> CliResult<()> {
+    let place = covey.place;
+    match covey.verb {
+        Verb::Start(args) => agent::start(&place.client()?, out, &args).await,
+        Verb::Stop { name: Some(name) } => agent::stop(&place.client()?, out, &name).await,
+        Verb::Stop { name: None } => Err(CliError::Usage(NOTHING_TO_STOP.to_owned())),
+        Verb::Open { name } => open::run(&place.client()?, out, name.as_ref()).await,
+        Verb::Url { name } => agent::url(&place.client()?, out, &name).await,
+        Verb::Logs(args) => agent::logs(&place.client()?, out, args).await,
+        Verb::Import(args) => import::run(&place, out, &args).await,
+        Verb::Status => node::status(&place.client()?, out).await,
+        Verb::Doctor => doctor::doctor(&place.client()?, out).await,
+        Verb::Join(args) => pairing::join(&place.client()?, out, args).await,
+        Verb::Accept { node, role } => pairing::accept(&place.client()?, out, &node, role).await,
+        Verb::Run(args) => job::run(&place.client()?, out, *args).await,
+        Verb::Map(args) => job::map(&place.client()?, out, *args).await,
+        Verb::Job { verb } => job::manage(&place.client()?, out, verb).await,
+        Verb::Mcp(args) => mcp::run(&place, out, args).await,
+        Verb::Agent { verb } => agent::run(&place.client()?, out, verb).await,
+        Verb::Task { verb } => task::run(&place.client()?, out, verb).await,
+        Verb::Session { verb } => session::run(&place.client()?, out, verb).await,
+        Verb::Auction { verb } => auction::run(&place.client()?, out, verb).await,
+        Verb::Event { verb } => event::run(&place.client()?, out, verb).await,
+        Verb::Load { verb } => load::run(&place.client()?, out, verb).await,
+        Verb::Secret { verb } => secret::run(&place.client()?, out, verb).await,
+        Verb::Coordination { verb } => coordination::run(&place.client()?, out, verb).await,
+        Verb::Setting { verb } => setting::run(&place.client()?, out, verb).await,
+        Verb::Node(args) => node::run(&place, out, *args).await,
+        Verb::Bindings => {
+            out.text(covey_node::control::bindings::generate().trim_end());
+            Ok(())
+        }
+    }
+}

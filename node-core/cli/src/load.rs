@@ -1,0 +1,312 @@
+//! Implements `covey load`.
+
+use std::time::Duration;
+
+use covey_core::monitor::{AlertState, AlertView, Metric, MetricUnit};
+use covey_node::control::{
+    AcknowledgeAlert, AlertEpisode, AlertRuleRow, AlertTargetOutcome, ExportMetrics, GetMetrics,
+    GetMetricsNow, ListAlertRules, ListAlerts, ListMetrics, ListNodes, ListPastAlerts, MetricsNow,
+    MetricsRead, MuteAlert, TestAlertTargets, UnmuteAlert,
+};
+use covey_types::{
+    Name, NodeId, Wall,
+    alert::{AlertRule, MetricSubject, Subject},
+};
+
+use super::{
+    CliError, CliResult,
+    args::{AlertArgs, AlertVerb, LoadVerb, WindowArgs, export_format},
+    client::Client,
+    find, node,
+    out::{Out, table},
+    words::{self, NodeNameTable},
+};
+
+pub(super) async fn run(client: &Client, out: &Out, verb: LoadVerb) -> CliResult<()> {
+    match verb {
+        LoadVerb::Top => top(client, out).await?,
+        LoadVerb::List => {
+            let rows = client.request(&ListMetrics {}).await?;
+            out.result(&rows, || {
+                let row = |row: &covey_node::control::MetricRow| {
+                    vec![
+                        row.metric.name().into(),
+                        row.unit.symbol().into(),
+                        row.description.clone(),
+                    ]
+                };
+                table(&["METRIC", "UNIT", "DESCRIPTION"], &rows.iter().map(row).collect::<Vec<_>>())
+            });
+        }
+        LoadVerb::Get { node, agent, metrics, window } => {
+            let subject = subject(client, node.as_deref(), agent).await?;
+            let (span_s, step_s) = seconds(&window);
+            let metrics = (!metrics.is_empty()).then_some(metrics);
+            let read = client.request(&GetMetrics { subject, metrics, span_s, step_s }).await?;
+            note_silent(out, &read.silent);
+            out.result(&read, || series(&read));
+        }
+        LoadVerb::Export { format, agents, metrics, window } => {
+            let (span_s, step_s) = seconds(&window);
+            let of = Some(if agents { MetricSubject::Agent } else { MetricSubject::Node });
+            let metrics = (!metrics.is_empty()).then_some(metrics);
+            let format = export_format(format, out.json);
+            let asked = ExportMetrics { format, subject_kind: of, metrics, span_s, step_s };
+            let export = client.request(&asked).await?;
+            note_silent(out, &export.silent);
+            out.text(export.text.trim_end());
+        }
+        LoadVerb::Alert { verb } => alert(client, out, verb).await?,
+    }
+    Ok(())
+}
+
+/// Prints the number of members whose metrics are missing.
+fn note_silent(out: &Out, silent: &[NodeId]) {
+    if !silent.is_empty() {
+        out.note(&format!("{} members did not answer", silent.len()));
+    }
+}
+
+/// Prints the nodes and agents of the cluster, the busiest first.
+async fn top(client: &Client, out: &Out) -> CliResult<()> {
+    let rows = client.request(&GetMetricsNow::default()).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&rows, || {
+        let nodes = [
+            Metric::Cpu,
+            Metric::MemoryShare,
+            Metric::DiskShare,
+            Metric::NetworkIn,
+            Metric::NetworkOut,
+            Metric::Agents,
+            Metric::Messages,
+            Metric::Errors,
+        ];
+        let agents = [
+            Metric::AgentCpu,
+            Metric::AgentMemory,
+            Metric::AgentMailbox,
+            Metric::AgentMessages,
+            Metric::AgentErrors,
+            Metric::AgentRestarts,
+        ];
+        let of_nodes = columns(&rows, &nodes, &names);
+        format!("{of_nodes}\n\n{}", columns(&rows, &agents, &names))
+    });
+    Ok(())
+}
+
+fn columns(rows: &[MetricsNow], metrics: &[Metric], names: &NodeNameTable) -> String {
+    let of = metrics.first().map(|metric| metric.of());
+    let value = |row: &MetricsNow, metric: Metric| {
+        row.values.iter().find(|held| held.metric == metric).map(|held| held.value)
+    };
+    let mine = |row: &&MetricsNow| {
+        of == Some(if row.subject.node().is_some() {
+            MetricSubject::Node
+        } else {
+            MetricSubject::Agent
+        })
+    };
+    let mut rows: Vec<&MetricsNow> = rows.iter().filter(mine).collect();
+    let busy = |row: &MetricsNow| metrics.first().and_then(|first| value(row, *first));
+    rows.sort_by(|a, b| busy(b).unwrap_or(-1.0).total_cmp(&busy(a).unwrap_or(-1.0)));
+    let cells = |row: &&MetricsNow| {
+        let agent = row.subject.agent().map(ToString::to_string);
+        let first = match agent {
+            Some(agent) => vec![agent, names.of(row.node)],
+            None => vec![names.of(row.node)],
+        };
+        let values = metrics.iter().map(|metric| amount(*metric, value(row, *metric)));
+        first.into_iter().chain(values).collect::<Vec<String>>()
+    };
+    let titles: Vec<String> = metrics
+        .iter()
+        .map(|metric| format!(">{}", metric.name().trim_start_matches("agent_").to_uppercase()))
+        .collect();
+    let first = if of == Some(MetricSubject::Agent) { vec!["AGENT", "NODE"] } else { vec!["NODE"] };
+    let head: Vec<&str> = first.into_iter().chain(titles.iter().map(String::as_str)).collect();
+    table(&head, &rows.iter().map(cells).collect::<Vec<_>>())
+}
+
+fn series(read: &MetricsRead) -> String {
+    let titles: Vec<String> =
+        read.series.iter().map(|series| format!(">{}", series.metric.name())).collect();
+    let head: Vec<&str> = ["TIME"].into_iter().chain(titles.iter().map(String::as_str)).collect();
+    let steps = read.series.first().map_or(0, |series| series.mean.len());
+    let row = |step: usize| {
+        let after = u64::try_from(step).unwrap_or(0) * u64::from(read.step_s) * 1_000;
+        let values = read
+            .series
+            .iter()
+            .map(|series| amount(series.metric, series.mean.get(step).copied().flatten()));
+        [words::format_time(Wall(read.from.0 + after))]
+            .into_iter()
+            .chain(values)
+            .collect::<Vec<_>>()
+    };
+    table(&head, &(0..steps).map(row).collect::<Vec<_>>())
+}
+
+/// Formats a value with its unit, or a dash for a missing value.
+fn amount(metric: Metric, value: Option<f32>) -> String {
+    const STEPS: [(f32, &str); 3] = [(1.074e9, "GiB"), (1.049e6, "MiB"), (1_024.0, "KiB")];
+    let Some(value) = value else { return "-".to_owned() };
+    let bytes = |after: &str| {
+        let step = STEPS.into_iter().find(|(size, _)| value >= *size);
+        step.map_or_else(
+            || format!("{value:.0} B{after}"),
+            |(size, unit)| format!("{:.1} {unit}{after}", value / size),
+        )
+    };
+    match metric.unit() {
+        MetricUnit::Percent => format!("{value:.1} %"),
+        MetricUnit::Bytes => bytes(""),
+        MetricUnit::BytesPerSecond => bytes("/s"),
+        MetricUnit::PerSecond => format!("{value:.1}/s"),
+        // Metrics that agents report may be fractions.
+        MetricUnit::Count if matches!(metric, Metric::Own(_)) => {
+            ((value * 100.0).round() / 100.0).to_string()
+        }
+        MetricUnit::Count => format!("{value:.0}"),
+        MetricUnit::Milliseconds => format!("{value:.3} ms"),
+    }
+}
+
+async fn alert(client: &Client, out: &Out, verb: Option<AlertVerb>) -> CliResult<()> {
+    match verb {
+        None => {
+            let alerts = client.request(&ListAlerts {}).await?;
+            let names = node::names(client).await?;
+            out.result(&alerts, || list(&alerts, &names));
+        }
+        Some(AlertVerb::Rules) => {
+            client.show(out, &ListAlertRules {}, |rules| rules_text(rules)).await?;
+        }
+        Some(AlertVerb::History { limit }) => {
+            let past = client.request(&ListPastAlerts { limit }).await?;
+            let names = node::names(client).await?;
+            out.result(&past, || history(&past, &names));
+        }
+        Some(AlertVerb::Test) => {
+            let outcomes = client.request(&TestAlertTargets {}).await?;
+            out.result(&outcomes, || outcome_table(&outcomes));
+            let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();
+            if failed > 0 {
+                let all = outcomes.len();
+                return Err(CliError::Failed(format!("{failed} of {all} addresses failed")));
+            }
+        }
+        Some(AlertVerb::Mute { of, span }) => {
+            let rule = of.rule;
+            let subject = alert_subject(client, of).await?;
+            let duration_ms = span.map(words::millis);
+            client.change(out, &MuteAlert { rule, subject, duration_ms }, "alert muted").await?;
+        }
+        Some(AlertVerb::Unmute { of }) => {
+            let rule = of.rule;
+            let subject = alert_subject(client, of).await?;
+            client.change(out, &UnmuteAlert { rule, subject }, "alert unmuted").await?;
+        }
+        Some(AlertVerb::Acknowledge { of }) => {
+            let rule = of.rule;
+            let subject = alert_subject(client, of).await?;
+            client.change(out, &AcknowledgeAlert { rule, subject }, "alert acknowledged").await?;
+        }
+    }
+    Ok(())
+}
+
+async fn alert_subject(client: &Client, of: AlertArgs) -> CliResult<Subject> {
+    subject(client, of.node.as_deref(), of.agent).await
+}
+
+async fn subject(client: &Client, node: Option<&str>, agent: Option<Name>) -> CliResult<Subject> {
+    if let Some(name) = agent {
+        return Ok(Subject::Agent(name));
+    }
+    let nodes = client.request(&ListNodes {}).await?;
+    let known: Vec<(NodeId, &str)> =
+        nodes.iter().map(|node| (node.id, node.name.as_str())).collect();
+    Ok(Subject::Node(find::node(node.unwrap_or_default(), &known)?))
+}
+
+fn seconds(window: &WindowArgs) -> (Option<u32>, Option<u32>) {
+    let seconds = |span: Duration| u32::try_from(span.as_secs()).unwrap_or(u32::MAX);
+    (window.span.map(seconds), window.step.map(seconds))
+}
+
+fn outcome_table(outcomes: &[AlertTargetOutcome]) -> String {
+    if outcomes.is_empty() {
+        return "No addresses; set them with `covey setting set alerts.notify=...`.".to_owned();
+    }
+    let row = |outcome: &AlertTargetOutcome| {
+        let result = outcome.error.clone().unwrap_or_else(|| "delivered".to_owned());
+        vec![outcome.target.clone(), result]
+    };
+    table(&["ADDRESS", "OUTCOME"], &outcomes.iter().map(row).collect::<Vec<_>>())
+}
+
+fn list(alerts: &[AlertView], names: &NodeNameTable) -> String {
+    if alerts.is_empty() {
+        return "No alerts; `covey load alert rules` lists the rules.".to_owned();
+    }
+    let row = |alert: &AlertView| {
+        let state = match alert.state {
+            AlertState::Active => "active",
+            AlertState::Acknowledged => "acknowledged",
+            AlertState::Cleared => "cleared",
+        };
+        let muted = if alert.muted.is_some() { ", muted" } else { "" };
+        vec![
+            format!("{state}{muted}"),
+            alert.rule.name().to_owned(),
+            words::subject(&alert.subject, names),
+            value(alert.rule, alert.value),
+            alert.times.to_string(),
+            words::format_time(alert.raised),
+        ]
+    };
+    let rows: Vec<_> = alerts.iter().map(row).collect();
+    table(&["STATE", "RULE", "SUBJECT", ">VALUE", ">TIMES", "RAISED"], &rows)
+}
+
+/// Formats the value of an alert, or a dash for none.
+fn value(rule: AlertRule, value: Option<i64>) -> String {
+    value.map_or_else(|| "-".to_owned(), |value| rule.amount(value).to_string())
+}
+
+fn history(past: &[AlertEpisode], names: &NodeNameTable) -> String {
+    let row = |alert: &AlertEpisode| {
+        vec![
+            words::format_time(alert.raised),
+            alert.cleared.map_or_else(|| "-".to_owned(), words::format_time),
+            alert.rule.name().to_owned(),
+            words::subject(&alert.subject, names),
+            value(alert.rule, alert.value),
+            alert.times.to_string(),
+        ]
+    };
+    let rows: Vec<_> = past.iter().map(row).collect();
+    table(&["RAISED", "CLEARED", "RULE", "SUBJECT", ">VALUE", ">TIMES"], &rows)
+}
+
+fn rules_text(rules: &[AlertRuleRow]) -> String {
+    let span = |ms: u64| words::span(Duration::from_millis(ms));
+    let row = |rule: &AlertRuleRow| {
+        let edge = |edge: Option<f32>| edge.map_or_else(|| "-".to_owned(), |it| it.to_string());
+        let enabled = if rule.enabled { "yes" } else { "no" };
+        vec![
+            rule.rule.name().to_owned(),
+            enabled.to_owned(),
+            edge(rule.raise),
+            span(rule.raise_after_ms),
+            edge(rule.clear),
+            span(rule.clear_after_ms),
+            rule.definition.clone().or_else(|| rule.setting.clone()).unwrap_or_default(),
+        ]
+    };
+    let rows: Vec<_> = rules.iter().map(row).collect();
+    table(&["RULE", "ENABLED", ">RAISES AT", "FOR", ">CLEARS BELOW", "FOR", "SETTING"], &rows)
+}

@@ -1,0 +1,256 @@
+//! Implements `covey mcp`, which connects an assistant to the node, and `covey agent tools`.
+
+use std::{io, pin::pin, thread, time::Duration};
+
+use covey_node::{
+    control::{ListTools, McpAccess, McpMessage, ToolView, mcp_answer},
+    mcp::McpError,
+};
+use covey_types::Name;
+use futures::{SinkExt as _, StreamExt as _};
+use parking_lot::Mutex;
+use serde_json::value::RawValue;
+use tokio::{
+    net::TcpStream,
+    sync::mpsc,
+    time::{sleep, timeout},
+};
+use tokio_tungstenite::{WebSocketStream, tungstenite::Message};
+
+use super::{
+    CliResult,
+    args::{McpArgs, NodeSelector, OfferArgs},
+    client::Client,
+    out::{Out, table},
+};
+
+/// Lines of the assistant that wait for the node.
+const LINES: usize = 16;
+/// Time for answers that are on their way when the input or the connection ends.
+const LAST_ANSWERS: Duration = Duration::from_secs(1);
+/// Interval of attempts to reach a node that was lost: a restart takes a few seconds.
+const RETRY: Duration = Duration::from_secs(1);
+/// Error of requests that were open when the node was lost.
+const LOST: &str = "Covey ended before it answered; the request may have been executed";
+/// Error of requests while no node runs.
+const ABSENT: &str = "Covey does not run on this computer; the request was not executed";
+/// Lists that may have changed while no node ran.
+const LISTS: [&str; 3] = ["tools", "prompts", "resources"];
+
+/// Session of an assistant, which outlives connections to the node.
+#[derive(Debug, Default)]
+struct AssistantSession {
+    /// Ids of requests without an answer.
+    open: Vec<Box<RawValue>>,
+    /// Notification by which the assistant subscribed to changes of lists.
+    initialized: Option<String>,
+}
+
+/// Passes the lines of an assistant on to the node, and prints the answers, until the input ends. Waits
+/// for a node that restarts: assistants do not start the command again.
+pub(super) async fn run(place: &NodeSelector, out: &Out, args: McpArgs) -> CliResult<()> {
+    let client = place.client()?;
+    let McpArgs { agent, offer: OfferArgs { search, allow_changes }, key } = args;
+    let mode = search.then_some("mode=search");
+    if key {
+        let access = if allow_changes { McpAccess::Change } else { McpAccess::Read };
+        let (address, key) = client.mcp_address(access)?;
+        let agent = agent.map(|agent| format!("/{agent}")).unwrap_or_default();
+        let mode = mode.map(|mode| format!("?{mode}")).unwrap_or_default();
+        let (url, authorization) = (format!("{address}{agent}{mode}"), format!("Bearer {key}"));
+        let reply = serde_json::json!({ "url": url, "authorization": authorization });
+        out.result(&reply, || format!("{url}\nAuthorization: {authorization}"));
+        return Ok(());
+    }
+    let agent = agent.map(|agent| format!("agent={agent}"));
+    let parts = [agent.as_deref(), mode, allow_changes.then_some("changes")];
+    let query: Vec<&str> = parts.into_iter().flatten().collect();
+    let path = format!("mcp?{}", query.join("&"));
+    let mut socket = client.socket(&path).await?;
+    let (session, mut lines) = (Mutex::new(AssistantSession::default()), read_lines());
+    while !pass_on(socket, (&session, &mut lines), out).await {
+        session.lock().fail(LOST).iter().for_each(|answer| out.text(answer));
+        let connected = reconnect((place, &path), (&session, &mut lines), out).await;
+        let Some(connected) = connected else { break };
+        socket = connected;
+    }
+    Ok(())
+}
+
+/// Passes messages on. Returns `true` at the end of the input, and `false` if the node is lost.
+async fn pass_on(
+    socket: WebSocketStream<TcpStream>,
+    (session, lines): (&Mutex<AssistantSession>, &mut mpsc::Receiver<String>),
+    out: &Out,
+) -> bool {
+    let (mut to, mut from) = socket.split();
+    let mut reading = pin!(async {
+        while let Some(Ok(message)) = from.next().await {
+            if let Message::Text(text) = message {
+                session.lock().on_answer(text.as_str());
+                out.text(text.as_str());
+            }
+        }
+    });
+    let writing = async {
+        while let Some(line) = lines.recv().await {
+            session.lock().on_line(&line);
+            if to.send(Message::text(line)).await.is_err() {
+                return false;
+            }
+        }
+        true
+    };
+    let has_ended = tokio::select! {
+        () = &mut reading => return false,
+        has_ended = writing => has_ended,
+    };
+    let _none_follow = timeout(LAST_ANSWERS, reading).await;
+    has_ended
+}
+
+/// Connects to the node once it runs again; `None` if the input ends before. Requests are refused
+/// meanwhile.
+async fn reconnect(
+    (place, path): (&NodeSelector, &str),
+    (session, lines): (&Mutex<AssistantSession>, &mut mpsc::Receiver<String>),
+    out: &Out,
+) -> Option<WebSocketStream<TcpStream>> {
+    let mut connected = pin!(async {
+        loop {
+            sleep(RETRY).await;
+            // The restarted node may have another port.
+            if let Ok(client) = place.client()
+                && let Ok(socket) = client.socket(path).await
+            {
+                return socket;
+            }
+        }
+    });
+    let mut socket = loop {
+        tokio::select! {
+            socket = &mut connected => break socket,
+            line = lines.recv() => {
+                let mut session = session.lock();
+                session.on_line(&line?);
+                session.fail(ABSENT).iter().for_each(|answer| out.text(answer));
+            }
+        }
+    };
+    let initialized = session.lock().initialized.clone();
+    if let Some(line) = initialized {
+        // A failure shows at the next message.
+        let _lost = socket.send(Message::text(line)).await;
+        for list in LISTS {
+            let method = format!("notifications/{list}/list_changed");
+            out.text(&serde_json::json!({ "jsonrpc": "2.0", "method": method }).to_string());
+        }
+    }
+    Some(socket)
+}
+
+impl AssistantSession {
+    /// Records a message of the assistant.
+    fn on_line(&mut self, line: &str) {
+        // The node answers other lines without an id.
+        let Ok(McpMessage { id, method, params }) = McpMessage::read(line.as_bytes()) else {
+            return;
+        };
+        match (id, method.as_deref()) {
+            (Some(id), Some(_)) => self.open.push(id),
+            (None, Some(McpMessage::INITIALIZED)) => self.initialized = Some(line.to_owned()),
+            (None, Some(McpMessage::CANCELLED)) => {
+                if let Some(id) = McpMessage::cancelled(&params) {
+                    self.close(id);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Records a message of the node.
+    fn on_answer(&mut self, message: &str) {
+        let message = McpMessage::read(message.as_bytes());
+        if let Ok(McpMessage { id: Some(id), method: None, .. }) = message {
+            self.close(&id);
+        }
+    }
+
+    fn close(&mut self, id: &RawValue) {
+        self.open.retain(|open| open.get() != id.get());
+    }
+
+    /// Closes all open requests, and returns an error for each.
+    fn fail(&mut self, reason: &str) -> Vec<String> {
+        let failed = |id| mcp_answer(id, Err(McpError::failed(reason.to_owned())));
+        self.open.drain(..).map(failed).collect()
+    }
+}
+
+/// Reads standard input on a thread of its own, which the end of the process need not wait for.
+fn read_lines() -> mpsc::Receiver<String> {
+    let (lines, read) = mpsc::channel(LINES);
+    drop(thread::spawn(move || {
+        let input = io::stdin().lines().map_while(Result::ok);
+        for line in input.filter(|line| !line.trim().is_empty()) {
+            if lines.blocking_send(line).is_err() {
+                return;
+            }
+        }
+    }));
+    read
+}
+
+/// Lists the tools of MCP servers.
+pub(super) async fn tools(
+    client: &Client,
+    out: &Out,
+    (name, search): (Option<Name>, Option<String>),
+) -> CliResult<()> {
+    let tools = client.request(&ListTools { name, search }).await?;
+    out.result(&tools, || {
+        if tools.is_empty() {
+            return "No tools. Start an MCP server: covey start NAME --mcp -- PROGRAM".to_owned();
+        }
+        let row = |tool: &ToolView| {
+            let text = tool.description.as_deref().or(tool.title.as_deref()).unwrap_or_default();
+            let line = text.lines().next().unwrap_or_default();
+            vec![tool.agent.to_string(), tool.name.clone(), line.to_owned()]
+        };
+        table(&["AGENT", "TOOL", "DESCRIPTION"], &tools.iter().map(row).collect::<Vec<_>>())
+    });
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn requests_without_an_answer_fail_once_when_the_node_is_lost() {
+        let mut session = AssistantSession::default();
+        for id in ["1", "2", r#""a""#] {
+            session.on_line(&format!(r#"{{"jsonrpc":"2.0","id":{id},"method":"tools/call"}}"#));
+        }
+        session.on_line(r#"{"method":"notifications/cancelled","params":{"requestId":2}}"#);
+        session.on_answer(r#"{"method":"notifications/progress","params":{"progressToken":1}}"#);
+        session.on_answer(r#"{"jsonrpc":"2.0","id":1,"result":{}}"#);
+
+        let failed = session.fail("lost");
+
+        let error = r#"{"error":{"code":-32000,"message":"lost"},"id":"a","jsonrpc":"2.0"}"#;
+        assert_eq!(failed, [error]);
+        assert_eq!(session.fail("lost"), [""; 0]);
+    }
+
+    #[test]
+    fn subscription_to_changes_is_kept_for_the_next_connection() {
+        let (mut session, line) =
+            (AssistantSession::default(), r#"{"method":"notifications/initialized"}"#);
+
+        session.on_line(line);
+
+        assert_eq!(session.initialized.as_deref(), Some(line));
+        assert_eq!(session.fail("lost"), [""; 0]);
+    }
+}

@@ -1,0 +1,267 @@
+//! Implements `covey node` and `covey status`.
+
+mod headless;
+mod scheduling;
+pub(super) mod store;
+
+use std::{path::Path, time::Duration};
+
+use covey_core::node::{FailoverTargetView, FreezeView, NodeView, StatusView};
+use covey_node::control::{
+    GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, RevokeMember, SetPrograms, SetRole,
+    StopNode, WakeNode, WhatIfLost, endpoint::Endpoint,
+};
+use covey_os::clock;
+use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
+
+use super::{
+    CliError, CliResult,
+    args::{NodeArgs, NodeSelector, NodeVerb},
+    client::{self, Client},
+    find,
+    out::{Out, table},
+    pairing,
+    words::{self, NodeNameTable},
+};
+
+/// Timeout for the graceful leave of a node, including the stop of its agents.
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
+/// Polling interval of [`stop`].
+const STOP_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Runs a node; with a verb, executes the command.
+pub(super) async fn run(place: &NodeSelector, out: &Out, args: NodeArgs) -> CliResult<()> {
+    let Some(verb) = args.verb else {
+        return headless::run(place.options()?, args, out).await;
+    };
+    match verb {
+        NodeVerb::Ls => members(&place.client()?, out).await,
+        NodeVerb::Nearby => pairing::nearby(&place.client()?, out).await,
+        NodeVerb::Requests => pairing::requests(&place.client()?, out).await,
+        NodeVerb::Ask(ask) => pairing::ask(&place.client()?, out, ask).await,
+        NodeVerb::Withdraw => pairing::withdraw(&place.client()?, out).await,
+        NodeVerb::Refuse { node } => pairing::refuse(&place.client()?, out, &node).await,
+        NodeVerb::Invite { role, ttl } => pairing::invite(&place.client()?, out, role, ttl).await,
+        NodeVerb::Uninvite { id } => pairing::uninvite(&place.client()?, out, id).await,
+        NodeVerb::Leave => pairing::leave(&place.client()?, out).await,
+        NodeVerb::Role { node, role: new } => role(&place.client()?, out, &node, new).await,
+        NodeVerb::Revoke { node } => revoke(&place.client()?, out, &node).await,
+        NodeVerb::Allow { programs } => allow(&place.client()?, out, programs).await,
+        NodeVerb::Rename { name } => rename(&place.client()?, out, name).await,
+        NodeVerb::Label { labels, none: _ } => label(&place.client()?, out, labels).await,
+        NodeVerb::Cordon { node } => scheduling::cordon(&place.client()?, out, &node, true).await,
+        NodeVerb::Uncordon { node } => {
+            scheduling::cordon(&place.client()?, out, &node, false).await
+        }
+        NodeVerb::Drain { node, deadline } => {
+            scheduling::drain(&place.client()?, out, &node, deadline).await
+        }
+        NodeVerb::Wake { node } => wake(&place.client()?, out, &node).await,
+        NodeVerb::Freeze => scheduling::freeze(&place.client()?, out, true).await,
+        NodeVerb::Unfreeze => scheduling::freeze(&place.client()?, out, false).await,
+        NodeVerb::Log { node, lines, search } => {
+            log(&place.client()?, out, node.as_deref(), (lines, search)).await
+        }
+        NodeVerb::WhatIf { node } => what_if(&place.client()?, out, &node).await,
+        NodeVerb::Rebalance { verb } => scheduling::rebalance(&place.client()?, out, verb).await,
+        NodeVerb::Store { verb } => store::run(&place.options()?, out, &verb).await,
+        NodeVerb::Stop => stop(&place.client()?, out, &place.data_folder()?).await,
+        NodeVerb::Api { command, arguments } => {
+            api(&place.client()?, out, (&command, &arguments)).await
+        }
+    }
+}
+
+pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
+    client.show(out, &GetStatus {}, status_text).await
+}
+
+pub(super) fn status_text(status: &StatusView) -> String {
+    let StatusView { node, name, cluster, cluster_name, role, version, .. } = status;
+    let problems = status.problems.iter();
+    let mut lines: Vec<String> =
+        problems.map(|problem| format!("problem   {}", words::problem(problem))).collect();
+    lines.extend(status.questions.iter().map(|asked| {
+        let (id, text) = (asked.id, asked.text.as_str());
+        format!("question  {id}: {text} (`covey session answer {id}`)")
+    }));
+    lines.extend([
+        format!("node      {name}  {}  {}, version {version}", node.short(), words::role(*role)),
+        format!("cluster   {cluster_name}  {}", cluster.short()),
+        format!("nodes     {} of {} alive", status.nodes_alive, status.nodes_known),
+        format!("agents    {} of {} running", status.agents_running, status.agents_known),
+        format!("in sync   {} of {} nodes", status.converged, status.nodes_alive),
+        format!("messages  {} a second", status.messages_per_s),
+    ]);
+    if let Some(FreezeView { by, since }) = status.frozen {
+        let since = words::format_time(since);
+        lines.push(format!("placement frozen by {} at {since}", by.short()));
+    }
+    if status.nodes_known == 1 {
+        lines.push(
+            "hint      add a second computer with `covey node nearby` or `covey node invite`"
+                .into(),
+        );
+    }
+    lines.join("\n")
+}
+
+async fn members(client: &Client, out: &Out) -> CliResult<()> {
+    client.show(out, &ListNodes {}, |nodes| node_table(nodes)).await
+}
+
+pub(super) fn node_table(nodes: &[NodeView]) -> String {
+    let now = clock::wall();
+    let row = |node: &NodeView| {
+        let labels: Vec<_> =
+            node.labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
+        vec![
+            if node.this { format!("{} (this)", node.name) } else { node.name.clone() },
+            node.id.short(),
+            words::node_state(node.state).to_owned(),
+            words::ago(now, node.since),
+            words::role(node.role).to_owned(),
+            node.agents.to_string(),
+            format!("{}%", node.cpu_percent),
+            format!("{}/{}", node.used_mib, node.memory_mib),
+            node.ask.map_or_else(|| "-".to_owned(), |ask| thousandths(u64::from(ask.get()))),
+            node.link.map_or_else(
+                || "-".to_owned(),
+                |link| words::span(Duration::from_micros(link.rtt_us.into())),
+            ),
+            words::programs(node.programs).to_owned(),
+            format!("{}/{}", node.os, node.arch),
+            if labels.is_empty() { "-".to_owned() } else { labels.join(",") },
+        ]
+    };
+    let rows: Vec<_> = nodes.iter().map(row).collect();
+    table(
+        &[
+            "NAME", "ID", "STATE", ">SINCE", "ROLE", ">AGENTS", ">CPU", ">MIB", ">ASK/s", ">RTT",
+            "PROGRAMS", "SYSTEM", "LABELS",
+        ],
+        &rows,
+    )
+}
+
+/// Formats thousandths of a credit.
+pub(super) fn thousandths(some: u64) -> String {
+    format!("{}.{:03}", some / 1_000, some % 1_000)
+}
+
+/// Returns ids and names of the members.
+pub(super) fn named(nodes: &[NodeView]) -> Vec<(NodeId, &str)> {
+    nodes.iter().map(|node| (node.id, node.name.as_str())).collect()
+}
+
+/// Fetches the names of all members.
+pub(super) async fn names(client: &Client) -> CliResult<NodeNameTable> {
+    let nodes = client.request(&ListNodes {}).await?;
+    Ok(NodeNameTable(nodes.into_iter().map(|node| (node.id, node.name)).collect()))
+}
+
+/// Fetches the names of all members for a text; programs get ids.
+pub(super) async fn names_for(client: &Client, out: &Out) -> CliResult<NodeNameTable> {
+    if out.json { Ok(NodeNameTable::default()) } else { names(client).await }
+}
+
+async fn rename(client: &Client, out: &Out, name: String) -> CliResult<()> {
+    let text = format!("renamed this node to {name}");
+    client.change(out, &RenameNode { name }, &text).await
+}
+
+async fn label(client: &Client, out: &Out, labels: Vec<(String, String)>) -> CliResult<()> {
+    client.change(out, &LabelNode { labels: labels.into_iter().collect() }, "labels set").await
+}
+
+async fn allow(client: &Client, out: &Out, programs: ProgramPolicy) -> CliResult<()> {
+    let text = match programs {
+        ProgramPolicy::Own => "this node does not accept agents from other computers",
+        ProgramPolicy::Cluster => "this node accepts agents from other computers",
+    };
+    client.change(out, &SetPrograms { programs }, text).await
+}
+
+async fn revoke(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+    let nodes = client.request(&ListNodes {}).await?;
+    let node = find::node(text, &named(&nodes))?;
+    let text = format!("removed {text} ({}) from the cluster", node.short());
+    client.change(out, &RevokeMember { node }, &text).await
+}
+
+async fn role(client: &Client, out: &Out, text: &str, role: Role) -> CliResult<()> {
+    let nodes = client.request(&ListNodes {}).await?;
+    let node = find::node(text, &named(&nodes))?;
+    let text = format!("changed the role of {text} ({}) to {}", node.short(), words::role(role));
+    client.change(out, &SetRole { node, role }, &text).await
+}
+
+async fn wake(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+    let nodes = client.request(&ListNodes {}).await?;
+    let node = find::node(text, &named(&nodes))?;
+    let text = format!("sent a wake-up signal to {text}; `covey node ls` shows when it is up");
+    client.change(out, &WakeNode { node }, &text).await
+}
+
+/// Stops the node and waits for its exit.
+async fn stop(client: &Client, out: &Out, data: &Path) -> CliResult<()> {
+    client.request(&StopNode {}).await?;
+    let gone = async {
+        let mut told = false;
+        for look in 1_u32.. {
+            if !matches!(Endpoint::find(data), Ok(Some(_))) {
+                return;
+            }
+            if !told && STOP_POLL_INTERVAL * look > Duration::from_secs(1) {
+                out.note("waiting: the node stops its agents ...");
+                told = true;
+            }
+            tokio::time::sleep(STOP_POLL_INTERVAL).await;
+        }
+    };
+    let late = |_| CliError::TimedOut("the node did not stop in time".to_owned());
+    tokio::time::timeout(STOP_TIMEOUT, gone).await.map_err(late)?;
+    out.done("the node has stopped");
+    Ok(())
+}
+
+/// Prints the newest log lines of a node; `None` is this node.
+async fn log(
+    client: &Client,
+    out: &Out,
+    text: Option<&str>,
+    (lines, search): (u32, Option<String>),
+) -> CliResult<()> {
+    let node = match text {
+        Some(text) => find::node(text, &named(&client.request(&ListNodes {}).await?))?,
+        None => client.request(&GetStatus {}).await?.node,
+    };
+    let request = ReadNodeLog { node, lines: Some(lines), search };
+    client.show(out, &request, |lines| lines.join("\n")).await
+}
+
+/// Prints the fail-over target of each agent of a node.
+async fn what_if(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+    let nodes = client.request(&ListNodes {}).await?;
+    let node = find::node(text, &named(&nodes))?;
+    let refuges = client.request(&WhatIfLost { node }).await?;
+    let names = NodeNameTable(nodes.into_iter().map(|node| (node.id, node.name)).collect());
+    out.result(&refuges, || {
+        if refuges.is_empty() {
+            return format!("{text} runs no agents");
+        }
+        let row = |refuge: &FailoverTargetView| {
+            let to = refuge.to.map_or_else(|| "-".to_owned(), |node| names.of(node));
+            vec![refuge.agent.to_string(), to, refuge.waiting.join("; ")]
+        };
+        table(&["AGENT", "NEW NODE", "REASON"], &refuges.iter().map(row).collect::<Vec<_>>())
+    });
+    Ok(())
+}
+
+/// Executes a command by its wire name, and prints the reply.
+async fn api(client: &Client, out: &Out, command: (&str, &serde_json::Value)) -> CliResult<()> {
+    let reply = client.call(command, client::LONGEST_TIMEOUT).await?;
+    out.text(&format!("{reply:#}"));
+    Ok(())
+}

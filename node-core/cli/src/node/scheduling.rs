@@ -1,0 +1,147 @@
+//! Implements cordon, drain and `covey node rebalance`.
+
+use std::time::Duration;
+
+use covey_core::{
+    migration::{ImmovableAgents, MoveState, PlanView},
+    records::PlannedMove,
+};
+use covey_node::control::{
+    CordonNode, DrainNode, FreezePlacement, GetRebalance, PreviewRebalance, RebalanceStep,
+    StartRebalance, SteerRebalance,
+};
+use covey_types::event::PlanPhase;
+
+use crate::{
+    CliResult, agent,
+    args::RebalanceVerb,
+    client::Client,
+    node,
+    out::{Out, table},
+    words::{self, NodeNameTable},
+};
+
+/// Cordons a node, or ends its cordon or drain.
+pub(super) async fn cordon(client: &Client, out: &Out, text: &str, on: bool) -> CliResult<()> {
+    let node = agent::member(client, text).await?;
+    let text = if on {
+        format!("cordoned {text}: it accepts no new agents")
+    } else {
+        format!("uncordoned {text}")
+    };
+    client.change(out, &CordonNode { node, on }, &text).await
+}
+
+pub(super) async fn freeze(client: &Client, out: &Out, on: bool) -> CliResult<()> {
+    let text = if on {
+        "placement frozen: running agents stay on their nodes until `covey node unfreeze`"
+    } else {
+        "placement resumed"
+    };
+    client.change(out, &FreezePlacement { on }, text).await
+}
+
+pub(super) async fn drain(
+    client: &Client,
+    out: &Out,
+    text: &str,
+    deadline: Option<Duration>,
+) -> CliResult<()> {
+    let node = agent::member(client, text).await?;
+    let text = format!("draining {text}; `covey node ls` shows the progress");
+    client.change(out, &DrainNode { node, deadline_ms: deadline.map(words::millis) }, &text).await
+}
+
+pub(super) async fn rebalance(client: &Client, out: &Out, verb: RebalanceVerb) -> CliResult<()> {
+    let step = match verb {
+        RebalanceVerb::Preview => return preview(client, out).await,
+        RebalanceVerb::Start { interval } => return start(client, out, interval).await,
+        RebalanceVerb::Status => return status(client, out).await,
+        RebalanceVerb::Pause => RebalanceStep::Pause,
+        RebalanceVerb::Resume => RebalanceStep::Resume,
+        RebalanceVerb::Abort => RebalanceStep::Abort,
+    };
+    let text = match step {
+        RebalanceStep::Pause => "rebalancing paused",
+        RebalanceStep::Resume => "rebalancing resumed",
+        RebalanceStep::Abort => "rebalancing stopped",
+    };
+    client.change(out, &SteerRebalance { step }, text).await
+}
+
+async fn preview(client: &Client, out: &Out) -> CliResult<()> {
+    let preview = client.request(&PreviewRebalance {}).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&preview, || {
+        let rows: Vec<_> = preview.moves.iter().map(|planned| row(planned, &names)).collect();
+        let mut lines = vec![match rows.len() {
+            0 if preview.immovable.is_empty() => {
+                "Already balanced: no agent has to move.".to_owned()
+            }
+            0 => "No agent can move.".to_owned(),
+            _ => table(&["AGENT", "FROM", "TO", "REASON"], &rows),
+        }];
+        if preview.restarts > 0 {
+            lines.push(format!("{} agents restart without their state", preview.restarts));
+        }
+        let stays = |ImmovableAgents { node, agents, reason }: &ImmovableAgents| {
+            format!("{agents} stay on {}: {reason}", names.of(*node))
+        };
+        lines.extend(preview.immovable.iter().map(stays));
+        lines.join("\n")
+    });
+    Ok(())
+}
+
+async fn start(client: &Client, out: &Out, interval: Option<Duration>) -> CliResult<()> {
+    let moves = client.request(&PreviewRebalance {}).await?.moves;
+    if moves.is_empty() {
+        out.done("nothing to move; see `covey node rebalance preview`");
+        return Ok(());
+    }
+    let count = moves.len();
+    let text = format!("started {count} moves; `covey node rebalance status` shows the progress");
+    let request = StartRebalance { moves, interval_ms: interval.map(words::millis) };
+    client.change(out, &request, &text).await
+}
+
+async fn status(client: &Client, out: &Out) -> CliResult<()> {
+    let plan = client.request(&GetRebalance {}).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&plan, || {
+        let Some(plan) = &plan else { return "No rebalancing yet.".to_owned() };
+        plan_text(plan, &names)
+    });
+    Ok(())
+}
+
+fn plan_text(plan: &PlanView, names: &NodeNameTable) -> String {
+    let phase = match plan.phase {
+        PlanPhase::Running => "running",
+        PlanPhase::Paused => "paused",
+        PlanPhase::Aborted => "stopped",
+    };
+    let rows: Vec<_> = plan
+        .moves
+        .iter()
+        .map(|step| {
+            let state = match step.state {
+                MoveState::Waiting => "waiting",
+                MoveState::Moving => "moving",
+                MoveState::Done => "done",
+                MoveState::Failed => "failed",
+                MoveState::Superseded => "superseded",
+            };
+            let mut row = row(&step.planned, names);
+            row.truncate(3);
+            row.extend([state.to_owned(), step.error.clone().unwrap_or_else(|| "-".to_owned())]);
+            row
+        })
+        .collect();
+    format!("plan      {phase}\n{}", table(&["AGENT", "FROM", "TO", "STATE", "REASON"], &rows))
+}
+
+fn row(planned: &PlannedMove, names: &NodeNameTable) -> Vec<String> {
+    let PlannedMove { name, from, to, reason } = planned;
+    vec![name.to_string(), names.of(*from), names.of(*to), reason.clone()]
+}

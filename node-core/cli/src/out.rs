@@ -1,0 +1,169 @@
+//! Terminal output: results to standard output, progress and errors to standard error.
+
+use std::{
+    error::Error as _,
+    io::{self, IsTerminal as _, Write as _},
+    process::ExitCode,
+    sync::atomic::{AtomicBool, Ordering},
+};
+
+use covey_host::JobStream;
+use covey_node::driver::StartError;
+use covey_store::StoreError;
+use serde::Serialize;
+
+use super::CliError;
+
+/// Writer for results, progress and errors.
+#[derive(Debug)]
+pub(super) struct Out {
+    /// Results are printed as JSON.
+    pub(super) json: bool,
+    closed: AtomicBool,
+}
+
+impl Out {
+    pub(super) fn new(json: bool) -> Self {
+        Self { json, closed: AtomicBool::new(false) }
+    }
+
+    /// Prints lines of a result without control characters, as names come from other machines.
+    pub(super) fn line(&self, text: &str) {
+        self.text(&clean_lines(text));
+    }
+
+    /// Prints a result unchanged.
+    pub(super) fn text(&self, text: &str) {
+        let mut stdout = io::stdout().lock();
+        if writeln!(stdout, "{text}").and_then(|()| stdout.flush()).is_err() {
+            self.closed.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Returns `true` once the reader of standard output is gone, as in `covey event tail | head`.
+    pub(super) fn closed(&self) -> bool {
+        self.closed.load(Ordering::Relaxed)
+    }
+
+    /// Prints a result as one line of JSON.
+    pub(super) fn json_line<T: Serialize>(&self, value: &T) {
+        self.text(&covey_node::control::to_json(value).to_string());
+    }
+
+    /// Prints a result: `value` as JSON for programs, `text` for people.
+    pub(super) fn result<T: Serialize>(&self, value: &T, text: impl FnOnce() -> String) {
+        if self.json {
+            self.text(&format!("{:#}", covey_node::control::to_json(value)));
+        } else {
+            self.line(&text());
+        }
+    }
+
+    /// Confirms a change: `text` for people, an empty object for programs.
+    pub(super) fn done(&self, text: &str) {
+        if self.json {
+            self.text("{}");
+        } else {
+            self.line(text);
+        }
+    }
+
+    /// Prints progress or a hint to standard error.
+    pub(super) fn note(&self, text: &str) {
+        // A failure of standard error cannot be reported anywhere.
+        drop(writeln!(io::stderr().lock(), "{}", clean_lines(text)));
+    }
+
+    /// Asks a question on standard error; returns `true` if the answer is yes.
+    pub(super) fn confirm(&self, question: &str) -> bool {
+        let mut stderr = io::stderr().lock();
+        let asked = write!(stderr, "{question} [y/N] ").and_then(|()| stderr.flush());
+        let mut answer = String::new();
+        let answered = asked.and_then(|()| io::stdin().read_line(&mut answer));
+        answered.is_ok() && ["y", "yes"].contains(&answer.trim().to_lowercase().as_str())
+    }
+
+    /// Writes output of a job unchanged.
+    pub(super) fn job_output(&self, stream: JobStream, bytes: &[u8]) {
+        let written = match stream {
+            JobStream::Stdout => {
+                let mut stdout = io::stdout().lock();
+                stdout.write_all(bytes).and_then(|()| stdout.flush())
+            }
+            JobStream::Stderr => io::stderr().lock().write_all(bytes),
+        };
+        if written.is_err() {
+            self.closed.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Replaces the last line of a terminal; an empty text removes it.
+    pub(super) fn progress(&self, text: &str) {
+        let mut stderr = io::stderr().lock();
+        if stderr.is_terminal() {
+            // See `note`.
+            drop(write!(stderr, "\r\x1b[K{}", clean(text)).and_then(|()| stderr.flush()));
+        }
+    }
+
+    /// Prints an error and returns the exit code.
+    pub(super) fn fail(&self, error: &CliError) -> ExitCode {
+        if !matches!(error, CliError::Exit(_)) {
+            self.note(&failure(error));
+        }
+        if let (true, CliError::Refused(refusal)) = (self.json, error) {
+            self.json_line(&serde_json::json!({ "error": refusal }));
+        }
+        error.exit_code()
+    }
+}
+
+/// Describes an error with its causes, as [`Out::fail`] prints it.
+pub(super) fn failure(error: &CliError) -> String {
+    let mut text = format!("covey: {error}");
+    let mut source = error.source();
+    while let Some(cause) = source {
+        text = format!("{text}: {cause}");
+        source = cause.source();
+    }
+    if let CliError::Start(StartError::Store(StoreError::Damaged { path, .. })) = error
+        && let Some(folder) = path.parent()
+    {
+        // Without its folder, the command in the error addresses the default profile.
+        text = format!("{text}\nhere: covey --data \"{}\" node store set-aside", folder.display());
+    }
+    clean_lines(&text)
+}
+
+/// Formats a table with aligned columns; columns whose title starts with `>` are right-aligned.
+pub(super) fn table(head: &[&str], rows: &[Vec<String>]) -> String {
+    let titles = head.iter().map(|title| title.trim_start_matches('>').to_owned()).collect();
+    let cleaned = |row: &Vec<String>| row.iter().map(|cell| clean(cell)).collect();
+    let lines: Vec<Vec<String>> = [titles].into_iter().chain(rows.iter().map(cleaned)).collect();
+    let width = |column: usize| {
+        let cells = lines.iter().filter_map(|line| line.get(column));
+        cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
+    };
+    let columns: Vec<(usize, bool)> =
+        head.iter().enumerate().map(|(i, title)| (width(i), title.starts_with('>'))).collect();
+    let padded = |(cell, (width, right)): (&String, &(usize, bool))| {
+        let space = " ".repeat(width.saturating_sub(cell.chars().count()));
+        if *right { format!("{space}{cell}") } else { format!("{cell}{space}") }
+    };
+    let text = |line: &Vec<String>| {
+        let cells: Vec<_> = line.iter().zip(&columns).map(padded).collect();
+        cells.join("  ").trim_end().to_owned()
+    };
+    lines.iter().map(text).collect::<Vec<_>>().join("\n")
+}
+
+/// Applies [`clean`] to each line.
+pub(super) fn clean_lines(text: &str) -> String {
+    text.lines().map(clean).collect::<Vec<_>>().join("\n")
+}
+
+/// Replaces control characters, which could steer the terminal: names and lines come from other
+/// machines.
+pub(super) fn clean(text: &str) -> String {
+    text.chars().map(|c| if c.is_control() && c != '\t' { '\u{fffd}' } else { c }).collect()
+}

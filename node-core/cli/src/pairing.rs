@@ -1,0 +1,406 @@
+//! Implements the commands for joining a cluster and admitting nodes.
+
+use std::{ops::ControlFlow, time::Duration};
+
+use covey_core::{
+    node::NodeView,
+    pairing::{KeyMatch, OwnRequestPhase, OwnRequestView, PairingView},
+};
+use covey_node::control::{
+    Accept, ConfirmCode, Dial, GetJoinPlan, GetPairing, GetStatus, Invite, InviteLink, Join,
+    LeaveCluster, ListNodes, Refuse, RequestJoin, RevokeInvite, Topic, Withdraw,
+};
+use covey_os::clock;
+use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role, node_summary::RequestView};
+
+use super::{
+    CliError, CliResult, archive,
+    args::{AskArgs, JoinArgs},
+    client::{Client, TopicTable},
+    find,
+    out::{Out, table},
+    wait, words,
+};
+
+/// Timeout for the hello of a node that accepted a connection.
+const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
+/// Timeout for the other node's half of the code, or for admission by invite.
+const CODE_TIMEOUT: Duration = Duration::from_secs(15);
+/// Timeout for nodes with the same join key to form one cluster.
+const JOIN_KEY_TIMEOUT: Duration = Duration::from_secs(60);
+/// Timeout for a person's answer; join requests expire after two minutes.
+const PERSON_TIMEOUT: Duration = Duration::from_secs(125);
+
+pub(super) async fn nearby(client: &Client, out: &Out) -> CliResult<()> {
+    let pairing = client.request(&GetPairing {}).await?;
+    out.result(&pairing.nearby, || nearby_text(&pairing));
+    Ok(())
+}
+
+pub(super) fn nearby_text(pairing: &PairingView) -> String {
+    if pairing.nearby.is_empty() {
+        return "No computers found. Start Covey on another computer of this network, or join by \
+                address: covey join 192.168.1.7"
+            .to_owned();
+    }
+    let now = clock::wall();
+    let row = |node: &covey_core::pairing::NearbyView| {
+        vec![
+            node.name.clone(),
+            node.node.short(),
+            node.cluster_name.clone(),
+            node.members.to_string(),
+            node.os.clone(),
+            node.version.clone(),
+            words::discovery_method(node.discovered_by).to_owned(),
+            words::ago(now, node.seen),
+        ]
+    };
+    let rows: Vec<_> = pairing.nearby.iter().map(row).collect();
+    table(&["NAME", "ID", "CLUSTER", ">NODES", "OS", "VERSION", "FOUND BY", ">SEEN"], &rows)
+}
+
+pub(super) async fn requests(client: &Client, out: &Out) -> CliResult<()> {
+    let pairing = client.request(&GetPairing {}).await?;
+    let reply = serde_json::json!({ "requests": pairing.requests, "invites": pairing.invites });
+    out.result(&reply, || requests_text(&pairing));
+    Ok(())
+}
+
+pub(super) fn requests_text(pairing: &PairingView) -> String {
+    let now = clock::wall();
+    let mut parts = Vec::new();
+    if pairing.requests.is_empty() {
+        parts.push("No join requests.".to_owned());
+    } else {
+        let row = |request: &RequestView| {
+            vec![
+                request.name.clone(),
+                request.node.short(),
+                code(&request.digits, &request.words),
+                words::ago(request.expires, now),
+            ]
+        };
+        let rows: Vec<_> = pairing.requests.iter().map(row).collect();
+        parts.push(table(&["NAME", "ID", "CODE", ">LEFT"], &rows));
+    }
+    if !pairing.invites.is_empty() {
+        let row = |invite: &covey_core::pairing::InviteView| {
+            let left = words::ago(invite.expires, now);
+            vec![invite.id.clone(), words::role(invite.role).to_owned(), left]
+        };
+        let rows: Vec<_> = pairing.invites.iter().map(row).collect();
+        parts.push(table(&["INVITE", "ROLE", ">LEFT"], &rows));
+    }
+    parts.join("\n\n")
+}
+
+/// Formats the code as both screens show it.
+pub(super) fn code(digits: &str, words: &[String]) -> String {
+    let (first, last) = digits.split_at_checked(3).unwrap_or((digits, ""));
+    format!("{first} {last}  {}", words.join(" "))
+}
+
+/// Prints the parts of this node's state that move to another cluster, and those that are archived.
+async fn plan(client: &Client, out: &Out) -> CliResult<()> {
+    client.show(out, &GetJoinPlan {}, archive::plan).await
+}
+
+/// Prints the join plan before a request, if this node would lose state.
+async fn warn(client: &Client, out: &Out) -> CliResult<()> {
+    let plan = client.request(&GetJoinPlan {}).await?;
+    if archive::has_state(&plan) {
+        out.note(&archive::plan(&plan));
+    }
+    Ok(())
+}
+
+pub(super) async fn ask(client: &Client, out: &Out, args: AskArgs) -> CliResult<()> {
+    if args.plan {
+        return plan(client, out).await;
+    }
+    let pairing = client.request(&GetPairing {}).await?;
+    let nearby: Vec<_> =
+        pairing.nearby.iter().map(|node| (node.node, node.name.as_str())).collect();
+    let node = find::node(&args.node, &nearby)?;
+    send_join_request(client, out, (node, args.wait)).await
+}
+
+/// Waits until a dialled node is listed as nearby, which takes a moment. A timeout is no error: the
+/// join request that follows reports the reason.
+async fn wait_until_nearby(client: &Client, out: &Out, node: NodeId) -> CliResult<()> {
+    let nearby = |pairing: &TopicTable<PairingView>| {
+        let mut seen = pairing.rows.values().flat_map(|pairing| &pairing.nearby);
+        if seen.any(|near| near.node == node) {
+            ControlFlow::Break(Ok(()))
+        } else {
+            ControlFlow::Continue("the other node has not responded yet".to_owned())
+        }
+    };
+    match wait::until((client, out), &Topic::Pairing, HELLO_TIMEOUT, nearby).await {
+        Ok(()) | Err(CliError::TimedOut(_)) => Ok(()),
+        Err(error) => Err(error),
+    }
+}
+
+/// Sends a join request to a nearby node, prints the code, and optionally waits for the answer.
+async fn send_join_request(
+    client: &Client,
+    out: &Out,
+    (node, wait_for_answer): (NodeId, bool),
+) -> CliResult<()> {
+    if client.request(&GetStatus {}).await?.nodes_known > 1 {
+        client.request(&RequestJoin { node }).await?;
+        out.done("offered the membership: a user there requests it, in the panel or a terminal");
+        return Ok(());
+    }
+    warn(client, out).await?;
+    client.request(&RequestJoin { node }).await?;
+    let shows_code = |pairing: &TopicTable<PairingView>| match join_request_state(pairing, node) {
+        Some(Ok(ask)) if ask.digits.is_some() => ControlFlow::Break(Ok(Some(ask.clone()))),
+        Some(Ok(_)) => ControlFlow::Continue("the other node has not answered yet".to_owned()),
+        Some(Err(error)) => ControlFlow::Break(Err(error)),
+        // The request was answered before this check.
+        None if !pairing.rows.is_empty() => ControlFlow::Break(Ok(None)),
+        None => ControlFlow::Continue("the join request is not sent yet".to_owned()),
+    };
+    let shown = wait::until((client, out), &Topic::Pairing, CODE_TIMEOUT, shows_code).await?;
+    let shown_code = shown.is_some();
+    if let Some(OwnRequestView { name, digits, words, unconfirmed, .. }) = shown {
+        let digits = digits.unwrap_or_default();
+        let place = if unconfirmed { "on both computers" } else { "there" };
+        let reply = serde_json::json!({ "node": node, "digits": digits, "words": words });
+        if !(out.json && wait_for_answer) {
+            out.result(&reply, || {
+                format!(
+                    "Compare this code with the one on {name}:\n\n  {}\n\nIf they match, accept \
+                     {place}: covey accept {digits}\nIf they differ, someone may be \
+                     intercepting: covey node withdraw",
+                    code(&digits, &words)
+                )
+            });
+        }
+    }
+    // Without a code no person is involved: the join key admits this node.
+    if shown_code && !wait_for_answer {
+        return Ok(());
+    }
+    wait_until_joined(client, out, node, PERSON_TIMEOUT).await
+}
+
+/// Waits until `host` and this node are members of one cluster, or `host` refuses.
+async fn wait_until_joined(
+    client: &Client,
+    out: &Out,
+    host: NodeId,
+    limit: Duration,
+) -> CliResult<()> {
+    let refused = |pairing: &TopicTable<PairingView>| match join_request_state(pairing, host) {
+        Some(Err(error)) => ControlFlow::Break(Err(error)),
+        Some(Ok(_)) | None => ControlFlow::Continue(String::new()),
+    };
+    tokio::select! {
+        entered = member(client, out, host, limit) => entered,
+        refusal = wait::until((client, out), &Topic::Pairing, limit * 2, refused) => refusal,
+    }?;
+    print_membership(client, out).await
+}
+
+/// Waits until `host` is a member of this node's cluster.
+async fn member(client: &Client, out: &Out, host: NodeId, limit: Duration) -> CliResult<()> {
+    let member = |nodes: &TopicTable<NodeView>| {
+        if nodes.rows.values().any(|node| node.id == host) {
+            ControlFlow::Break(Ok(()))
+        } else {
+            ControlFlow::Continue("the other node has not accepted the request yet".to_owned())
+        }
+    };
+    wait::until((client, out), &Topic::Nodes, limit, member).await
+}
+
+/// Prints the cluster and the role of this node.
+async fn print_membership(client: &Client, out: &Out) -> CliResult<()> {
+    let status = client.request(&GetStatus {}).await?;
+    let role = words::role(status.role);
+    out.result(&status, || format!("this node is in {} as {role}", status.cluster_name));
+    Ok(())
+}
+
+/// Returns the state of the join request to `node`, or the reason for its failure; `None` without a
+/// request.
+fn join_request_state(
+    pairing: &TopicTable<PairingView>,
+    node: NodeId,
+) -> Option<CliResult<&OwnRequestView>> {
+    let ask = pairing.rows.values().next()?.own_request.as_ref().filter(|ask| ask.node == node)?;
+    Some(match ask.phase {
+        OwnRequestPhase::Sent | OwnRequestPhase::Waiting => Ok(ask),
+        OwnRequestPhase::Refused { reason } => {
+            Err(CliError::Failed(format!("{} refused: {reason}", ask.name)))
+        }
+        OwnRequestPhase::Unreachable => {
+            Err(CliError::Failed(format!("{} does not answer", ask.name)))
+        }
+    })
+}
+
+pub(super) async fn leave(client: &Client, out: &Out) -> CliResult<()> {
+    warn(client, out).await?;
+    client.change(out, &LeaveCluster {}, "left the cluster").await
+}
+
+pub(super) async fn withdraw(client: &Client, out: &Out) -> CliResult<()> {
+    client.change(out, &Withdraw {}, "join request withdrawn").await
+}
+
+pub(super) async fn accept(
+    client: &Client,
+    out: &Out,
+    text: &str,
+    role: Option<Role>,
+) -> CliResult<()> {
+    let pairing = client.request(&GetPairing {}).await?;
+    let digits = digits_of(text);
+    let confirms = |ask: &OwnRequestView| ask.unconfirmed && ask.digits.as_ref() == Some(&digits);
+    if let Some(ask) = pairing.own_request.filter(confirms) {
+        if role.is_some() {
+            return Err(CliError::Usage("--role applies to computers that join this one".into()));
+        }
+        client.request(&ConfirmCode {}).await?;
+        out.done(&format!("confirmed the code of {}", ask.name));
+        return Ok(());
+    }
+    let request = find_request(text, &pairing.requests)?;
+    let role = role_or_default(client, role).await?;
+    client.request(&Accept { node: request.node, role: Some(role) }).await?;
+    out.done(&format!("accepted {} as {}", request.name, words::role(role)));
+    let nodes = client.request(&ListNodes {}).await?;
+    if nodes.iter().any(|node| node.this && node.programs == ProgramPolicy::Cluster) {
+        out.note(
+            "this computer accepts agents from other computers; to change this: \
+             covey node allow --programs own",
+        );
+    }
+    Ok(())
+}
+
+/// Removes the characters that separate the digits of a code.
+fn digits_of(text: &str) -> String {
+    text.chars().filter(|c| !matches!(c, ' ' | '-')).collect()
+}
+
+async fn role_or_default(client: &Client, role: Option<Role>) -> CliResult<Role> {
+    match role {
+        Some(role) => Ok(role),
+        None => Ok(client.request(&GetStatus {}).await?.default_role),
+    }
+}
+
+pub(super) async fn refuse(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+    let request = request(client, text).await?;
+    let text = format!("declined {}", request.name);
+    client.change(out, &Refuse { node: request.node }, &text).await
+}
+
+/// Resolves a join request by its code, or by the name or id prefix of its node.
+async fn request(client: &Client, text: &str) -> CliResult<RequestView> {
+    let pairing = client.request(&GetPairing {}).await?;
+    find_request(text, &pairing.requests).cloned()
+}
+
+pub(super) fn find_request<'a>(
+    text: &str,
+    requests: &'a [RequestView],
+) -> CliResult<&'a RequestView> {
+    let digits = digits_of(text);
+    let by_code = |request: &&RequestView| digits.len() == 6 && request.digits == digits;
+    if let Some(request) = requests.iter().find(by_code) {
+        return Ok(request);
+    }
+    if requests.is_empty() {
+        return Err(CliError::Failed("there are no join requests".to_owned()));
+    }
+    let named: Vec<_> = requests.iter().map(|asks| (asks.node, asks.name.as_str())).collect();
+    let node = find::node(text, &named)?;
+    let failed =
+        || CliError::Failed(format!("there is no join request from node {}", node.short()));
+    requests.iter().find(|request| request.node == node).ok_or_else(failed)
+}
+
+pub(super) async fn invite(
+    client: &Client,
+    out: &Out,
+    role: Option<Role>,
+    ttl: Option<Duration>,
+) -> CliResult<()> {
+    let ttl_ms = ttl.map(words::millis);
+    let made = client.request(&Invite { role, ttl_ms }).await?;
+    out.result(&made, || made.link.clone());
+    if !out.json {
+        out.note(&format!(
+            "admits one node as {} until {}; on the other machine: covey join LINK",
+            words::role(made.role),
+            words::format_time(made.expires)
+        ));
+    }
+    Ok(())
+}
+
+pub(super) async fn uninvite(client: &Client, out: &Out, id: String) -> CliResult<()> {
+    client.change(out, &RevokeInvite { id }, "invite revoked").await
+}
+
+pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResult<()> {
+    let Some(target) = args.target.filter(|_| !args.plan) else {
+        return plan(client, out).await;
+    };
+    let by_link = target.trim().starts_with("covey:");
+    if by_link && args.wait {
+        return Err(CliError::Usage(
+            "--wait requires an address: an invite needs no approval".into(),
+        ));
+    }
+    let host = if by_link {
+        let link = target.parse::<InviteLink>();
+        link.map_err(|error| CliError::Usage(error.to_string()))?.host
+    } else {
+        client.request(&Dial { address: target.clone() }).await?.node
+    };
+    if is_member(client, host).await? {
+        out.note("already a member");
+        return print_membership(client, out).await;
+    }
+    if !by_link {
+        return join_node(client, out, (host, args.wait)).await;
+    }
+    warn(client, out).await?;
+    client.request_within(&Join { link: target }, CODE_TIMEOUT * 2).await?;
+    wait_until_joined(client, out, host, CODE_TIMEOUT).await
+}
+
+/// Sends a join request to the node at an address. Nodes with the same join key admit each other
+/// and may refuse a request while they decide on the direction: then membership counts, not the
+/// refusal.
+async fn join_node(
+    client: &Client,
+    out: &Out,
+    (host, wait_for_answer): (NodeId, bool),
+) -> CliResult<()> {
+    wait_until_nearby(client, out, host).await?;
+    let pairing = client.request(&GetPairing {}).await?;
+    let near = pairing.nearby.iter().find(|near| near.node == host);
+    let shares_key = near.is_some_and(|near| near.join_key == KeyMatch::Same);
+    match send_join_request(client, out, (host, wait_for_answer)).await {
+        Err(refused) if shares_key || is_member(client, host).await? => {
+            match member(client, out, host, JOIN_KEY_TIMEOUT).await {
+                Ok(()) => print_membership(client, out).await,
+                Err(_) => Err(refused),
+            }
+        }
+        result => result,
+    }
+}
+
+async fn is_member(client: &Client, host: NodeId) -> CliResult<bool> {
+    Ok(client.request(&ListNodes {}).await?.iter().any(|node| node.id == host))
+}

@@ -1,0 +1,132 @@
+//! Implements `covey job schedule`.
+
+use covey_node::control::{
+    AddSchedule, ListSchedules, NewTaskRequest, RemoveSchedule, RunSchedule, ScheduleView,
+    ScheduledWork,
+};
+use covey_os::clock;
+use covey_state::schedules::{RunState, ScheduledRun};
+use covey_types::{Wall, agent::TaskPriority, event::Excerpt, job::JobSpec};
+
+use super::{
+    CliError, CliResult,
+    args::{ScheduleArgs, ScheduleVerb},
+    client::Client,
+    job::{self, files},
+    out::{Out, table},
+    words,
+};
+
+pub(super) async fn run(client: &Client, out: &Out, verb: ScheduleVerb) -> CliResult<()> {
+    match verb {
+        ScheduleVerb::Add(args) => add(client, out, *args).await?,
+        ScheduleVerb::Ls => {
+            let schedules = client.request(&ListSchedules {}).await?;
+            out.result(&schedules, || schedule_table(&schedules, clock::wall()));
+        }
+        ScheduleVerb::Show { name } => {
+            let mut schedules = client.request(&ListSchedules {}).await?.into_iter();
+            let schedule = schedules.find(|schedule| schedule.name == name);
+            let missing = || CliError::Failed(format!("there is no schedule {name}"));
+            let schedule = schedule.ok_or_else(missing)?;
+            out.result(&schedule, || schedule_details(&schedule));
+        }
+        ScheduleVerb::Rm { name } => {
+            client.request(&RemoveSchedule { name: name.clone() }).await?;
+            out.done(&format!("removed {name}"));
+        }
+        ScheduleVerb::Run { name } => {
+            let started = client.request(&RunSchedule { name: name.clone() }).await?;
+            out.result(&started, || format!("started {name} as task {}", started.task));
+        }
+    }
+    Ok(())
+}
+
+async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
+    let ScheduleArgs { name, cron, tz, missed, overlap, send, job, cap, command } = args;
+    let work = if cap.is_empty() {
+        let send = files::send(client, send).await?;
+        let job = JobSpec { command, send, ..job::spec(client, job).await? };
+        ScheduledWork::Job(job)
+    } else {
+        ScheduledWork::Task(task(cap, &command)?)
+    };
+    let request = AddSchedule { name: name.clone(), cron, zone: tz, missed, overlap, work };
+    let added = client.request(&request).await?;
+    out.result(&added, || {
+        format!("{name} runs next at {}; time zone {}", words::format_time(added.next), added.zone)
+    });
+    Ok(())
+}
+
+/// Returns the task for a method and its parameters.
+fn task(capabilities: Vec<String>, words: &[String]) -> CliResult<NewTaskRequest> {
+    let (method, params) = match words {
+        [method] => (method, "null"),
+        [method, params] => (method, params.as_str()),
+        _ => return Err(CliError::Usage("with --cap, give `-- METHOD [JSON]`".to_owned())),
+    };
+    let params = serde_json::from_str(params)
+        .map_err(|error| CliError::Usage(format!("the parameters are no JSON: {error}")))?;
+    Ok(NewTaskRequest {
+        capabilities,
+        method: method.clone(),
+        params,
+        priority: TaskPriority::default(),
+        ttl_ms: None,
+        timeout_ms: None,
+        attempts: None,
+        key: None,
+        pay: None,
+        check: None,
+    })
+}
+
+fn schedule_table(schedules: &[ScheduleView], now: Wall) -> String {
+    if schedules.is_empty() {
+        return "No schedules yet. Add one: covey job schedule add NAME '0 2 * * *' -- COMMAND"
+            .to_owned();
+    }
+    let latest = |run: &ScheduledRun| {
+        format!("{} {} ago", state_label(run.state), words::ago(now, run.planned))
+    };
+    let row = |schedule: &ScheduleView| {
+        vec![
+            schedule.name.to_string(),
+            schedule.cron.clone(),
+            schedule.zone.clone(),
+            schedule.next.map_or_else(|| "-".to_owned(), words::format_time),
+            schedule.runs.last().map_or_else(|| "-".to_owned(), latest),
+            schedule.work.clone(),
+        ]
+    };
+    let rows: Vec<_> = schedules.iter().map(row).collect();
+    table(&["NAME", "CRON", "ZONE", "NEXT", "LATEST", "RUNS"], &rows)
+}
+
+fn schedule_details(schedule: &ScheduleView) -> String {
+    let row = |run: &ScheduledRun| {
+        vec![
+            words::format_time(run.planned),
+            state_label(run.state).to_owned(),
+            run.count.to_string(),
+            run.task.map_or_else(|| "-".to_owned(), |task| task.to_string()),
+            run.reason.as_ref().map_or("", Excerpt::as_str).to_owned(),
+        ]
+    };
+    let rows: Vec<_> = schedule.runs.iter().rev().map(row).collect();
+    let table = table(&["PLANNED", "STATE", ">TIMES", ">TASK", "REASON"], &rows);
+    format!("{}\n\n{table}", schedule_table(std::slice::from_ref(schedule), clock::wall()))
+}
+
+fn state_label(state: RunState) -> &'static str {
+    match state {
+        RunState::Waiting => "waiting",
+        RunState::Running => "running",
+        RunState::Done => "done",
+        RunState::Failed => "failed",
+        RunState::Missed => "missed",
+        RunState::Skipped => "skipped",
+    }
+}

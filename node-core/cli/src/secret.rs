@@ -1,0 +1,108 @@
+//! Implements `covey secret`.
+
+use std::io::{self, IsTerminal as _};
+
+use covey_core::secrets::SecretView;
+use covey_node::control::{ListSecrets, RemoveSecret, SetSecret};
+use covey_os::clock;
+use covey_types::{
+    Wall,
+    secret::{SecretName, SecretValue},
+};
+
+use super::{
+    CliError, CliResult,
+    args::SecretVerb,
+    client::Client,
+    node,
+    out::{Out, table},
+    words::{self, NodeNameTable},
+};
+
+pub(super) async fn run(client: &Client, out: &Out, verb: SecretVerb) -> CliResult<()> {
+    match verb {
+        SecretVerb::Set { name } => {
+            let value = read_value(out, &name).await?;
+            client.request(&SetSecret { name: name.clone(), value }).await?;
+            out.done(&format!("set {name}; agents get the value at their next start"));
+        }
+        SecretVerb::Ls => {
+            let secrets = client.request(&ListSecrets {}).await?;
+            let names = node::names_for(client, out).await?;
+            out.result(&secrets, || secret_table(&secrets, &names, clock::wall()));
+        }
+        SecretVerb::Rm { name } => {
+            client.request(&RemoveSecret { name: name.clone() }).await?;
+            out.done(&format!("removed {name}"));
+        }
+    }
+    Ok(())
+}
+
+fn secret_table(secrets: &[SecretView], names: &NodeNameTable, now: Wall) -> String {
+    if secrets.is_empty() {
+        return "No secrets yet. Set one: covey secret set API_TOKEN".to_owned();
+    }
+    let row = |secret: &SecretView| {
+        let readers: Vec<String> = secret.readers.iter().map(|node| names.of(*node)).collect();
+        vec![
+            secret.name.to_string(),
+            words::ago(now, secret.at),
+            names.of(secret.owner),
+            readers.join(", "),
+            match secret.exposed_to.as_slice() {
+                [] => "-".to_owned(),
+                removed => format!("rotate: {} could read it", removed.join(", ")),
+            },
+        ]
+    };
+    let rows: Vec<_> = secrets.iter().map(row).collect();
+    table(&["NAME", ">SET", "BY", "READERS", "NOTE"], &rows)
+}
+
+/// Reads the value of a secret from the terminal, without echo, or from a pipe or file. Line ends at
+/// the end do not count, as in `$(…)` of a shell.
+async fn read_value(out: &Out, name: &SecretName) -> CliResult<SecretValue> {
+    let text = if io::stdin().is_terminal() {
+        out.note(&format!("type the value of {name}, which is not shown, and press Enter:"));
+        read_hidden().await
+    } else {
+        io::read_to_string(io::stdin())
+    };
+    let text = text.map_err(|source| CliError::Io { what: "read the value", source })?;
+    let value = SecretValue::new(text.trim_end_matches(['\r', '\n']).to_owned());
+    value.map_err(|error| CliError::Usage(error.to_string()))
+}
+
+/// Reads a line from the terminal without echo. The echo returns at the end, also after Ctrl-C.
+#[cfg(unix)]
+async fn read_hidden() -> io::Result<String> {
+    use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+    use tokio::sync::oneshot;
+
+    let shown = tcgetattr(io::stdin())?;
+    let (sender, typed) = oneshot::channel();
+    let read = move || {
+        let mut line = String::new();
+        let line = io::stdin().read_line(&mut line).map(|_| line);
+        // After Ctrl-C, the line is not needed.
+        drop(sender.send(line));
+    };
+    // A blocking task of the runtime would delay the exit after Ctrl-C until the next line.
+    drop(std::thread::Builder::new().spawn(read)?);
+    let mut hidden = shown.clone();
+    hidden.local_modes.remove(LocalModes::ECHO);
+    tcsetattr(io::stdin(), OptionalActions::Flush, &hidden)?;
+    let line = tokio::select! {
+        line = typed => line.map_err(io::Error::other).flatten(),
+        _ = tokio::signal::ctrl_c() => Err(io::ErrorKind::Interrupted.into()),
+    };
+    tcsetattr(io::stdin(), OptionalActions::Flush, &shown)?;
+    line
+}
+
+#[cfg(not(unix))]
+async fn read_hidden() -> io::Result<String> {
+    let text = "this system cannot hide typed text; pass the value on standard input";
+    std::future::ready(Err(io::Error::other(text))).await
+}

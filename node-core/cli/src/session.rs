@@ -1,0 +1,249 @@
+//! Implements `covey session`.
+
+mod question;
+
+use std::time::Duration;
+
+use covey_node::control::{
+    AnswerInSession, AssessParticipant, CancelSession, GetSession, ListProtocols, ListSessions,
+    StartSession, WaitForSession,
+};
+use covey_state::sessions::{
+    FailurePolicy, NoteKind, NoteView, ProtocolView, SessionRow, SessionState, SessionView,
+    TextResult,
+};
+use covey_types::event::Excerpt;
+
+use super::{
+    CliError, CliResult,
+    args::{SessionArgs, SessionVerb},
+    client::{ANSWER_TIMEOUT, Client},
+    node,
+    out::{Out, table},
+    words::{self, NodeNameTable},
+};
+
+pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliResult<()> {
+    match verb {
+        SessionVerb::Start(args) => return start(client, out, *args).await,
+        SessionVerb::List => client.show(out, &ListSessions {}, |rows| list(rows)).await?,
+        SessionVerb::Show { session } => {
+            let view = client.request(&GetSession { session }).await?;
+            show(client, out, &view).await?;
+        }
+        SessionVerb::Wait { session, timeout } => {
+            let request = WaitForSession { session, wait_ms: Some(words::millis(timeout)) };
+            let view = client.request_within(&request, timeout + ANSWER_TIMEOUT).await?;
+            show(client, out, &view).await?;
+            return check_ended(session, view.row.state);
+        }
+        SessionVerb::Say { session, agent, word } => {
+            let agent = Some(agent);
+            client.request(&AnswerInSession { session, round: None, agent, answer: word }).await?;
+            out.done("message sent");
+        }
+        SessionVerb::Cancel { session, reason } => {
+            client.request(&CancelSession { session, reason }).await?;
+            out.done(&format!("cancelled session {session}"));
+        }
+        SessionVerb::Assess { session, agent, accuracy, efficiency } => {
+            client.request(&AssessParticipant { session, agent, accuracy, efficiency }).await?;
+            out.done("assessment recorded");
+        }
+        SessionVerb::Ask(args) => return question::ask(client, out, *args).await,
+        SessionVerb::Answer { question, answer } => {
+            return question::answer(client, out, (question, &answer)).await;
+        }
+        SessionVerb::Questions => return question::list(client, out).await,
+        SessionVerb::Protocols => {
+            let protocols = client.request(&ListProtocols {}).await?;
+            out.result(&protocols, || {
+                let texts: Vec<_> = protocols.iter().map(protocol).collect();
+                texts.join("\n\n")
+            });
+        }
+    }
+    Ok(())
+}
+
+async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
+    let on_failure = match (args.abort, args.spares.is_empty()) {
+        (true, _) => FailurePolicy::Abort,
+        (false, false) => FailurePolicy::Replace,
+        (false, true) => FailurePolicy::Continue,
+    };
+    let request = StartSession {
+        protocol: args.protocol,
+        subject: args.about,
+        options: args.options.into_iter().collect(),
+        participants: args.with,
+        capabilities: args.cap,
+        spares: args.spares,
+        answer_timeout_ms: args.answer.map(words::millis),
+        timeout_ms: args.time.map(words::millis),
+        quorum_percent: args.quorum,
+        on_failure: Some(on_failure),
+        max_messages: args.messages,
+        priority: Some(args.priority),
+        session: None,
+        tags: args.tags,
+        domain: args.domain,
+        key: None,
+        wait_ms: args.wait.map(words::millis),
+    };
+    let limit = args.wait.unwrap_or_default() + ANSWER_TIMEOUT;
+    let started = client.request_within(&request, limit).await?;
+    let Some(view) = &started.view else {
+        out.result(&started, || started.session.to_string());
+        return Ok(());
+    };
+    show(client, out, view).await?;
+    check_ended(started.session, view.row.state)
+}
+
+/// Returns an error if the session still runs, so that scripts continue only after its end.
+fn check_ended(session: u64, state: SessionState) -> CliResult<()> {
+    if state == SessionState::Running {
+        return Err(CliError::TimedOut(format!("session {session} has not ended in time")));
+    }
+    Ok(())
+}
+
+async fn show(client: &Client, out: &Out, view: &SessionView) -> CliResult<()> {
+    let names = node::names_for(client, out).await?;
+    out.result(view, || text(view, &names));
+    Ok(())
+}
+
+fn list(rows: &[SessionRow]) -> String {
+    if rows.is_empty() {
+        return "No sessions yet. Start one: covey session start --help".to_owned();
+    }
+    let row = |row: &SessionRow| {
+        vec![
+            row.id.to_string(),
+            row.protocol.clone(),
+            state_label(row.state).to_owned(),
+            format!("{} of {}", row.answered, row.participants),
+            words::span(Duration::from_millis(row.elapsed_ms)),
+            row.subject.clone(),
+            row.summary.clone(),
+        ]
+    };
+    let rows: Vec<_> = rows.iter().map(row).collect();
+    table(&["SESSION", "PROTOCOL", "STATE", "ANSWERED", ">DURATION", "SUBJECT", "RESULT"], &rows)
+}
+
+fn text(view: &SessionView, names: &NodeNameTable) -> String {
+    let row = &view.row;
+    let result = match row.summary.as_str() {
+        "" => format!("in {}, {} of {} answered", row.phase, row.answered, row.participants),
+        summary => summary.to_owned(),
+    };
+    let state = state_label(row.state);
+    let head = format!("session {} by {} is {state}: {result}", row.id, row.protocol);
+    let tally = view
+        .tally
+        .rows
+        .iter()
+        .map(|it| vec![it.label.clone(), it.amount.to_string(), it.max.to_string()]);
+    let tally: Vec<_> = tally.collect();
+    let participants = view.participants.iter().map(|it| {
+        let node = it.node.map_or_else(String::new, |node| names.of(node));
+        vec![it.agent.to_string(), node, it.remark.clone()]
+    });
+    let participants: Vec<_> = participants.collect();
+    let journal: Vec<_> = view.journal.iter().map(|note| journal_row(note, names)).collect();
+    let unit = view.tally.unit.to_uppercase();
+    let takes = view.tally.threshold.as_ref();
+    let takes = takes.map(|it| format!("\nrequired {}: {}", it.label, it.amount));
+    [
+        head + &view.text.as_ref().map_or_else(String::new, |text| written(view, text)),
+        table(&["TALLY", ">", ">OF"], &tally) + &takes.unwrap_or_default(),
+        table(&["PARTICIPANT", "NODE", &unit], &participants),
+        table(&[">AFTER", "ROUND", "EVENT", "AGENT", "RELAYED BY", "MESSAGE"], &journal),
+    ]
+    .join("\n\n")
+}
+
+/// Describes a written result: the text, objections, and the cost.
+fn written(view: &SessionView, result: &TextResult) -> String {
+    let objections =
+        result.dissent.iter().map(|(agent, text)| format!("\n{agent} objects: {text}"));
+    let objections: String = objections.collect();
+    let tokens = result.tokens.map_or_else(String::new, |tokens| format!(", {tokens} tokens"));
+    let credits = result
+        .cost_thousandths
+        .map_or_else(String::new, |cost| format!(", {} credits", node::thousandths(cost)));
+    let took = words::span(Duration::from_millis(view.row.elapsed_ms));
+    let cost = format!("{} messages{tokens}{credits}, {took}", view.messages);
+    format!("\n\n{}\n{objections}\ncost: {cost}", result.text)
+}
+
+fn journal_row(note: &NoteView, names: &NodeNameTable) -> Vec<String> {
+    let kind = match note.kind {
+        NoteKind::Asked => "asked",
+        NoteKind::Answered => "answered",
+        NoteKind::Failed => "failed",
+        NoteKind::Replaced => "replaced by",
+        NoteKind::Ended => "ended",
+    };
+    let participants: Vec<&str> = note.participants.iter().map(|name| name.as_str()).collect();
+    vec![
+        words::span(Duration::from_micros(note.after_us)),
+        note.round.to_string(),
+        kind.to_owned(),
+        note.agent.as_ref().map_or_else(|| participants.join(" "), ToString::to_string),
+        note.submitted_by.map_or_else(String::new, |node| names.of(node)),
+        Excerpt::of(&note.text).into(),
+    ]
+}
+
+fn protocol(view: &ProtocolView) -> String {
+    let ProtocolView {
+        name,
+        version,
+        description,
+        min_participants: min,
+        max_participants: max,
+        ..
+    } = view;
+    let options = view.options.iter().map(|option| {
+        let values = match option.kind.as_str() {
+            "choice" => option.choices.join(", "),
+            kind => format!("{kind} {}", option.unit),
+        };
+        vec![option.name.clone(), values, option.default.clone(), option.description.clone()]
+    });
+    let options: Vec<_> = options.collect();
+    let head = format!("{name}, version {version}, {min} to {max} participants\n{description}");
+    format!("{head}\n{}", table(&["OPTION", "VALUES", "DEFAULT", ""], &options))
+}
+
+fn state_label(state: SessionState) -> &'static str {
+    match state {
+        SessionState::Running => "running",
+        SessionState::Settled => "completed",
+        SessionState::Unsettled => "no result",
+        SessionState::NoQuorum => "no quorum",
+        SessionState::Aborted => "aborted",
+        SessionState::OverBudget => "over budget",
+        SessionState::Expired => "expired",
+        SessionState::Cancelled => "cancelled",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::ExitCode;
+
+    use super::*;
+
+    #[test]
+    fn wait_for_a_session_that_still_runs_is_no_success() {
+        let error = check_ended(7, SessionState::Running).unwrap_err();
+
+        assert_eq!(error.exit_code(), ExitCode::from(4));
+        assert!(check_ended(7, SessionState::Unsettled).is_ok());
+    }
+}

@@ -1,0 +1,154 @@
+//! Implements the verbs of `covey session` about questions to people.
+
+use covey_node::control::{AnswerQuestion, AskPerson, ListNodes, ListQuestions};
+use covey_state::questions::{AnswerForm, QuestionState, QuestionView};
+use serde_json::Value;
+
+use crate::{
+    CliError, CliResult,
+    args::QuestionArgs,
+    client::{ANSWER_TIMEOUT, Client},
+    find, node,
+    out::{Out, table},
+    words::{self, NodeNameTable},
+};
+
+/// Asks people, and prints the answer that counts.
+pub(super) async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
+    let QuestionArgs { question, options, schema, default, timeout, to, role, key } = args;
+    let form = match (&schema, options.is_empty()) {
+        (Some(_), _) => AnswerForm::Fields { schema: String::new() },
+        (None, true) => AnswerForm::Approval,
+        (None, false) => AnswerForm::Choice { options: Vec::new() },
+    };
+    let node = match to {
+        Some(to) => {
+            let nodes = client.request(&ListNodes {}).await?;
+            Some(find::node(&to, &node::named(&nodes))?)
+        }
+        None => None,
+    };
+    let request = AskPerson {
+        question,
+        options: (!options.is_empty()).then_some(options),
+        schema,
+        default: default.map(|text| parse(&form, &text)).transpose()?,
+        timeout_ms: Some(words::millis(timeout)),
+        node,
+        role,
+        key,
+    };
+    let view = client.request_within(&request, timeout + ANSWER_TIMEOUT).await?;
+    let Some(answer) = &view.answer else {
+        let text = format!("nobody answered question {} in time", view.id);
+        return Err(CliError::TimedOut(text));
+    };
+    if view.state == QuestionState::Expired {
+        out.note(&format!("nobody answered question {} in time: the default counts", view.id));
+    }
+    out.result(&view, || text_of(answer));
+    // A script continues after an approval only.
+    if *answer == Value::Bool(false) { Err(CliError::Exit(1)) } else { Ok(()) }
+}
+
+pub(super) async fn answer(
+    client: &Client,
+    out: &Out,
+    (question, text): (u64, &str),
+) -> CliResult<()> {
+    let questions = client.request(&ListQuestions { question: Some(question) }).await?;
+    let asked = questions.iter().find(|asked| asked.id == question);
+    let missing = || CliError::Failed(format!("there is no question {question}"));
+    let answer = parse(&asked.ok_or_else(missing)?.form, text)?;
+    let text = format!("answered question {question}");
+    client.change(out, &AnswerQuestion { question, answer }, &text).await
+}
+
+pub(super) async fn list(client: &Client, out: &Out) -> CliResult<()> {
+    let questions = client.request(&ListQuestions { question: None }).await?;
+    let names = node::names_for(client, out).await?;
+    out.result(&questions, || rows(&questions, &names));
+    Ok(())
+}
+
+fn rows(questions: &[QuestionView], names: &NodeNameTable) -> String {
+    if questions.is_empty() {
+        return "No questions yet. Ask one: covey session ask --help".to_owned();
+    }
+    let row = |question: &QuestionView| {
+        let state = match question.state {
+            QuestionState::Open => "open",
+            QuestionState::Answered => "answered",
+            QuestionState::Expired => "expired",
+        };
+        let node = || names.of(question.by);
+        let answer = match (&question.answer, question.state) {
+            (Some(answer), _) => text_of(answer),
+            (None, QuestionState::Open) => choices(&question.form),
+            (None, QuestionState::Answered | QuestionState::Expired) => "none".to_owned(),
+        };
+        vec![
+            question.id.to_string(),
+            state.to_owned(),
+            question.agent.as_ref().map_or_else(node, ToString::to_string),
+            words::format_time(question.deadline),
+            question.text.clone(),
+            answer,
+            question.answered_by.map_or_else(String::new, |node| names.of(node)),
+        ]
+    };
+    let rows: Vec<_> = questions.iter().map(row).collect();
+    table(&[">NUMBER", "STATE", "ASKED BY", "DEADLINE", "QUESTION", "ANSWER", "BY"], &rows)
+}
+
+/// Lists the possible answers to an open question.
+fn choices(form: &AnswerForm) -> String {
+    match form {
+        AnswerForm::Approval => "approve or reject?".to_owned(),
+        AnswerForm::Choice { options } => format!("{}?", options.join(" or ")),
+        AnswerForm::Fields { schema } => format!("JSON by {schema}"),
+    }
+}
+
+fn text_of(answer: &Value) -> String {
+    match answer {
+        Value::Bool(true) => "approved".to_owned(),
+        Value::Bool(false) => "rejected".to_owned(),
+        Value::String(option) => option.clone(),
+        fields @ (Value::Null | Value::Number(_) | Value::Array(_) | Value::Object(_)) => {
+            fields.to_string()
+        }
+    }
+}
+
+/// Parses an answer as typed.
+fn parse(form: &AnswerForm, text: &str) -> CliResult<Value> {
+    match form {
+        AnswerForm::Approval => match text {
+            "approve" | "yes" | "true" => Ok(Value::Bool(true)),
+            "reject" | "no" | "false" => Ok(Value::Bool(false)),
+            _ => Err(CliError::Usage("the answer is `approve` or `reject`".to_owned())),
+        },
+        AnswerForm::Choice { .. } => Ok(Value::String(text.to_owned())),
+        AnswerForm::Fields { .. } => serde_json::from_str(text)
+            .map_err(|error| CliError::Usage(format!("the answer is an object in JSON: {error}"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn answer_is_typed_in_the_form_of_the_question() {
+        let options = vec!["no".to_owned(), "later".to_owned()];
+        let fields = AnswerForm::Fields { schema: String::new() };
+
+        assert_eq!(parse(&AnswerForm::Approval, "no").unwrap(), json!(false));
+        assert_eq!(parse(&AnswerForm::Choice { options }, "no").unwrap(), json!("no"));
+        assert_eq!(parse(&fields, r#"{"port":80}"#).unwrap(), json!({ "port": 80 }));
+        assert!(parse(&AnswerForm::Approval, "maybe").is_err());
+    }
+}

@@ -1,0 +1,235 @@
+//! Builds agent specifications from arguments.
+
+use std::{
+    fs, mem,
+    path::{Path, PathBuf},
+};
+
+use covey_types::agent::{
+    AgentLimits, AgentSpec, Container, HealthCheck, Port, PortProtocol, PortReach, Program,
+    Runtime, SpecError, SpecFile, Stdio, relative_program,
+};
+use serde_json::Value;
+use tar::Header;
+
+use super::{CliError, CliResult, args::StartArgs, client::Client, words};
+
+/// Time limit for the start of a program with a port, in milliseconds: servers load data first.
+pub(super) const SERVER_START_MS: u64 = 60_000;
+
+/// Returns the specification that `args` describe, including the contents of its files, even if
+/// these are too large for a specification.
+pub(super) fn of(args: &StartArgs) -> CliResult<AgentSpec> {
+    let mut spec = match (&args.spec, args.builtin, &args.url) {
+        (Some(path), ..) => from_file(path, args)?,
+        (None, Some(builtin), _) => new_spec(args, Runtime::Builtin { agent: builtin })?,
+        (None, None, Some(url)) => {
+            new_spec(args, Runtime::Endpoint { port: 0, url: Some(url.clone()) })?
+        }
+        (None, None, None) => of_program(args)?,
+    };
+    if let Runtime::Program(Program { command, files, folder: None, .. }) = &mut spec.runtime {
+        let folder = args.spec.as_deref().and_then(Path::parent).unwrap_or(Path::new(""));
+        add_command_files(folder, command, files)?;
+    }
+    if let Some(limit) = args.start_timeout {
+        spec.limits.start_ms = words::millis(limit);
+    }
+    if let Some(memory) = args.memory {
+        spec.limits.memory_mib = memory;
+    }
+    if let Some(folder) = args.data.folder() {
+        spec.data = Some(folder);
+    }
+    spec.capabilities.extend(args.cap.iter().cloned());
+    spec.secrets.extend(args.secret.iter().cloned());
+    spec.placement.os.extend(args.os.iter().cloned());
+    spec.placement.arch.extend(args.arch.iter().cloned());
+    spec.placement.labels.extend(args.label.iter().cloned());
+    args.place.apply(&mut spec);
+    if let Some(policy) = args.restart {
+        spec.restart.policy = policy;
+    }
+    match spec.check() {
+        Ok(()) | Err(SpecError::TooBig { .. }) => Ok(spec),
+        Err(error) => Err(CliError::Usage(error.to_string())),
+    }
+}
+
+/// Stores the files of a program apart if they are too large for the specification.
+pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> CliResult<()> {
+    let is_large = matches!(spec.check(), Err(SpecError::TooBig { .. }));
+    let Runtime::Program(program) = &mut spec.runtime else { return Ok(()) };
+    if !is_large || program.tree.is_some() {
+        return Ok(());
+    }
+    let files = mem::take(&mut program.files);
+    let stored = client.store_files(move |archive| {
+        for SpecFile { path, contents, executable } in &files {
+            let mut header = Header::new_gnu();
+            header.set_size(contents.len() as u64);
+            header.set_mode(if *executable { 0o755 } else { 0o644 });
+            archive.append_data(&mut header, path, &contents[..])?;
+        }
+        Ok(())
+    });
+    program.tree = Some(stored.await?.id);
+    Ok(())
+}
+
+/// Returns the specification of a program or container that `args` name.
+fn of_program(args: &StartArgs) -> CliResult<AgentSpec> {
+    let files = args.file.iter().map(|text| named_file(text)).collect::<Result<_, _>>()?;
+    let folder = args.folder.as_ref().map(|folder| {
+        let usage = |error| CliError::Usage(format!("the folder {}: {error}", folder.display()));
+        folder.canonicalize().map(|folder| folder.display().to_string()).map_err(usage)
+    });
+    let (command, env) = (args.command.clone(), args.env.iter().cloned().collect());
+    let stdio = if args.messages {
+        Stdio::JsonRpc
+    } else if args.reach.mcp && args.port.is_none() {
+        Stdio::Mcp
+    } else {
+        Stdio::Log
+    };
+    let runtime = match args.image.clone() {
+        Some(_) if stdio == Stdio::Mcp => {
+            let text = "an MCP server in a container serves HTTP: state its port with `--port`";
+            return Err(CliError::Usage(text.to_owned()));
+        }
+        Some(image) => {
+            let volumes = args.volume.clone();
+            let container =
+                Container { image, command, env, volumes, stdio, ..Container::default() };
+            Runtime::Container(container)
+        }
+        None => {
+            let folder = folder.transpose()?;
+            Runtime::Program(Program { command, env, files, stdio, folder, tree: None })
+        }
+    };
+    let mut spec = new_spec(args, runtime)?;
+    if !args.messages {
+        spec.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
+    }
+    let stated = |number: u16| Some(number).filter(|number| *number > 0);
+    if let Some(number) = args.port {
+        let health = HealthCheck { path: args.health.clone(), ..HealthCheck::default() };
+        let reach = if args.reach.lan { PortReach::Lan } else { PortReach::Cluster };
+        let speaks = match (args.reach.mcp, args.reach.models) {
+            (true, _) => PortProtocol::Mcp,
+            (false, true) => PortProtocol::Openai,
+            (false, false) => PortProtocol::Http,
+        };
+        spec.ports.push(Port { number: stated(number), speaks, health, reach, ..Port::default() });
+    }
+    if let Some(number) = args.tcp {
+        let (name, speaks) = ("tcp".to_owned(), PortProtocol::Tcp);
+        spec.ports.push(Port { name, speaks, number: stated(number), ..Port::default() });
+    }
+    if !spec.ports.is_empty() {
+        spec.limits.start_ms = SERVER_START_MS;
+    }
+    Ok(spec)
+}
+
+fn new_spec(args: &StartArgs, runtime: Runtime) -> CliResult<AgentSpec> {
+    let nobody = || CliError::Usage("the agent needs a name".to_owned());
+    Ok(AgentSpec::new(args.name.clone().ok_or_else(nobody)?, runtime))
+}
+
+/// Adds the files of `folder` that the command names by relative paths: an agent starts in a folder
+/// that contains only the files sent with its specification.
+fn add_command_files(
+    folder: &Path,
+    command: &mut [String],
+    files: &mut Vec<SpecFile>,
+) -> CliResult<()> {
+    for (place, word) in command.iter_mut().enumerate() {
+        let named = relative_program(word);
+        let is_path =
+            named.is_some() || (place > 0 && word.contains('.') && !word.starts_with('/'));
+        let path = named.unwrap_or(word).to_owned();
+        let from = folder.join(&*word);
+        if !is_path || word.starts_with('-') || files.iter().any(|file| file.path == path) {
+            continue;
+        }
+        if !from.is_file() {
+            if place > 0 {
+                continue;
+            }
+            let text = format!(
+                "there is no file {}; `--file` sends a file with the agent",
+                from.display()
+            );
+            return Err(CliError::Usage(text));
+        }
+        let outside = path.split('/').any(|part| matches!(part, "" | "." | ".."));
+        let Some(name) = from.file_name().filter(|_| outside) else {
+            files.push(read_file(&from, path)?);
+            continue;
+        };
+        let name = name.to_string_lossy().into_owned();
+        *word = format!("./{name}");
+        files.push(read_file(&from, name)?);
+    }
+    Ok(())
+}
+
+/// Reads a specification in which `runtime.files` may be paths relative to the specification.
+fn from_file(path: &Path, args: &StartArgs) -> CliResult<AgentSpec> {
+    let usage = |error: &dyn std::fmt::Display| {
+        CliError::Usage(format!("{} is not a valid specification: {error}", path.display()))
+    };
+    let text = fs::read_to_string(path).map_err(|error| usage(&error))?;
+    let mut spec: Value = serde_json::from_str(&text).map_err(|error| usage(&error))?;
+    let fields = spec.as_object_mut().ok_or_else(|| usage(&"expected an object"))?;
+    if let Some(asked) = &args.name {
+        let name = fields.entry("name").or_insert_with(|| asked.as_str().into());
+        if name != asked.as_str() {
+            return Err(usage(&format!("it names {name}, not \"{asked}\"")));
+        }
+    }
+    let folder = path.parent().unwrap_or(Path::new("."));
+    let files = fields.get_mut("runtime").and_then(|runtime| runtime.get_mut("files"));
+    for file in files.and_then(Value::as_array_mut).into_iter().flatten() {
+        if let Some(inside) = file.as_str().map(str::to_owned) {
+            let read = read_file(&folder.join(&inside), inside)?;
+            *file = covey_node::control::to_json(&read);
+        }
+    }
+    serde_json::from_value(spec).map_err(|error| usage(&error))
+}
+
+/// Reads a file given as `FROM` or `FROM=NAME`.
+fn named_file(text: &str) -> CliResult<SpecFile> {
+    let (from, name) = match text.rsplit_once('=') {
+        Some((from, name)) => (PathBuf::from(from), name.to_owned()),
+        None => {
+            let name = Path::new(text).file_name().and_then(|name| name.to_str());
+            let name = name.ok_or_else(|| CliError::Usage(format!("{text:?} is not a file")))?;
+            (PathBuf::from(text), name.to_owned())
+        }
+    };
+    read_file(&from, name)
+}
+
+fn read_file(from: &Path, path: String) -> CliResult<SpecFile> {
+    let usage = |error: std::io::Error| {
+        CliError::Usage(format!("cannot read the file {}: {error}", from.display()))
+    };
+    let contents = fs::read(from).map_err(usage)?.into();
+    Ok(SpecFile { path, contents, executable: executable(from) })
+}
+
+#[cfg(unix)]
+fn executable(path: &Path) -> bool {
+    use std::os::unix::fs::PermissionsExt as _;
+    fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & 0o111 != 0)
+}
+
+/// Without permission bits, only `.exe` files are executable; scripts name their interpreter.
+#[cfg(not(unix))]
+fn executable(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "exe")
+}

@@ -1,0 +1,281 @@
+//! Implements `covey task`.
+
+use std::time::Duration;
+
+use covey_node::control::{
+    CancelTasks, GetBalancer, GetTask, ListTasks, NewTaskRequest, PreviewBalancer, SetBalancer,
+    SubmitTasks, WaitForTasks,
+};
+use covey_state::balancer::{
+    AgentLoadView, BalancerView, PreviewView, Queue, Stuck, TaskPhase, TaskView, TasksWaited,
+};
+
+use super::{
+    CliError, CliResult,
+    args::{BalancerVerb, SubmitArgs, TaskVerb, key},
+    client::{ANSWER_TIMEOUT, Client},
+    node,
+    out::{Out, table},
+    words::{self, NodeNameTable},
+};
+
+/// Maximum wait of one request.
+const MAX_WAIT: Duration = Duration::from_mins(10);
+
+pub(super) async fn run(client: &Client, out: &Out, verb: TaskVerb) -> CliResult<()> {
+    match verb {
+        TaskVerb::Submit(args) => submit(client, out, args).await?,
+        TaskVerb::Show { task } => client.show(out, &GetTask { task }, task_details).await?,
+        TaskVerb::List { queue, state, limit } => {
+            let request = ListTasks { queue, state, before: None, limit: Some(limit) };
+            let page = client.request(&request).await?;
+            out.result(&page, || format!("{}\n{} open tasks", rows(&page.tasks), page.open));
+        }
+        TaskVerb::Wait { tasks, timeout } => wait(client, out, tasks, timeout).await?,
+        TaskVerb::Cancel { tasks } => {
+            let done = client.request(&CancelTasks { tasks }).await?;
+            out.result(&done, || format!("cancelled {} tasks", done.tasks.len()));
+        }
+        TaskVerb::Balancer { verb } => balancer(client, out, verb).await?,
+    }
+    Ok(())
+}
+
+async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
+    let SubmitArgs {
+        method,
+        params,
+        cap,
+        priority,
+        expires,
+        timeout,
+        attempts,
+        key: said,
+        pay,
+        check,
+        times,
+        wait: waits,
+        session,
+    } = args;
+    let no_key = || CliError::Failed("a key has 1 to 64 bytes".to_owned());
+    let key = said.map(|text| key(&text).ok_or_else(no_key)).transpose()?;
+    let wish = NewTaskRequest {
+        capabilities: cap,
+        method,
+        params,
+        priority,
+        ttl_ms: expires.map(words::millis),
+        timeout_ms: timeout.map(words::millis),
+        attempts,
+        key,
+        pay,
+        check,
+    };
+    let tasks = std::iter::repeat_n(wish, usize::try_from(times).unwrap_or(usize::MAX)).collect();
+    let done = client.request(&SubmitTasks { tasks, session, traceparent: None }).await?;
+    if waits {
+        return wait(client, out, done.tasks, MAX_WAIT).await;
+    }
+    out.result(&done, || done.tasks.iter().map(u64::to_string).collect::<Vec<_>>().join(" "));
+    Ok(())
+}
+
+async fn wait(client: &Client, out: &Out, tasks: Vec<u64>, timeout: Duration) -> CliResult<()> {
+    let request = WaitForTasks { tasks, wait_ms: words::millis(timeout) };
+    let waited = client.request_within(&request, timeout + ANSWER_TIMEOUT).await?;
+    let TasksWaited { tasks, evicted } = &waited;
+    out.result(&waited, || {
+        let known = match tasks.as_slice() {
+            [] => None,
+            [task] => Some(task_details(task)),
+            many => Some(rows(many)),
+        };
+        let gone = evicted
+            .iter()
+            .map(|id| format!("task {id} has ended, and its result is no longer stored"));
+        known.into_iter().chain(gone).collect::<Vec<_>>().join("\n")
+    });
+    let phases: Vec<_> = tasks.iter().map(|task| task.state).collect();
+    check_done(&phases, evicted.len())
+}
+
+/// Returns an error unless all tasks are done: a timeout while some may still end.
+fn check_done(phases: &[TaskPhase], evicted: usize) -> CliResult<()> {
+    let all = phases.len() + evicted;
+    let done = phases.iter().filter(|phase| **phase == TaskPhase::Done).count();
+    if done == all {
+        return Ok(());
+    }
+    let text = format!("{done} of {all} tasks are done");
+    let is_open = |phase: &TaskPhase| matches!(phase, TaskPhase::Queued | TaskPhase::Running);
+    Err(if phases.iter().any(is_open) { CliError::TimedOut(text) } else { CliError::Failed(text) })
+}
+
+fn task_details(task: &TaskView) -> String {
+    let mut lines = vec![rows(std::slice::from_ref(task))];
+    if let Some(value) = &task.value {
+        lines.push(format!("{value:#}"));
+    }
+    lines.join("\n")
+}
+
+fn rows(tasks: &[TaskView]) -> String {
+    let row = |task: &TaskView| {
+        vec![
+            task.task.to_string(),
+            task.queue.clone(),
+            task.method.clone(),
+            phase(task.state).to_owned(),
+            task.agent.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string),
+            task.attempt.to_string(),
+            words::span(Duration::from_millis(task.elapsed_ms)),
+            pay(task),
+            task.reason.clone().unwrap_or_default(),
+        ]
+    };
+    let rows: Vec<_> = tasks.iter().map(row).collect();
+    let titles =
+        [">TASK", "QUEUE", "METHOD", "STATE", "AGENT", ">ATTEMPT", ">AGE", ">PRICE", "REASON"];
+    table(&titles, &rows)
+}
+
+/// Formats the agreed or paid price beside the maximum price.
+fn pay(task: &TaskView) -> String {
+    match (task.price, task.pay) {
+        (_, None) => "-".to_owned(),
+        (None, Some(most)) => format!("≤ {most}"),
+        (Some(price), Some(most)) => format!("{price} of {most}"),
+    }
+}
+
+pub(super) fn phase(phase: TaskPhase) -> &'static str {
+    match phase {
+        TaskPhase::Queued => "queued",
+        TaskPhase::Running => "running",
+        TaskPhase::Done => "done",
+        TaskPhase::Failed => "failed",
+        TaskPhase::Expired => "expired",
+        TaskPhase::Cancelled => "cancelled",
+    }
+}
+
+async fn balancer(client: &Client, out: &Out, verb: Option<BalancerVerb>) -> CliResult<()> {
+    match verb {
+        None => {
+            let view = client.request(&GetBalancer {}).await?;
+            let names = node::names_for(client, out).await?;
+            out.result(&view, || balancer_tables(&view, &names));
+        }
+        Some(BalancerVerb::Preview { strategy, cap, burst }) => {
+            let request = PreviewBalancer { capabilities: cap, strategy, burst };
+            client.show(out, &request, |previews| preview_table(previews)).await?;
+        }
+        Some(BalancerVerb::Set { strategy, queue }) => {
+            let whose = queue.as_ref().map_or_else(|| "all queues".to_owned(), Queue::to_string);
+            client.request(&SetBalancer { queue, strategy: Some(strategy) }).await?;
+            out.done(&format!("strategy of {whose}: {strategy}"));
+        }
+        Some(BalancerVerb::Unset { queue }) => {
+            let request = SetBalancer { queue: Some(queue), strategy: None };
+            client.change(out, &request, "the queue uses the default strategy").await?;
+        }
+    }
+    Ok(())
+}
+
+fn balancer_tables(view: &BalancerView, names: &NodeNameTable) -> String {
+    let queues = view.queues.iter().map(|queue| {
+        vec![
+            queue.queue.clone(),
+            format!("{}{}", queue.strategy, if queue.own { " (own)" } else { "" }),
+            queue.waiting.to_string(),
+            queue.running.to_string(),
+            queue.agents.to_string(),
+            queue.stuck.map_or("", obstacle).to_owned(),
+        ]
+    });
+    let queues: Vec<_> = queues.collect();
+    let agent = |load: &AgentLoadView| {
+        vec![
+            load.agent.to_string(),
+            load.node.map_or_else(|| "-".to_owned(), |node| names.of(node)),
+            format!("{}{}", load.in_flight, if load.overloaded { " (full)" } else { "" }),
+            load.latency_us.map_or_else(
+                || "-".to_owned(),
+                |latency| words::span(Duration::from_micros(latency)),
+            ),
+            load.ask_thousandths.map_or_else(|| "-".to_owned(), node::thousandths),
+            load.assigned.to_string(),
+            load.done.to_string(),
+            load.failed.to_string(),
+        ]
+    };
+    let agents: Vec<_> = view.agents.iter().map(agent).collect();
+    let strategies = view.strategies.iter().map(|strategy| {
+        let mark = if strategy.strategy == view.strategy { "*" } else { " " };
+        vec![format!("{mark} {}", strategy.strategy), strategy.description.clone()]
+    });
+    let strategies: Vec<_> = strategies.collect();
+    [
+        table(&["QUEUE", "STRATEGY", ">QUEUED", ">RUNNING", ">AGENTS", "BLOCKED BY"], &queues),
+        table(
+            &["AGENT", "NODE", "RUNNING", ">LATENCY", ">ASK", ">ASSIGNED", ">DONE", ">FAILED"],
+            &agents,
+        ),
+        table(&["  STRATEGY", ""], &strategies),
+    ]
+    .join("\n\n")
+}
+
+fn preview_table(previews: &[PreviewView]) -> String {
+    let mut head = vec!["AGENT".to_owned(), ">RUNNING".to_owned()];
+    head.extend(previews.iter().map(|preview| format!(">{}", preview.strategy.word())));
+    let head: Vec<&str> = head.iter().map(String::as_str).collect();
+    let shares = previews.first().map(|preview| preview.shares.as_slice()).unwrap_or_default();
+    let row =
+        |(place, share): (usize, &covey_state::balancer::ShareView)| {
+            let mut row = vec![share.agent.to_string(), share.in_flight.to_string()];
+            row.extend(previews.iter().map(|preview| {
+                preview.shares.get(place).map_or(0, |share| share.tasks).to_string()
+            }));
+            row
+        };
+    let rows: Vec<_> = shares.iter().enumerate().map(row).collect();
+    let ends = previews.iter().map(|preview| {
+        let why = preview.stuck.map_or("", obstacle);
+        let (word, spread, left) = (preview.strategy, preview.spread_percent, preview.unassigned);
+        let left =
+            if left == 0 { String::new() } else { format!("; {left} tasks stay queued: {why}") };
+        format!("{word}: the busiest agent gets {spread} % of the mean{left}")
+    });
+    let ends: Vec<_> = ends.collect();
+    format!("{}\n\n{}", table(&head, &rows), ends.join("\n"))
+}
+
+fn obstacle(why: Stuck) -> &'static str {
+    match why {
+        Stuck::NoSuitableAgent => "no agent has the required capabilities",
+        Stuck::AllOverloaded => "all agents are at their limits",
+        Stuck::NoBids => "no bids: agents are being probed, or their nodes accept no work",
+        Stuck::TooExpensive => "every ask exceeds the maximum price",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::ExitCode;
+
+    use super::*;
+
+    #[test]
+    fn wait_ends_with_a_timeout_while_tasks_are_open() {
+        use TaskPhase::{Done, Failed, Running};
+
+        let code = |phases: &[TaskPhase]| check_done(phases, 0).unwrap_err().exit_code();
+
+        assert!(check_done(&[Done, Done], 0).is_ok());
+        assert_eq!(code(&[Done, Running]), ExitCode::from(4));
+        assert_eq!(code(&[Done, Failed]), ExitCode::from(1));
+        assert!(check_done(&[Done], 1).is_err());
+    }
+}

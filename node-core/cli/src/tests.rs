@@ -1,0 +1,578 @@
+//! What the command line takes and refuses, and how it prints.
+
+mod advice;
+mod documents;
+mod endpoint;
+
+use std::{fs, path::PathBuf, time::Duration};
+
+use clap::{CommandFactory as _, Parser as _, error::ErrorKind};
+use covey_core::{
+    node::{ProblemView, StatusView},
+    pairing::PairingView,
+};
+use covey_node::control::{GetStatus, endpoint::Endpoint};
+use covey_types::{
+    ClusterId, Name, NodeId, Wall,
+    agent::{AgentExit, ExitReason, Program, RestartPolicy, Runtime},
+    certificate::Role,
+    event::{EventKind, EventRecord, Repeats},
+    hlc::Stamp,
+    node_summary::RequestView,
+};
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpListener,
+};
+
+use super::{
+    CliError,
+    agent::describe_exit,
+    args::{Covey, NodeVerb, StartArgs, Verb},
+    client::Client,
+    coordination::check_confirmed,
+    find,
+    node::status_text,
+    out::{Out, clean, clean_lines, table},
+    pairing::{find_request, requests_text},
+    run, spec,
+    words::{self, NodeNameTable},
+};
+
+#[test]
+fn arguments_are_consistent() {
+    Covey::command().debug_assert();
+}
+
+#[test]
+fn profile_of_the_command_line_precedes_the_folder_of_the_environment() {
+    let folder = |line: &[&str]| {
+        let covey = Covey::try_parse_from(["covey", "status"].iter().chain(line)).unwrap();
+        covey.place.folder(Some("/variable".into()))
+    };
+
+    assert_eq!(folder(&["--profile", "second"]), None);
+    assert_eq!(folder(&["--data", "/option"]), Some("/option".into()));
+    assert_eq!(folder(&[]), Some("/variable".into()));
+}
+
+#[test]
+fn event_that_stands_for_several_says_how_many() {
+    let origin = NodeId([1; 32]);
+    let name = |text| Name::new(text).unwrap();
+    let stamp = Stamp { wall: Wall(60_000), counter: 0, node: origin };
+    let line = |times, names| {
+        let repeats = Repeats { times, since: Wall(0), names };
+        let fact = EventKind::AgentStarted { name: name("b") }.repeated(&repeats);
+        words::event(
+            &EventRecord { origin, seq: 1, stamp, actor: None, fact },
+            &NodeNameTable::default(),
+        )
+    };
+
+    assert_eq!(line(12, Vec::new()), "b is running (12 times since 1970-01-01T00:00:00Z)");
+    let both = line(3, vec![name("a"), name("b")]);
+    assert_eq!(both, "b is running (3 times since 1970-01-01T00:00:00Z, 2 agents)");
+}
+
+#[test]
+fn status_begins_with_what_is_wrong() {
+    let status = StatusView {
+        node: NodeId([1; 32]),
+        name: "kitchen".to_owned(),
+        cluster: ClusterId([2; 32]),
+        cluster_name: "home".to_owned(),
+        role: Role::Admin,
+        default_role: Role::Operator,
+        version: "1".to_owned(),
+        nodes_alive: 1,
+        nodes_known: 3,
+        agents_running: 0,
+        agents_known: 0,
+        converged: 1,
+        messages_per_s: 0,
+        writable: true,
+        problems: vec![ProblemView::NoQuorum { have: 1, need: 2 }],
+        frozen: None,
+        questions: Vec::new(),
+    };
+
+    let text = status_text(&status);
+
+    assert!(text.starts_with("problem   no quorum: 1 of 2 required voters"), "{text}");
+    assert!(text.contains("in sync   1 of 1 nodes"), "{text}");
+}
+
+#[test]
+fn every_verb_says_what_it_does() {
+    fn check(command: &clap::Command) {
+        for verb in command.get_subcommands().filter(|verb| verb.get_name() != "help") {
+            assert!(verb.get_about().is_some(), "{}", verb.get_name());
+            let is_short = verb.get_visible_aliases().any(|alias| alias == "ls");
+            assert!(is_short || verb.get_name() != "list", "{}", command.get_name());
+            let mut arguments = verb.get_arguments();
+            let silent = arguments.find(|argument| argument.get_help().is_none());
+            assert!(silent.is_none(), "{} {silent:?}", verb.get_name());
+            check(verb);
+        }
+    }
+
+    check(&Covey::command());
+}
+
+#[test]
+fn help_teaches_by_example_and_names_the_exit_codes() {
+    let help = Covey::command().render_long_help().to_string();
+
+    assert!(help.contains("covey join 192.168.1.7"), "{help}");
+    assert!(help.contains("Exit codes:"), "{help}");
+}
+
+/// A newcomer reads all of them.
+#[test]
+fn help_lists_few_commands() {
+    let shown = Covey::command().get_subcommands().filter(|verb| !verb.is_hide_set()).count();
+
+    assert!(shown <= 24, "{shown}");
+}
+
+#[test]
+fn command_is_known_by_its_first_letters_if_no_other_has_them() {
+    assert!(parse("coord lock acquire door").is_ok());
+    assert_eq!(parse("st a").unwrap_err().kind(), ErrorKind::InvalidSubcommand);
+}
+
+#[tokio::test]
+async fn stop_without_a_name_tells_the_agent_from_the_node() {
+    let error = run(parse("stop").unwrap(), &Out::new(false)).await.unwrap_err();
+
+    assert_eq!(error.exit_code(), std::process::ExitCode::from(2));
+    let text = error.to_string();
+    assert!(text.contains("`covey stop NAME`") && text.contains("`covey node stop`"), "{text}");
+}
+
+#[test]
+fn setting_counts_for_all_for_one_or_here() {
+    for line in [
+        "setting list",
+        "setting list lock",
+        "setting set log.level=debug locks.lease=1m --expect 7 --queue",
+        "setting set log.level=debug --node kitchen",
+        "setting unset log.level --here",
+        "setting rollback 0",
+        "setting watch --after 7",
+    ] {
+        assert!(parse(line).is_ok(), "{line}");
+    }
+    for line in [
+        "setting set",
+        "setting set log.level",
+        "setting set log.level=debug --here --node kitchen",
+        "setting set log.level=debug --here --queue",
+        "setting unset Log",
+        "setting rollback",
+    ] {
+        assert!(parse(line).is_err(), "{line}");
+    }
+}
+
+#[test]
+fn start_takes_exactly_one_thing_to_run() {
+    for line in [
+        "start a --builtin echo",
+        "start a --spec a.json --on kitchen",
+        "start --spec a.json",
+        "start a --file a.py --env K=V --restart transient -- python3 a.py --flag",
+        "start a --keep-data --copy-every 10s --data /tmp/node -- sh",
+        "start a --url https://api.example.com/v1 --secret API_KEY",
+    ] {
+        assert!(parse(line).is_ok(), "{line}");
+    }
+    for line in [
+        "start a",
+        "start --builtin echo",
+        "start -- python3",
+        "start a --builtin echo --spec a.json",
+        "start a --builtin echo -- python3",
+        "start a --builtin echo --file a.py",
+        "start A --builtin echo",
+        "start a --builtin echo --label room",
+        "start a --builtin echo --keep-data",
+        "start a --url https://api.example.com/v1 --port 80",
+        "start a --url https://api.example.com/v1 -- sh",
+        "start a --copy-every 10s -- sh",
+    ] {
+        assert!(parse(line).is_err(), "{line}");
+    }
+}
+
+#[test]
+fn command_of_a_job_follows_its_options() {
+    for line in [
+        "run -- uname -a",
+        "run --on kitchen --send a b --fetch out/* --env K=V -- make -j",
+        "run --detach -- make",
+        "map --jobs 4 --send {} --fetch {.}.gz -- gzip {} ::: a b",
+        "map --name film --keep-going -- wc",
+        "job cancel 7 8",
+    ] {
+        assert!(parse(line).is_ok(), "{line}");
+    }
+    for line in ["run", "run uname", "run --detach --fetch a -- make", "map --jobs 0 -- wc", "map"]
+    {
+        assert!(parse(line).is_err(), "{line}");
+    }
+}
+
+#[test]
+fn arguments_that_fight_are_refused() {
+    for line in [
+        "agent move a",
+        "agent move a kitchen --anywhere",
+        "node label",
+        "node label a=b --none",
+        "node allow",
+        "agent call a get {bad",
+        "node invite --ttl soon",
+        "agent name register",
+        "agent name deregister",
+        "agent name deregister a --matching",
+        "agent name search --min cores=many",
+        "agent name namespace set desk nowhere",
+    ] {
+        let error = parse(line).unwrap_err();
+        assert_eq!(error.exit_code(), 2, "{line}");
+        assert_ne!(error.kind(), ErrorKind::DisplayHelp, "{line}");
+    }
+}
+
+/// `recovery` and `recover` differ by one letter, and only the first changes nothing.
+#[test]
+fn data_of_the_cluster_is_given_up_only_if_confirmed() {
+    for (line, confirmed) in [
+        ("coordination recovery", true),
+        ("coordination recover", false),
+        ("coordination recover --yes", true),
+        ("coordination set-aside", false),
+        ("coordination set-aside --yes", true),
+    ] {
+        let Verb::Coordination { verb: Some(verb) } = parse(line).unwrap().verb else {
+            panic!("{line}")
+        };
+
+        assert_eq!(check_confirmed(&verb).is_ok(), confirmed, "{line}");
+    }
+}
+
+#[test]
+fn options_of_the_whole_may_stand_behind_the_verb() {
+    let folder = tempfile::tempdir().unwrap();
+
+    let covey = parse(&format!("node ls --json --data {}", folder.path().display())).unwrap();
+
+    assert!(covey.json);
+    assert!(matches!(&covey.verb, Verb::Node(args) if matches!(args.verb, Some(NodeVerb::Ls))));
+    assert_eq!(covey.place.data_folder().unwrap(), folder.path());
+}
+
+#[test]
+fn table_is_aligned_as_its_titles_say() {
+    let rows = [["otter", "7", "-"], ["blue-heron", "12", "3.1ms"]];
+    let rows = rows.map(|row| row.map(str::to_owned).to_vec());
+
+    let text = table(&["NAME", ">AGENTS", ">RTT"], &rows);
+
+    let expected = "\
+NAME        AGENTS    RTT
+otter            7      -
+blue-heron      12  3.1ms";
+    assert_eq!(text, expected);
+}
+
+#[test]
+fn names_of_others_cannot_steer_the_terminal() {
+    assert_eq!(clean("a\u{1b}[31mb\r\nc"), "a\u{fffd}[31mb\u{fffd}\u{fffd}c");
+    assert!(!table(&["N"], &[vec!["\u{1b}]0;x\u{7}".to_owned()]]).contains('\u{1b}'));
+}
+
+#[test]
+fn mark_under_a_mistake_stays_on_a_line_of_its_own() {
+    let mistake = toml::from_str::<toml::Table>("lobby_port = \u{1b}").unwrap_err().to_string();
+
+    let text = clean_lines(&mistake);
+
+    assert!(text.contains("\n  |\n1 | lobby_port = \u{fffd}\n  |              ^"), "{text}");
+}
+
+#[test]
+fn node_is_found_by_name_or_by_the_start_of_its_id() {
+    let nodes = [(NodeId([0xaa; 32]), "otter"), (NodeId([0xab; 32]), "heron")];
+
+    assert_eq!(find::node("otter", &nodes).unwrap(), nodes[0].0);
+    assert_eq!(find::node("ABAB", &nodes).unwrap(), nodes[1].0);
+    assert_eq!(find::node(&nodes[1].0.to_string(), &[]).unwrap(), nodes[1].0);
+    assert!(find::node("ab", &nodes).is_err(), "two digits are an accident");
+    assert!(find::node("kitchen", &nodes).is_err());
+}
+
+#[test]
+fn node_that_can_be_any_of_several_is_refused_with_all_of_them() {
+    let nodes = [(NodeId([0xaa; 32]), "otter"), (NodeId([0xab; 32]), "otter")];
+
+    let error = find::node("otter", &nodes).unwrap_err().to_string();
+
+    assert!(error.contains("otter (aaaaaaaa), otter (abababab)"), "{error}");
+}
+
+#[test]
+fn request_is_found_by_its_code_however_it_is_typed() {
+    let requests = [request(1, "otter", "123456"), request(2, "heron", "654321")];
+
+    for text in ["654321", "654 321", "654-321", "heron", "02020202"] {
+        assert_eq!(find_request(text, &requests).unwrap().name, "heron", "{text}");
+    }
+    assert!(find_request("111111", &requests).is_err());
+}
+
+#[test]
+fn requests_show_the_code_as_the_other_screen_does() {
+    let pairing =
+        PairingView { requests: vec![request(1, "otter", "123456")], ..PairingView::default() };
+
+    let text = requests_text(&pairing);
+
+    assert!(text.contains("otter  01010101  123 456  owl tea sun map"), "{text}");
+}
+
+#[test]
+fn spans_read_as_people_type_them() {
+    assert_eq!(words::parse_span("30s"), Ok(Duration::from_secs(30)));
+    assert_eq!(words::parse_span("500ms"), Ok(Duration::from_millis(500)));
+    assert_eq!(words::parse_span("2h"), Ok(Duration::from_hours(2)));
+    for text in ["", "10", "s", "-1s", "1.5h", "10 s", "99999999999999999999d"] {
+        assert!(words::parse_span(text).is_err(), "{text}");
+    }
+}
+
+#[test]
+fn moments_are_dates_of_the_calendar() {
+    for (wall, text) in [
+        (0, "1970-01-01T00:00:00Z"),
+        (951_782_399_999, "2000-02-28T23:59:59Z"),
+        (951_782_400_000, "2000-02-29T00:00:00Z"),
+        (1_709_251_200_000, "2024-03-01T00:00:00Z"),
+        (4_107_542_400_000, "2100-03-01T00:00:00Z"),
+    ] {
+        assert_eq!(words::format_time(Wall(wall)), text);
+    }
+}
+
+#[test]
+fn specification_takes_its_files_from_beside_it() {
+    let folder = Scratch::new("spec");
+    fs::write(folder.0.join("a.py"), "print(1)").unwrap();
+    let text = r#"{ "runtime": { "kind": "program", "command": ["python3", "a.py"],
+        "files": ["a.py"] }, "capabilities": ["x"] }"#;
+    fs::write(folder.0.join("a.json"), text).unwrap();
+    let path = folder.0.join("a.json").display().to_string();
+
+    let args = start(&["--spec", &path, "--cap", "y", "--restart", "temporary"]);
+    let spec = spec::of(&args).unwrap();
+
+    let Runtime::Program(Program { files, .. }) = spec.runtime else { panic!("no program") };
+    assert_eq!((files[0].path.as_str(), &*files[0].contents), ("a.py", &b"print(1)"[..]));
+    assert_eq!(spec.capabilities, ["x", "y"]);
+    assert_eq!(spec.restart.policy, RestartPolicy::Temporary);
+}
+
+#[test]
+fn specification_may_say_its_name() {
+    let folder = Scratch::new("named");
+    let text = r#"{ "name": "b", "runtime": { "kind": "builtin", "agent": "echo" } }"#;
+    fs::write(folder.0.join("b.json"), text).unwrap();
+    let path = folder.0.join("b.json").display().to_string();
+
+    let args = start_args(&["--spec", &path]);
+    assert_eq!(spec::of(&args).unwrap().name.as_str(), "b");
+    let error = spec::of(&start(&["--spec", &path])).unwrap_err();
+    assert!(matches!(&error, CliError::Usage(text) if text.contains("not \"a\"")), "{error}");
+}
+
+#[test]
+fn specification_with_a_misspelt_field_is_refused() {
+    let folder = Scratch::new("misspelt");
+    let text = r#"{ "runtime": { "kind": "builtin", "agent": "echo" }, "capabilites": ["x"] }"#;
+    fs::write(folder.0.join("a.json"), text).unwrap();
+    let path = folder.0.join("a.json").display().to_string();
+
+    let error = spec::of(&start(&["--spec", &path])).unwrap_err();
+
+    assert!(matches!(&error, CliError::Usage(text) if text.contains("capabilites")), "{error}");
+}
+
+#[test]
+fn file_travels_under_the_name_given() {
+    let folder = Scratch::new("file");
+    fs::write(folder.0.join("a.py"), "x").unwrap();
+    let path = folder.0.join("a.py").display().to_string();
+
+    let args = start(&["--file", &path, "--file", &format!("{path}=lib/b.py"), "--", "python3"]);
+    let spec = spec::of(&args).unwrap();
+
+    let Runtime::Program(Program { files, .. }) = spec.runtime else { panic!("no program") };
+    assert_eq!(files.iter().map(|file| &*file.path).collect::<Vec<_>>(), ["a.py", "lib/b.py"]);
+}
+
+#[test]
+fn image_makes_the_agent_a_container() {
+    let args = ["--image", "postgres:16", "--tcp", "5432", "--volume", "data:/data"];
+    let spec = spec::of(&start(&args)).unwrap();
+
+    let Runtime::Container(container) = spec.runtime else { panic!("no container") };
+    assert_eq!(container.image, "postgres:16");
+    assert_eq!(container.volumes, ["data:/data"]);
+    assert_eq!(spec.ports[0].number, Some(5432));
+    let error = spec::of(&start(&["--image", "search:1", "--mcp"])).unwrap_err();
+    assert!(error.to_string().contains("--port"), "{error}");
+    assert!(spec::of(&start(&["--image", "search:1", "--mcp", "--port", "80"])).is_ok());
+}
+
+/// Tests run in the folder of their package.
+#[test]
+fn files_that_a_command_names_by_relative_paths_travel_along() {
+    let travel = |arguments: &[&str]| {
+        let spec = spec::of(&start(arguments)).unwrap();
+        let Runtime::Program(program) = spec.runtime else { panic!("no program") };
+        let Program { command, files, .. } = program;
+        (command, files.into_iter().map(|file| file.path).collect::<Vec<_>>())
+    };
+    let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>();
+
+    let (command, files) =
+        travel(&["--", "./src/lib.rs", "Cargo.toml", "src", "/etc/hosts", "-v.1"]);
+    assert_eq!(command, ["./src/lib.rs", "Cargo.toml", "src", "/etc/hosts", "-v.1"]);
+    assert_eq!(files, ["src/lib.rs", "Cargo.toml"]);
+    let outside = travel(&["--", "../README.md"]);
+    assert_eq!(outside, (words(&["./README.md"]), words(&["README.md"])));
+    let renamed = travel(&["--file", "Cargo.toml=run", "--", "./run"]);
+    assert_eq!(renamed, (words(&["./run"]), words(&["run"])));
+}
+
+#[test]
+fn relative_program_that_does_not_exist_is_refused_with_the_way_to_send_one() {
+    let error = spec::of(&start(&["--", "./no-such.py"])).unwrap_err();
+
+    let CliError::Usage(text) = &error else { panic!("{error}") };
+    assert!(text.starts_with("there is no file ./no-such.py; `--file` sends"), "{text}");
+}
+
+#[test]
+fn failed_start_shows_the_last_line_that_the_program_wrote() {
+    let name = Name::new("a").unwrap();
+    let end = |code, tail: &[&str]| AgentExit {
+        reason: ExitReason::Exited { code },
+        tail: tail.iter().map(|line| (*line).to_owned()).collect(),
+        handling: false,
+    };
+    let text = |end: AgentExit| describe_exit(&name, "failed", Some(&end));
+
+    assert_eq!(
+        text(end(3, &["reading", "disk is missing"])),
+        "a is failed: exited with code 3: \"disk is missing\"; more: `covey logs a`"
+    );
+    assert!(text(end(0, &[])).contains("an agent reads messages until its input ends"));
+}
+
+#[test]
+fn file_that_is_missing_is_an_error_of_usage() {
+    let error = spec::of(&start(&["--file", "/no/such/file", "--", "python3"])).unwrap_err();
+
+    assert_eq!(error.exit_code(), std::process::ExitCode::from(2));
+}
+
+#[test]
+fn node_cannot_be_started_with_a_name_that_rename_refuses() {
+    for name in ["", " ", "a\nb", &"x".repeat(41)] {
+        let error = Covey::try_parse_from(["covey", "node", "--name", name]).unwrap_err();
+
+        assert_eq!(error.exit_code(), 2, "{name:?}");
+        assert!(error.to_string().contains("1 to 40 characters"), "{error}");
+    }
+    assert!(parse("node --name kitchen").is_ok());
+}
+
+#[tokio::test]
+async fn control_file_of_a_node_that_is_gone_gets_no_token() {
+    let folder = Scratch::new("gone");
+    let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let token = covey_node::control::Token::new([7; 32]).reveal();
+    let url = format!("http://{}", server.local_addr().unwrap());
+    let _posted = Endpoint { url, token: token.clone(), pid: 1 }.post(&folder.0).unwrap();
+    let exit_code = |error: CliError| (error.exit_code(), error.to_string());
+
+    // No process holds the folder.
+    let (code, _) = exit_code(Client::find(&folder.0).unwrap_err());
+    assert_eq!(code, std::process::ExitCode::from(3));
+
+    // One of this machine does, and the port is another program's.
+    fs::write(folder.0.join("lock"), "12\n").unwrap();
+    let lock = fs::File::open(folder.0.join("lock")).unwrap();
+    lock.lock().unwrap();
+    let client = Client::find(&folder.0).unwrap();
+    let other = async {
+        let (mut stream, _) = server.accept().await.unwrap();
+        let mut asked = vec![0; 4_096];
+        let length = stream.read(&mut asked).await.unwrap();
+        stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok").await.unwrap();
+        let mut rest = Vec::new();
+        stream.read_to_end(&mut rest).await.unwrap();
+        String::from_utf8([&asked[..length], &rest].concat()).unwrap()
+    };
+    let (refused, asked) = tokio::join!(client.request(&GetStatus {}), other);
+    let (code, _) = exit_code(refused.unwrap_err());
+    assert_eq!(code, std::process::ExitCode::from(3));
+    assert!(asked.contains("/api/proof/") && !asked.contains(&token), "{asked}");
+}
+
+fn parse(line: &str) -> Result<Covey, clap::Error> {
+    Covey::try_parse_from(["covey"].into_iter().chain(line.split(' ')))
+}
+
+fn start(arguments: &[&str]) -> StartArgs {
+    start_args(&[&["a"], arguments].concat())
+}
+
+fn start_args(arguments: &[&str]) -> StartArgs {
+    let line = ["covey", "start"].into_iter().chain(arguments.iter().copied());
+    let verb = Covey::try_parse_from(line).unwrap().verb;
+    let Verb::Start(args) = verb else { panic!("{verb:?}") };
+    *args
+}
+
+fn request(seed: u8, name: &str, digits: &str) -> RequestView {
+    RequestView {
+        host: None,
+        node: NodeId([seed; 32]),
+        name: name.to_owned(),
+        os: "linux".to_owned(),
+        digits: digits.to_owned(),
+        words: ["owl", "tea", "sun", "map"].map(str::to_owned).to_vec(),
+        expires: Wall(u64::MAX),
+    }
+}
+
+struct Scratch(PathBuf);
+
+impl Scratch {
+    fn new(name: &str) -> Self {
+        let folder = std::env::temp_dir().join(format!("covey-cli-{}-{name}", std::process::id()));
+        fs::create_dir_all(&folder).unwrap();
+        Self(folder)
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        drop(fs::remove_dir_all(&self.0));
+    }
+}

@@ -1,0 +1,91 @@
+//! Errors are readable, and their advice holds when followed.
+
+use clap::Parser as _;
+use covey_core::node::ProblemView;
+use covey_node::{
+    StartOptions,
+    driver::{self, StartError},
+};
+use covey_store::{Damage, StoreError};
+
+use super::{
+    super::{
+        args::{NodeVerb, StoreVerb, Verb},
+        is_valid_command,
+        node::store,
+        out::{Out, failure},
+        run, words,
+    },
+    Covey, Name, NodeId, Scratch, fs,
+};
+
+/// Settings of a node that looks for no other.
+pub(super) const ALONE: &str = "listen = [\"127.0.0.1\"]\nmdns = false\nsame_machine = false\n";
+
+#[tokio::test]
+async fn mistake_in_the_settings_is_shown_with_a_mark_under_its_place() {
+    let folder = Scratch::new("mistake");
+    fs::write(folder.0.join(StartOptions::FILE), "lobby_port = \"x\"\n").unwrap();
+    let covey = ["covey", "--data", folder.0.to_str().unwrap(), "node"];
+
+    let error = run(Covey::parse_from(covey), &Out::new(false)).await.unwrap_err();
+
+    assert_eq!(error.exit_code(), std::process::ExitCode::from(2));
+    let text = failure(&error);
+    assert!(text.contains("\n  |\n1 | lobby_port = \"x\"\n  |              ^^^\n"), "{text}");
+}
+
+#[test]
+fn report_on_a_damaged_database_keeps_its_lines() {
+    let source = Damage::Page("*** in database main ***\nTree 2: page 3 is free".to_owned());
+    let damaged = StoreError::Damaged { path: "/srv/covey/covey.db".into(), source };
+
+    let text = failure(&StartError::from(damaged).into());
+
+    assert!(text.contains(" ***\nTree 2: page 3 is free\n"), "{text}");
+}
+
+/// No other member can fill the database of a lone node, and none is promised.
+#[tokio::test]
+async fn damaged_database_of_a_lone_node_is_replaced_as_the_error_says() {
+    let folder = Scratch::new("damaged");
+    fs::write(folder.0.join(StartOptions::FILE), ALONE).unwrap();
+    let options = StartOptions::in_folder(folder.0.clone()).unwrap();
+    let node = driver::start(options.clone()).await.unwrap();
+    let id = node.id();
+    node.stop("test").await;
+    fs::write(folder.0.join("covey.db"), [0xa5; 8_192]).unwrap();
+
+    let text = failure(&driver::start(options.clone()).await.unwrap_err().into());
+    let (_, command) = text.split_once("\nhere: ").unwrap();
+    let covey = Covey::parse_from(command.split(' ').map(|word| word.trim_matches('"')));
+    let Verb::Node(args) = covey.verb else { panic!("{command}") };
+    assert!(matches!(args.verb, Some(NodeVerb::Store { verb: StoreVerb::SetAside })), "{command}");
+    let done = driver::quarantine_database(&covey.place.options().unwrap()).await.unwrap();
+
+    let next = store::describe_quarantine(&done);
+    assert!(next.contains("no other member has a copy") && !next.contains("fill"), "{next}");
+    let node = driver::start(options).await.unwrap();
+    assert_eq!(node.id(), id, "it is the same one");
+    node.kill().await;
+}
+
+#[test]
+fn commands_that_a_problem_names_are_taken() {
+    let (name, text) = (Name::new("a").unwrap(), String::new);
+    for problem in [
+        ProblemView::NoQuorum { have: 1, need: 2 },
+        ProblemView::StoreDamaged { path: text(), reason: text() },
+        ProblemView::GroupDamaged { path: text(), reason: text() },
+        ProblemView::AgentFailed { name: name.clone(), node: NodeId([1; 32]) },
+        ProblemView::AgentUnplaced { name },
+        ProblemView::OneAdmin,
+    ] {
+        let text = words::problem(&problem);
+        let mut commands = text.split('`').skip(1).step_by(2).peekable();
+        assert!(commands.peek().is_some(), "{text}");
+        for command in commands {
+            assert!(is_valid_command(command.strip_prefix("covey ").unwrap()), "{command}");
+        }
+    }
+}

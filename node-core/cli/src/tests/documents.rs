@@ -1,0 +1,103 @@
+//! Every command line in the documents is one that `covey` takes.
+
+use std::{fs, path::Path};
+
+use clap::{Parser as _, error::ErrorKind};
+
+use super::Covey;
+
+#[test]
+fn command_lines_of_the_documents_are_taken() {
+    let mut lines = 0;
+    for (place, text) in documents() {
+        let mut fence = "";
+        for (number, line) in (1..).zip(text.lines()) {
+            if let Some(language) = line.strip_prefix("```") {
+                fence = if fence.is_empty() { language } else { "" };
+                continue;
+            }
+            let shown = match fence {
+                "sh" => commands(line),
+                "console" => line.strip_prefix("$ ").map(commands).unwrap_or_default(),
+                _ => Vec::new(),
+            };
+            for command in shown {
+                lines += 1;
+                let taken = Covey::try_parse_from(command.into_iter().map(value));
+                assert!(taken.is_ok(), "{place}:{number}: {}", taken.unwrap_err());
+            }
+        }
+    }
+    assert!(lines > 80, "{lines} command lines were found");
+}
+
+#[test]
+fn commands_that_the_prose_names_exist() {
+    for (place, text) in documents() {
+        for (number, line) in (1..).zip(text.lines()) {
+            let code = line.split('`').skip(1).step_by(2);
+            // The texts that sealed bids are made of begin so.
+            let code = code.filter(|code| !code.starts_with("covey sealed "));
+            for command in code.flat_map(commands) {
+                let Err(error) = Covey::try_parse_from(&command) else { continue };
+                // Prose leaves arguments out, and has words such as NAME in their place.
+                let known = !matches!(
+                    error.kind(),
+                    ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument
+                );
+                assert!(known, "{place}:{number}: {error}");
+            }
+        }
+    }
+}
+
+/// A word as the shell hands it over: a variable holds a number, or the digits of a handle.
+fn value(word: String) -> String {
+    if word.starts_with('$') { "1000000000000001".to_owned() } else { word }
+}
+
+/// The texts that people are shown, with their paths.
+fn documents() -> Vec<(String, String)> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let pages = fs::read_dir(root.join("docs")).unwrap().map(|entry| entry.unwrap().path());
+    let pages = pages.filter(|path| path.extension().is_some_and(|kind| kind == "md"));
+    let others = ["README.md", "CONTRIBUTING.md", "ui/src/lib/format/shell.ts"];
+    let pages = pages.chain(others.map(|path| root.join(path)));
+    pages.map(|path| (path.display().to_string(), fs::read_to_string(&path).unwrap())).collect()
+}
+
+/// The calls of `covey` in a line for the shell, each in words.
+fn commands(line: &str) -> Vec<Vec<String>> {
+    let mut commands: Vec<Vec<String>> = vec![Vec::new()];
+    let mut word: Option<String> = None;
+    let mut quote = None;
+    for c in line.chars().chain([' ']) {
+        match (quote, c) {
+            (Some(open), c) if c == open => quote = None,
+            (Some(_), c) => word.get_or_insert_default().push(c),
+            (None, '\'' | '"') => {
+                quote = Some(c);
+                word.get_or_insert_default();
+            }
+            (None, '#') if word.is_none() => break,
+            (None, ' ' | '(' | ')' | '|' | '>' | '<' | ';' | '&') => {
+                if let (Some(word), Some(command)) = (word.take(), commands.last_mut()) {
+                    command.push(word);
+                }
+                if c != ' ' {
+                    commands.push(Vec::new());
+                }
+            }
+            (None, c) => word.get_or_insert_default().push(c),
+        }
+    }
+    let of_covey = |command: &Vec<String>| command.first().is_some_and(|first| first == "covey");
+    commands.into_iter().filter(of_covey).collect()
+}
+
+#[test]
+fn calls_are_found_in_a_line_for_the_shell() {
+    let line = r##"n=$(covey a 'b #c' "$d") && covey e --f=g > h  # covey i"##;
+
+    assert_eq!(commands(line), [vec!["covey", "a", "b #c", "$d"], vec!["covey", "e", "--f=g"]]);
+}

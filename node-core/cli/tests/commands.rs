@@ -1,0 +1,190 @@
+//! Command line of a running node, with programs as agents.
+#![cfg(test)]
+#![cfg(unix)]
+
+use std::{
+    fs,
+    io::{BufRead as _, BufReader},
+    os::unix::fs::PermissionsExt as _,
+    process::{Child, Command, Output, Stdio},
+    thread,
+    time::{Duration, Instant},
+};
+
+/// Time limit for a condition.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Process of a node with its own data folder.
+struct Node {
+    process: Child,
+    folder: tempfile::TempDir,
+}
+
+impl Node {
+    /// Starts a node in the time zone `zone`, and waits for its control endpoint.
+    fn start(zone: &str) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let ports = ["--lobby-port=0", "--fabric-port=0", "--control-port=0"];
+        let mut process = covey(&folder)
+            .env("TZ", zone)
+            .args(["node", "--no-mdns", "--no-same-machine", "--listen=127.0.0.1"])
+            .args(ports)
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap();
+        let mut panel = String::new();
+        BufReader::new(process.stdout.take().unwrap()).read_line(&mut panel).unwrap();
+        assert!(panel.starts_with("panel: "), "{panel}");
+        Self { process, folder }
+    }
+
+    fn run(&self, arguments: &[&str]) -> Output {
+        covey(&self.folder).args(arguments).output().unwrap()
+    }
+
+    /// Standard output of a command that succeeds.
+    fn read(&self, arguments: &[&str]) -> String {
+        let output = self.run(arguments);
+        assert!(output.status.success(), "{arguments:?}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        drop(self.process.kill());
+        drop(self.process.wait());
+    }
+}
+
+fn covey(folder: &tempfile::TempDir) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_covey"));
+    command.arg("--data").arg(folder.path());
+    command
+}
+
+#[test]
+fn broadcast_prints_an_answer_and_the_reason_for_the_missing_one() {
+    let node = Node::start("UTC");
+    let first = r#"read line; echo '{"id":0,"result":1}'; read line; "#;
+    let brief = format!(r#"{first} echo '{{"id":1,"result":42}}'; read line"#);
+    let long = r#"printf '{"id":1,"result":"'; head -c 1048575 /dev/zero | tr '\0' x; echo '"}'"#;
+    let verbose = format!("{first} {long}; read line");
+    node.read(&["start", "brief", "--messages", "--", "sh", "-c", &brief]);
+    node.read(&["start", "verbose", "--messages", "--", "sh", "-c", &verbose]);
+
+    let output = node.run(&["agent", "broadcast", "tell", "--to", "brief,verbose"]);
+
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    let printed = String::from_utf8(output.stdout).unwrap();
+    let [_, answer, reason, sum] = printed.lines().collect::<Vec<_>>()[..] else {
+        panic!("{printed}")
+    };
+    assert!(answer.starts_with("brief ") && answer.ends_with(" 42"), "{answer}");
+    assert!(reason.starts_with("verbose ") && reason.contains("The answer exceeds"), "{reason}");
+    assert_eq!(sum, "1 of 2 answered");
+}
+
+#[test]
+fn program_runs_in_the_time_zone_of_its_node() {
+    let node = Node::start("XYZ-9");
+    let script = r#"date +%Z%z >&2; read line; echo '{"id":0,"result":1}'; read line"#;
+
+    node.read(&["start", "clock", "--messages", "--", "sh", "-c", script]);
+
+    eventually("the zone is logged", || node.read(&["logs", "clock"]).contains("XYZ+0900"));
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn small_program_guards_the_agents() {
+    let node = Node::start("UTC");
+
+    node.read(&["start", "talker", "--", "sh", "-c", "echo runs; sleep 1000"]);
+    eventually("it runs", || node.read(&["logs", "talker"]).contains("runs"));
+
+    let parent = node.process.id().to_string();
+    let found = Command::new("pgrep").args(["-P", &parent, "-f", "__guard watch"]).output();
+    let guard: u32 = String::from_utf8(found.unwrap().stdout).unwrap().trim().parse().unwrap();
+    let program = fs::read_link(format!("/proc/{guard}/exe")).unwrap();
+    assert!(program.ends_with("covey-guard"), "{program:?}");
+}
+
+#[test]
+fn program_gets_a_file_above_the_limit_of_specifications() {
+    let node = Node::start("UTC");
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("large");
+    fs::write(&file, vec![7; 2 << 20]).unwrap();
+    let script = "wc -c < large; sleep 1000";
+
+    node.read(&["start", "reader", "--file", file.to_str().unwrap(), "--", "sh", "-c", script]);
+
+    eventually("its size is logged", || node.read(&["logs", "reader"]).contains("2097152"));
+}
+
+#[test]
+fn open_passes_the_panel_to_the_browser_without_the_token() {
+    let folder = tempfile::tempdir().unwrap();
+    let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
+    let (opener, opened) = (folder.path().join(opener), folder.path().join("opened"));
+    fs::write(&opener, format!("#!/bin/sh\necho \"$1\" > '{}'\n", opened.display())).unwrap();
+    fs::set_permissions(&opener, fs::Permissions::from_mode(0o755)).unwrap();
+    let node = Node::start("UTC");
+    let open = || {
+        let mut command = covey(&node.folder);
+        command.arg("open").env("PATH", folder.path()).env("DISPLAY", ":0").output().unwrap()
+    };
+
+    let with_browser = open();
+    let address = || fs::read_to_string(&opened).unwrap_or_default();
+    eventually("the browser gets the address", || address().ends_with('\n'));
+    let printed = String::from_utf8(with_browser.stdout.clone()).unwrap();
+    let (panel, token) = printed.trim().split_once("/#token=").unwrap();
+    assert!(address().starts_with(&format!("{panel}/login/")), "{}", address());
+    assert!(!address().contains(token), "other users can read command lines");
+    fs::remove_file(&opener).unwrap();
+    let without = open();
+
+    assert!(panel.starts_with("http://127.0.0.1:"), "{panel}");
+    assert!(with_browser.stderr.is_empty(), "{with_browser:?}");
+    assert_eq!(without.stdout, with_browser.stdout);
+    let note = String::from_utf8(without.stderr).unwrap();
+    assert!(note.starts_with("no browser was opened"), "{note}");
+}
+
+/// A person's messages come from no agent, whatever name is given for the rate limits.
+#[test]
+fn session_of_a_publisher_is_no_sender() {
+    let node = Node::start("UTC");
+    let script = r#"read line; echo '{"id":0,"result":1}'; cat >&2"#;
+    node.read(&["start", "listener", "--messages", "--", "sh", "-c", script]);
+    node.read(&["agent", "topic", "subscribe", "news", "listener"]);
+
+    let news = r#"{ "topic": "news", "body": "b", "session": "planner" }"#;
+    node.read(&["node", "api", "topic.publish", news]);
+
+    let message = r#""params":{"body":"b","from":null,"topic":"news"}"#;
+    eventually("the message is logged", || node.read(&["logs", "listener"]).contains(message));
+}
+
+#[test]
+fn refused_rename_states_the_valid_names() {
+    let node = Node::start("UTC");
+
+    for name in ["", "a\nb", &"x".repeat(300)] {
+        let output = node.run(&["node", "rename", name]);
+
+        let error = String::from_utf8(output.stderr).unwrap();
+        assert!(!output.status.success() && error.contains("1 to 40 characters"), "{error}");
+    }
+}
+
+fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
+    let deadline = Instant::now() + PATIENCE;
+    while !holds() {
+        assert!(Instant::now() < deadline, "never: {what}");
+        thread::sleep(Duration::from_millis(5));
+    }
+}
