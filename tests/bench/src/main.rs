@@ -20,6 +20,7 @@ mod machine;
 mod node;
 mod peer;
 mod private;
+mod relay;
 mod script;
 mod site;
 mod wait;
@@ -57,12 +58,16 @@ struct Arguments {
     /// Run as the service behind the gateway, at this port
     #[arg(long, hide = true)]
     backend: Option<u16>,
+    /// Run as a relay from the first port to the second
+    #[arg(long, hide = true, num_args = 2)]
+    relay: Vec<u16>,
 }
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     if arguments.worker.is_none()
         && arguments.backend.is_none()
+        && arguments.relay.is_empty()
         && !arguments.private
         && let Some(code) = private::again()
     {
@@ -84,6 +89,9 @@ fn run(arguments: Arguments) -> Result<ExitCode, BenchError> {
     }
     if let Some(port) = arguments.backend {
         return runtime.block_on(backend::serve(port)).map(|()| ExitCode::SUCCESS);
+    }
+    if let [from, to] = *arguments.relay {
+        return runtime.block_on(relay::serve(from, to)).map(|()| ExitCode::SUCCESS);
     }
     eprintln!("load before: {}", machine::load());
     let mut code = ExitCode::SUCCESS;

@@ -1,6 +1,8 @@
 //! HTTP through the gateway of a node, to a service on the same node and to one on another node.
 //!
 //! nginx before the same service and a bare stream of libp2p show what others need for the same.
+//! Two relays in the place of the two nodes, without HTTP and encryption, show the lowest latency that
+//! the path to another node can have.
 //! Clients, nodes, nginx and services share the processors, so all are measured in turns.
 
 mod bulk;
@@ -15,6 +17,7 @@ mod waiting;
 use std::{
     env,
     net::{Ipv4Addr, SocketAddr},
+    process::Command,
 };
 
 use covey_os::descriptors;
@@ -29,14 +32,16 @@ use crate::{
     error::BenchError,
     figure::Report,
     node::{Node, Place},
+    peer::PeerServer,
     site::{Company, Site},
     wait::{PATIENCE, until},
 };
 
-/// Ports of the two services, and of nginx.
+/// Ports of the two services, of nginx, and of the two relays.
 const NEAR_PORT: u16 = 18_001;
 const FAR_PORT: u16 = 18_002;
 const NGINX_PORT: u16 = 18_003;
+const RELAY_PORTS: [u16; 2] = [18_004, 18_005];
 
 pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), BenchError> {
     descriptors::raise();
@@ -60,9 +65,12 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
     }
 
     let mut bare = BareStream::open().await?;
-    rates::measure(report, &targets, &mut bare).await?;
+    let [first, second] = RELAY_PORTS;
+    let relays = (relay(first, second)?, relay(second, FAR_PORT)?);
+    answers(&at(first)).await?;
+    rates::measure(report, &targets, &at(first), &mut bare).await?;
     bulk::measure(report, &targets, &mut bare).await?;
-    drop((nginx, bare));
+    drop((nginx, relays, bare));
     waiting::measure(report, [(&near, NEAR_PORT), (&far, FAR_PORT)]).await?;
     sockets::measure(report, gate, &near).await?;
     sockets::upload(report, gate, other, &far).await?;
@@ -94,6 +102,14 @@ async fn run(
     let target = Target { address: gate.address()?, host: format!("{name}.localhost") };
     answers(&target).await?;
     Ok(target)
+}
+
+/// Starts a relay between two ports, as a separate process.
+fn relay(from: u16, to: u16) -> Result<Option<PeerServer>, BenchError> {
+    let program = env::current_exe().map_err(BenchError::io("find this program"))?;
+    PeerServer::start(
+        Command::new(program).arg("--relay").arg(from.to_string()).arg(to.to_string()),
+    )
 }
 
 /// Returns the address of a server on loopback.

@@ -47,9 +47,10 @@ pub(super) struct Load {
 pub(super) async fn measure(
     report: &mut Report,
     targets: &[Target],
+    relays: &Target,
     bare: &mut BareStream,
 ) -> Result<(), BenchError> {
-    let mut round_trips = Vec::new();
+    let (mut round_trips, mut relayed) = (Vec::new(), Vec::new());
     for (connections, names) in [(1, ONE), (64, MANY)] {
         let mut loads: Vec<Vec<Load>> = vec![Vec::new(); targets.len()];
         for run in 0..=RUNS {
@@ -60,6 +61,8 @@ pub(super) async fn measure(
             if connections == 1 {
                 let time = round_trip(bare).await.map_err(BenchError::io("use a bare stream"))?;
                 round_trips.extend((run > 0).then_some(time));
+                let load = load(relays, connections).await?;
+                relayed.extend((run > 0).then_some(load.p50));
             }
         }
         for (loads, [rate, p50, p99]) in loads.iter().zip(names) {
@@ -71,6 +74,8 @@ pub(super) async fn measure(
             report.median("stream_p50", "µs", &round_trips);
             let remote = each(remote, |load| load.p50);
             report.median("remote_p50", "ratio", &ratios(&remote, &round_trips));
+            report.median("relays_1_p50", "µs", &relayed);
+            report.median("relays_p50", "ratio", &ratios(&relayed, &round_trips));
         }
         if let (64, [local, _, nginx]) = (connections, loads.as_slice()) {
             let [local, nginx] = [local, nginx].map(|loads| each(loads, |load| load.rate));
