@@ -22,6 +22,7 @@
 mod audience;
 mod connections;
 mod containers;
+mod headers;
 mod http;
 mod lan;
 mod listeners;
@@ -47,7 +48,7 @@ use crate::{
     wake::WakeOnLan,
 };
 
-pub(crate) use http::agent_of;
+pub(crate) use headers::agent_of;
 pub(crate) use lan::LanServices;
 pub(crate) use listeners::{PortClients, TcpListeners};
 pub(crate) use mcp::McpConnection;

@@ -28,7 +28,7 @@ use tokio::{
 
 use super::{
     Gateway, agent_of,
-    http::{name_in, without_port},
+    headers::{name_in, without_port},
 };
 
 /// Clients of an endpoint, and the agents that they reach.

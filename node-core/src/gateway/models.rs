@@ -37,7 +37,7 @@ use tokio::{
 use super::{
     AgentPort, Gateway,
     connections::Instance,
-    http::{is_from_another_site, prepare, remove_hop_by_hop},
+    headers::{is_from_another_site, prepare, remove_hop_by_hop},
 };
 use crate::models::{ModelAnswer, ModelError, ModelQuery, ModelRequest};
 

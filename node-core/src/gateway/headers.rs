@@ -1,0 +1,253 @@
+//! Headers of requests to agents, and of their answers (RFC 9110, section 7.6: intermediaries).
+
+use std::net::SocketAddr;
+
+use axum::{
+    body::Body,
+    extract::ConnectInfo,
+    http::{HeaderMap, HeaderName, HeaderValue, Method, header, request::Parts},
+};
+use hyper::body::Body as _;
+
+/// Headers that concern one connection alone (RFC 9110, section 7.6.1).
+const HOP_BY_HOP: [HeaderName; 6] = [
+    header::CONNECTION,
+    header::UPGRADE,
+    header::TE,
+    header::TRAILER,
+    header::TRANSFER_ENCODING,
+    HeaderName::from_static("keep-alive"),
+];
+
+/// Headers that tell an agent about its client. As constants, their names are neither parsed nor copied
+/// for a request.
+const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
+const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
+const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
+
+/// Headers by which a client could state another address than its own.
+const STATED_BY_CLIENT: [HeaderName; 3] =
+    [header::FORWARDED, FORWARDED_HOST, HeaderName::from_static("x-real-ip")];
+
+/// Returns the agent that the `Host` header names: `NAME.localhost`, with any port (RFC 6761,
+/// section 6.3).
+pub(crate) fn agent_of(host: &str) -> Option<&str> {
+    name_in(host, ".localhost")
+}
+
+/// Returns the part of a `Host` header before the end `domain`, without the port.
+pub(super) fn name_in<'h>(host: &'h str, domain: &str) -> Option<&'h str> {
+    let name = without_port(host);
+    let name = name.strip_suffix('.').unwrap_or(name);
+    let (agent, end) = name.split_at_checked(name.len().checked_sub(domain.len())?)?;
+    (end.eq_ignore_ascii_case(domain) && !agent.is_empty()).then_some(agent)
+}
+
+/// Returns the name or IPv4 address in a `Host` header.
+pub(super) fn without_port(host: &str) -> &str {
+    host.rsplit_once(':').map_or(host, |(name, _port)| name)
+}
+
+/// Returns `true` for a request of another protocol, such as a WebSocket. HTTP/2 is answered in HTTP/1.1:
+/// further requests would pass without a check, and clients in Java prefer it for each.
+pub(super) fn is_upgrade(headers: &HeaderMap) -> bool {
+    let protocol = headers.get(header::UPGRADE);
+    protocol.is_some_and(|protocol| !protocol.as_bytes().eq_ignore_ascii_case(b"h2c"))
+}
+
+/// Rewrites a request for the connection to the agent.
+pub(super) fn prepare(parts: &mut Parts, upgrades: bool) {
+    let upgrade = parts.headers.get(header::UPGRADE).filter(|_| upgrades).cloned();
+    remove_hop_by_hop(&mut parts.headers);
+    if let Some(protocol) = upgrade {
+        parts.headers.insert(header::UPGRADE, protocol);
+        parts.headers.insert(header::CONNECTION, HeaderValue::from_static("upgrade"));
+    }
+    for name in STATED_BY_CLIENT {
+        parts.headers.remove(name);
+    }
+    if let Some(host) = parts.headers.get(header::HOST).cloned() {
+        parts.headers.insert(FORWARDED_HOST, host);
+    }
+    let client = parts.extensions.get::<ConnectInfo<SocketAddr>>();
+    let client = client.map_or(Ok(HeaderValue::from_static("127.0.0.1")), |client| {
+        HeaderValue::try_from(client.0.ip().to_string())
+    });
+    if let Ok(client) = client {
+        parts.headers.insert(FORWARDED_FOR, client);
+    }
+    parts.headers.insert(FORWARDED_PROTO, HeaderValue::from_static("http"));
+    // A server expects the path alone (RFC 9112, section 3.2.1).
+    if parts.uri.authority().is_some() {
+        let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
+        if let Ok(path) = path.parse() {
+            parts.uri = path;
+        }
+    }
+}
+
+/// States that a body without a known length comes in chunks: hyper drops that of a GET request
+/// otherwise.
+pub(super) fn state_chunks(headers: &mut HeaderMap, body: &Body) {
+    if body.size_hint().exact().is_none() {
+        headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
+    }
+}
+
+/// Removes the headers that concern one connection alone.
+pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
+    // The length beside chunks is void (RFC 9112, section 6.3), and would count without them.
+    if headers.contains_key(header::TRANSFER_ENCODING) {
+        headers.remove(header::CONTENT_LENGTH);
+    }
+    let named: Vec<HeaderName> = headers
+        .get_all(header::CONNECTION)
+        .iter()
+        .filter_map(|value| value.to_str().ok())
+        .flat_map(|value| value.split(','))
+        .filter_map(|name| name.trim().parse().ok())
+        .collect();
+    for name in HOP_BY_HOP.into_iter().chain(named) {
+        headers.remove(name);
+    }
+}
+
+/// Returns `true` for a request that a page of another site makes without the person's action: such
+/// a page could read or control what the agents of this cluster serve. In a frame, the page of an
+/// agent would take clicks that a person means for the other page.
+pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool {
+    let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
+    let is_link = *method == Method::GET
+        && text(HeaderName::from_static("sec-fetch-mode")) == Some("navigate")
+        && text(HeaderName::from_static("sec-fetch-dest")).is_none_or(|place| place == "document");
+    let host = text(header::HOST);
+    // Browsers mark links only on the way to this machine; without the mark, other addresses would
+    // open from no page.
+    let referer = || text(header::REFERER).filter(|_| host.is_none_or(is_local));
+    let is_foreign = match text(header::ORIGIN).or_else(referer).map(host_of) {
+        Some(page) => !is_local(page) && Some(page) != host,
+        None => text(HeaderName::from_static("sec-fetch-site")) == Some("cross-site"),
+    };
+    is_foreign && !is_link
+}
+
+/// Returns the host and the port in an address; empty if there is no host.
+fn host_of(url: &str) -> &str {
+    let rest = url.split_once("://").map_or("", |(_, rest)| rest);
+    rest.split('/').next().unwrap_or_default()
+}
+
+/// Returns `true` for a host on this machine.
+fn is_local(host: &str) -> bool {
+    agent_of(host).is_some() || crate::control::http::is_loopback(host)
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::extract::Request;
+
+    use super::*;
+
+    #[test]
+    fn agent_gets_the_path_alone_and_the_address_of_its_client() {
+        let prepared = |uri: &str, client: Option<&str>| {
+            let mut request = Request::new(Body::empty());
+            *request.uri_mut() = uri.parse().unwrap();
+            if let Some(client) = client {
+                let client: SocketAddr = client.parse().unwrap();
+                request.extensions_mut().insert(ConnectInfo(client));
+            }
+            let (mut parts, _) = request.into_parts();
+            prepare(&mut parts, false);
+            (parts.uri.to_string(), parts.headers[FORWARDED_FOR].to_str().unwrap().to_owned())
+        };
+        let (path, own) = ("/a?b=c".to_owned(), "127.0.0.1".to_owned());
+
+        assert_eq!(prepared("/a?b=c", None), (path.clone(), own.clone()));
+        assert_eq!(prepared("http://photos.localhost/a?b=c", None), (path, own));
+        let (_, client) = prepared("/", Some("192.168.1.7:50000"));
+        assert_eq!(client, "192.168.1.7");
+    }
+
+    #[test]
+    fn client_states_no_other_address_than_its_own() {
+        let mut request = Request::new(Body::empty());
+        for name in ["forwarded", "x-real-ip", "x-forwarded-for", "x-forwarded-host"] {
+            request.headers_mut().insert(name, HeaderValue::from_static("for=10.0.0.1"));
+        }
+        let (mut parts, _) = request.into_parts();
+
+        prepare(&mut parts, false);
+
+        assert!(parts.headers.values().all(|value| value != "for=10.0.0.1"), "{parts:?}");
+    }
+
+    #[test]
+    fn http_2_is_no_upgrade() {
+        let upgrades = |protocol: &'static str| {
+            let protocol = HeaderValue::from_static(protocol);
+            is_upgrade(&HeaderMap::from_iter([(header::UPGRADE, protocol)]))
+        };
+
+        assert!(upgrades("websocket"));
+        assert!(!upgrades("h2c"));
+        assert!(!is_upgrade(&HeaderMap::new()));
+    }
+
+    #[test]
+    fn length_beside_chunks_is_removed() {
+        let mut headers = HeaderMap::new();
+        headers.insert(header::CONTENT_LENGTH, HeaderValue::from_static("5"));
+        remove_hop_by_hop(&mut headers);
+        assert_eq!(headers.len(), 1, "it is the length of the body");
+
+        headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
+        remove_hop_by_hop(&mut headers);
+
+        assert!(headers.is_empty(), "{headers:?}");
+    }
+
+    #[test]
+    fn host_names_the_agent() {
+        for (host, agent) in [
+            ("photos.localhost:4702", Some("photos")),
+            ("photos.LOCALHOST", Some("photos")),
+            ("photos.1.localhost.:80", Some("photos.1")),
+            ("localhost:4702", None),
+            (".localhost", None),
+            ("127.0.0.1:4702", None),
+            ("photos.localhost.example.org", None),
+        ] {
+            assert_eq!(agent_of(host), agent, "{host}");
+        }
+    }
+
+    #[test]
+    fn page_of_another_site_is_refused_but_for_links() {
+        let is_refused = |method: Method, named: &[(&'static str, &'static str)]| {
+            let pairs = named.iter().map(|(name, value)| {
+                (HeaderName::from_static(name), HeaderValue::from_static(value))
+            });
+            is_from_another_site(&method, &pairs.collect())
+        };
+        let foreign = ("origin", "http://example.org");
+        let page = ("referer", "http://example.org/page");
+        let link = ("sec-fetch-mode", "navigate");
+
+        assert!(is_refused(Method::GET, &[foreign]));
+        assert!(is_refused(Method::GET, &[page]));
+        assert!(is_refused(Method::POST, &[foreign, link]));
+        assert!(is_refused(Method::GET, &[("origin", "null")]));
+        assert!(is_refused(Method::GET, &[("sec-fetch-site", "cross-site")]));
+        assert!(!is_refused(Method::GET, &[page, link]));
+        assert!(!is_refused(Method::GET, &[page, link, ("sec-fetch-dest", "document")]));
+        assert!(is_refused(Method::GET, &[page, link, ("sec-fetch-dest", "iframe")]));
+        assert!(!is_refused(Method::POST, &[("origin", "http://shop.localhost:4702")]));
+        assert!(!is_refused(Method::POST, &[("origin", "http://127.0.0.1:3000")]));
+        assert!(!is_refused(Method::POST, &[]));
+        let (own, on_lan) = (("origin", "http://photos.local:4703"), ("host", "photos.local:4703"));
+        assert!(!is_refused(Method::POST, &[own, on_lan]));
+        assert!(is_refused(Method::POST, &[foreign, on_lan]));
+        assert!(!is_refused(Method::GET, &[page, on_lan]), "a link");
+    }
+}
