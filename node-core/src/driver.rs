@@ -45,5 +45,5 @@ pub use lock::Holder;
 pub(crate) use name_lease_clock::NameLeaseClock;
 pub use quarantine::{StoreQuarantineError, discard_identity, quarantine_database};
 pub(crate) use requests::{DriverRequest, NodeReader};
-pub use start::{StartError, start, start_in_thread};
+pub use start::{StartError, start};
 pub use supervise::StopCause;

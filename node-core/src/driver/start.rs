@@ -4,7 +4,6 @@ use std::{
     io,
     path::{Path, PathBuf},
     sync::{Arc, OnceLock, Weak},
-    thread,
 };
 
 use bytes::Bytes;
@@ -101,9 +100,6 @@ pub enum StartError {
     /// No random bytes are available.
     #[error(transparent)]
     Entropy(#[from] EntropyError),
-    /// The machine cannot start another thread.
-    #[error("no thread could be started for the node")]
-    Thread(#[source] io::Error),
 }
 
 /// Name of the database file in the data folder.
@@ -415,40 +411,6 @@ fn node_of(
     let clock = Clock::start();
     let node = Node::new(clock.now(), restore);
     Ok((clock, node))
-}
-
-/// Starts a node on a dedicated runtime and thread, for callers without a runtime. The thread ends
-/// when the node has stopped.
-///
-/// # Errors
-///
-/// See [`StartError`].
-pub fn start_in_thread(options: StartOptions) -> Result<NodeHandle, StartError> {
-    let (sender, started) = std::sync::mpsc::sync_channel(1);
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .thread_name("covey")
-        .enable_all()
-        .build()
-        .map_err(StartError::Thread)?;
-    let run = move || {
-        runtime.block_on(async {
-            let result = start(options).await;
-            let node = result.as_ref().ok().map(|handle| handle.stopped.clone());
-            // The caller waits for exactly this message.
-            drop(sender.send(result));
-            if let Some(mut stopped) = node {
-                drop(stopped.wait_for(Option::is_some).await);
-            }
-        });
-    };
-    drop(
-        thread::Builder::new()
-            .name("covey-node".to_owned())
-            .spawn(run)
-            .map_err(StartError::Thread)?,
-    );
-    let gone = |_| StartError::Thread(io::Error::other("the thread ended before the node started"));
-    started.recv().map_err(gone)?
 }
 
 /// Creates missing folders and locks the data folder.

@@ -6,7 +6,7 @@ use super::{
     DriverRequest, StopCause,
     identity::{self, IdentityError},
     lock::{Holder, Lock, LockFailure},
-    start, start_in_thread,
+    start,
 };
 use crate::{StartOptions, handle::AskError};
 
@@ -84,18 +84,6 @@ fn folder_that_another_machine_uses_is_refused_with_its_name() {
     let Err(LockFailure::Held(held)) = Lock::take(&dir.0) else { panic!("taken") };
 
     assert_eq!(held.to_string(), "process 12 on the machine shelf.lan");
-}
-
-#[test]
-fn node_in_its_own_thread_serves_callers_without_its_runtime() {
-    let dir = Scratch::new("thread");
-    let callers = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-
-    let node = start_in_thread(alone(&dir)).unwrap();
-
-    let views = callers.block_on(node.view_now()).unwrap();
-    assert_eq!(views.status.node, node.id());
-    assert!(matches!(&*callers.block_on(node.stop("test")), StopCause::Asked { .. }));
 }
 
 #[tokio::test]
