@@ -35,6 +35,7 @@ fn service_has_one_address_on_every_node() {
     other_machines_reach_no_service(&cluster);
     uploads_and_upgrades(&cluster.nodes[1]);
     answer_ends_when_its_client_leaves(&cluster.nodes);
+    only_requests_without_an_effect_are_sent_again(&cluster.nodes[1]);
     log_outlives_its_node(&mut cluster);
 }
 
@@ -60,7 +61,7 @@ fn other_machines_reach_no_service(cluster: &Cluster) {
 }
 
 /// Starts a service on the first node.
-fn start(cluster: &Cluster, spec: &Value) {
+pub(crate) fn start(cluster: &Cluster, spec: &Value) {
     let (first, name) = (&cluster.nodes[0], spec["name"].as_str().unwrap());
     first.get("agent.start", &json!({ "spec": spec, "pin": first.id() }));
     for node in &cluster.nodes {
@@ -168,6 +169,29 @@ fn answer_ends_when_its_client_leaves(nodes: &[Node]) {
             let answer = answer.map_err(|error| error.to_string())?;
             if answer.ends_with(&format!("\r\n\r\n{left}")) { Ok(()) } else { Err(answer) }
         });
+    }
+}
+
+/// The agent reads each request, and closes the connection without an answer.
+fn only_requests_without_an_effect_are_sent_again(node: &Node) {
+    let address = Address::of(node, "photos");
+    let mut total = 0;
+    for (method, body, arrivals) in
+        [("POST", "pay", 1), ("POST", "", 1), ("GET", "query", 1), ("GET", "", 3)]
+    {
+        let length = body.len();
+        let head =
+            format!("{method} /drop HTTP/1.1\r\nContent-Length: {length}\r\nConnection: close\r\n");
+        let answer = address.exchange(&head, |stream| {
+            stream.write_all(body.as_bytes())?;
+            rest(stream)
+        });
+        let dropped = address.exchange("GET /dropped HTTP/1.1\r\nConnection: close\r\n", rest);
+
+        total += arrivals;
+        let (answer, dropped) = (answer.unwrap(), dropped.unwrap());
+        assert!(answer.starts_with("HTTP/1.1 502 "), "{method} {body}: {answer}");
+        assert!(dropped.ends_with(&format!("\r\n\r\n{total}")), "{method} {body}: {dropped}");
     }
 }
 

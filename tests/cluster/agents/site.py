@@ -1,6 +1,7 @@
 """Web service that names its node, and echoes what follows an upgrade.
 
 The answer to `/endless` ends when the client leaves; `/left` is the number of those clients.
+A request to `/drop` gets no answer; `/dropped` is the number of those requests.
 
 At a port named `echo`, it sends back its node and all that it received until the client closed its
 half of the connection.
@@ -16,6 +17,7 @@ from threading import Thread
 class Site(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     left = 0
+    dropped = 0
 
     def do_GET(self):
         if "Upgrade" in self.headers:
@@ -24,6 +26,10 @@ class Site(BaseHTTPRequestHandler):
             return self.endless()
         if self.path == "/left":
             return self.answer(str(Site.left).encode())
+        if self.path == "/drop":
+            return self.drop()
+        if self.path == "/dropped":
+            return self.answer(str(Site.dropped).encode())
         self.answer(os.environ["COVEY_NODE"].encode())
 
     def do_POST(self):
@@ -31,7 +37,13 @@ class Site(BaseHTTPRequestHandler):
         count = 0
         while count < length:
             count += len(self.rfile.read(min(65536, length - count)))
+        if self.path == "/drop":
+            return self.drop()
         self.answer(str(count).encode())
+
+    def drop(self):
+        Site.dropped += 1
+        self.close_connection = True
 
     def answer(self, body):
         self.send_response(200)
