@@ -3,8 +3,9 @@
 //! `http://NAME.localhost:PORT`, at the port of the panel, reaches the first HTTP port of the agent
 //! `NAME` wherever the agent runs. A TCP port is reached at its number: [`TcpListeners`] accept the
 //! connections on all nodes but that of the agent, where the program itself listens, and those of
-//! containers on every node. [`lan`] serves agents to devices without Covey. [`http`]
-//! passes a request on; [`connect`](Gateway::connect) opens a connection to the agent's port,
+//! containers on every node. [`lan`] serves agents to devices without Covey. [`server`] accepts
+//! requests, and [`http`] or [`grpc`] passes them on;
+//! [`connect`](Gateway::connect) opens a connection to the agent's port,
 //! through a tunnel of the fabric if the agent runs on another node. [`models`] selects the agent by the
 //! model that a request names, and [`mcp`] sends requests to MCP servers.
 //!
@@ -22,12 +23,14 @@
 mod audience;
 mod connections;
 mod containers;
+mod grpc;
 mod headers;
 mod http;
 mod lan;
 mod listeners;
 mod mcp;
 mod models;
+mod server;
 mod trace;
 mod tunnel;
 
@@ -52,6 +55,7 @@ pub(crate) use headers::agent_of;
 pub(crate) use lan::LanServices;
 pub(crate) use listeners::{PortClients, TcpListeners};
 pub(crate) use mcp::McpConnection;
+pub(crate) use server::{Downstream, serve};
 pub(crate) use tunnel::accept;
 
 /// Connections to the ports of agents; cheap to clone.

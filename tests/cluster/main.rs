@@ -55,6 +55,8 @@ mod histories;
 #[cfg(test)]
 mod holding;
 #[cfg(test)]
+mod http2;
+#[cfg(test)]
 mod images;
 #[cfg(test)]
 mod jobs;

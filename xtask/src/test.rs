@@ -354,8 +354,8 @@ const PUNCTUAL: [&str; 12] = [
 ];
 
 /// Cluster tests of half a minute and more: they start first, so that none ends long after the others.
-const LONG: [&str; 8] =
-    ["burst", "data", "kept", "market", "outages", "panel", "sessions", "truth"];
+const LONG: [&str; 9] =
+    ["burst", "data", "http2", "kept", "market", "outages", "panel", "sessions", "truth"];
 
 /// Runs the cluster tests; each builds its own hosts, switches and processes.
 fn cluster(run: &mut Run) -> Result<(), Failure> {

@@ -30,7 +30,9 @@ use axum::{
 };
 use covey_os::entropy::{self, EntropyError};
 use covey_state::guard::GuardError;
-use covey_types::{agent::Port, ids::unhex};
+use covey_types::{Name, agent::Port, ids::unhex};
+use hyper::service::Service as _;
+use hyper_util::service::TowerToHyperService;
 use serde_json::Value;
 use tokio::{sync::watch, task::JoinHandle};
 
@@ -39,7 +41,7 @@ use super::{
     ApiError, ApiResult, Control, ErrorCode, Token,
     endpoint::{EndpointFile, PersistedEndpoint},
 };
-use crate::gateway::Gateway;
+use crate::gateway::{self, Downstream, Gateway, agent_of};
 
 /// Maximum size of a request in bytes: the files of an agent take up to 1 MiB, and base64 adds a
 /// third.
@@ -99,12 +101,12 @@ impl HttpEndpoint {
             control,
             token,
             address,
-            close: closed.clone(),
+            close: closed,
             logins: LoginCodes::default(),
             mcp_calls: OpenMcpCalls::default(),
         };
         let gateway = state.gateway.clone();
-        let serving = serve(listener, router(Arc::new(state)), closed);
+        let serving = serve(listener, Arc::new(state));
         let serving = tokio::spawn(async move {
             tokio::select! {
                 () = serving => {}
@@ -245,7 +247,7 @@ fn router(shared: Arc<HttpState>) -> Router {
         .route("/mcp", get(mcp::open))
         .route("/proof/{nonce}", get(proof))
         .route("/{*rest}", any(no_such_route));
-    let routes = Router::new()
+    Router::new()
         .nest("/api", api)
         .merge(metrics)
         // Handlers that check the keys of MCP clients.
@@ -256,13 +258,11 @@ fn router(shared: Arc<HttpState>) -> Router {
         .fallback(panel::serve)
         .layer(DefaultBodyLimit::max(MAX_BODY_LEN))
         .layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::origin))
-        .with_state(Arc::clone(&shared));
-    // Before the routes, which add headers to the answers on their paths.
-    let agents = middleware::from_fn_with_state(shared, guard::agents);
-    Router::new().fallback_service(routes).layer(agents)
+        .with_state(shared)
 }
 
-async fn serve(listener: LoopbackListener, router: Router, mut close: watch::Receiver<bool>) {
+async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
+    let mut close = shared.close.clone();
     let closed = async move {
         // An error means that the endpoint was dropped.
         let _dropped = close.wait_for(|close| *close).await.is_err();
@@ -271,8 +271,27 @@ async fn serve(listener: LoopbackListener, router: Router, mut close: watch::Rec
     let listener = listener.tap_io(|stream| {
         let _gone_already = stream.set_nodelay(true);
     });
-    if let Err(error) = axum::serve(listener, router).with_graceful_shutdown(closed).await {
-        tracing::warn!(%error, "The control door stopped");
+    let targets = Arc::new((shared.gateway.clone(), TowerToHyperService::new(router(shared))));
+    let answer = move |request, client: Arc<Downstream>| {
+        let targets = Arc::clone(&targets);
+        async move { answer(&targets.0, &targets.1, request, &client).await }
+    };
+    gateway::serve(listener, closed, answer).await;
+}
+
+/// Passes requests for `NAME.localhost` on to the agent `NAME`, which has a separate origin, and all
+/// others to the routes of this endpoint.
+async fn answer(
+    gateway: &Gateway,
+    routes: &TowerToHyperService<Router>,
+    request: Request,
+    client: &Downstream,
+) -> Response {
+    let agent = guard::one(request.headers(), &header::HOST).and_then(agent_of);
+    match agent.map(|agent| Name::new(&agent.to_ascii_lowercase())) {
+        None => Box::pin(routes.call(request)).await.into_response(),
+        Some(Ok(agent)) => gateway.serve(&agent, request, client).await,
+        Some(Err(_)) => (StatusCode::NOT_FOUND, "No agent can have this name.\n").into_response(),
     }
 }
 
@@ -291,7 +310,7 @@ async fn command(
 
 /// Serves the models of the cluster, without a token: programs of this machine know none.
 async fn models(State(shared): HttpContext, request: Request) -> Response {
-    shared.gateway.serve_models(request).await
+    shared.gateway.serve_models(request, &Downstream::local()).await
 }
 
 /// Serves the metrics of this node in the text format of Prometheus, version 0.0.4.

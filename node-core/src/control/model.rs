@@ -14,7 +14,7 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, ListModels, to_json};
 use crate::{
-    gateway::Gateway,
+    gateway::{Downstream, Gateway},
     models::{FoundServer, ModelUsage, ModelUser},
 };
 
@@ -138,7 +138,8 @@ pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<St
         .header(header::CONTENT_TYPE, "application/json")
         .body(Body::from(to_json(&chat).to_string()))
         .map_err(|error| failed(error.to_string()))?;
-    let answer = Gateway::new(&control.node.parts).serve_models(request).await;
+    let answer =
+        Gateway::new(&control.node.parts).serve_models(request, &Downstream::local()).await;
     let answer = to_bytes(answer.into_body(), MAX_ANSWER_LEN).await;
     let answer = answer.map_err(|error| failed(error.to_string()))?;
     let answer: Value =

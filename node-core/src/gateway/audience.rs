@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeSet,
+    future::pending,
     io,
     net::{IpAddr, SocketAddr},
     pin::Pin,
@@ -11,9 +12,8 @@ use std::{
 };
 
 use axum::{
-    Router,
-    extract::{Request, State},
-    http::{StatusCode, header::HOST},
+    extract::Request,
+    http::{StatusCode, Version, header::HOST},
     response::{IntoResponse as _, Response},
     serve::{Listener, ListenerExt as _},
 };
@@ -27,8 +27,9 @@ use tokio::{
 };
 
 use super::{
-    Gateway, agent_of,
+    Downstream, Gateway, agent_of,
     headers::{name_in, without_port},
+    serve,
 };
 
 /// Clients of an endpoint, and the agents that they reach.
@@ -70,16 +71,36 @@ const KEEPALIVE_TIME: Duration = Duration::from_mins(1);
 impl Gateway {
     /// Serves the agents that requests name as their host, until the future is dropped.
     pub(super) async fn serve_audience(&self, listener: AudienceListener) {
-        let state = (self.clone(), listener.audience.clone());
+        let state = Arc::new((self.clone(), listener.audience.clone()));
         let listener = HttpListener { listener, places: Arc::new(Semaphore::new(MAX_CLIENTS)) };
         let listener = listener.tap_io(|client| {
             // The client may have gone already.
             drop(set_options(&client.stream));
         });
-        let router = Router::new().fallback(serve_host).with_state(state);
-        let service = router.into_make_service_with_connect_info::<SocketAddr>();
-        if let Err(error) = axum::serve(listener, service).await {
-            tracing::warn!(%error, "an endpoint for agents has stopped");
+        let answer = move |request, client: Arc<Downstream>| {
+            let state = Arc::clone(&state);
+            async move { state.0.serve_host(&state.1, request, &client).await }
+        };
+        serve(listener, pending(), answer).await;
+    }
+
+    async fn serve_host(
+        &self,
+        audience: &Audience,
+        request: Request,
+        client: &Downstream,
+    ) -> Response {
+        if request.version() == Version::HTTP_2 && !audience.may_use_http_2() {
+            let text = "Devices on the network reach agents by HTTP/1.1.\n";
+            return (StatusCode::HTTP_VERSION_NOT_SUPPORTED, text).into_response();
+        }
+        let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
+        match host.and_then(|host| audience.agent(host)) {
+            Some(agent) => self.serve(&agent, request, client).await,
+            None if audience.may_use_models() && request.uri().path().starts_with("/v1/") => {
+                Box::pin(self.serve_models(request, client)).await
+            }
+            None => (StatusCode::NOT_FOUND, "No agent has this address.\n").into_response(),
         }
     }
 }
@@ -89,20 +110,6 @@ fn set_options(client: &TcpStream) -> io::Result<()> {
     client.set_nodelay(true)?;
     // A phone that leaves the network closes no connection, and would keep its place for ever.
     SockRef::from(client).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_TIME))
-}
-
-async fn serve_host(
-    State((gateway, audience)): State<(Gateway, Audience)>,
-    request: Request,
-) -> Response {
-    let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
-    match host.and_then(|host| audience.agent(host)) {
-        Some(agent) => gateway.serve(&agent, request).await,
-        None if audience.may_use_models() && request.uri().path().starts_with("/v1/") => {
-            gateway.serve_models(request).await
-        }
-        None => (StatusCode::NOT_FOUND, "No agent has this address.\n").into_response(),
-    }
 }
 
 impl Audience {
@@ -117,6 +124,11 @@ impl Audience {
 
     /// Returns `true` if the clients may send requests to the models of the cluster.
     fn may_use_models(&self) -> bool {
+        matches!(self, Self::Containers(_))
+    }
+
+    /// Returns `true` if the clients may use HTTP/2, in which one place holds hundreds of requests.
+    fn may_use_http_2(&self) -> bool {
         matches!(self, Self::Containers(_))
     }
 

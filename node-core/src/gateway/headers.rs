@@ -1,13 +1,12 @@
 //! Headers of requests to agents, and of their answers (RFC 9110, section 7.6: intermediaries).
 
-use std::net::SocketAddr;
-
 use axum::{
     body::Body,
-    extract::ConnectInfo,
-    http::{HeaderMap, HeaderName, HeaderValue, Method, header, request::Parts},
+    http::{HeaderMap, HeaderName, HeaderValue, Method, Version, header, request::Parts},
 };
 use hyper::body::Body as _;
+
+use super::Downstream;
 
 /// Headers that concern one connection alone (RFC 9110, section 7.6.1).
 const HOP_BY_HOP: [HeaderName; 6] = [
@@ -29,6 +28,11 @@ const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto")
 const STATED_BY_CLIENT: [HeaderName; 3] =
     [header::FORWARDED, FORWARDED_HOST, HeaderName::from_static("x-real-ip")];
 
+/// Headers in which a browser describes the cause of a request (W3C, Fetch Metadata).
+const FETCH_MODE: HeaderName = HeaderName::from_static("sec-fetch-mode");
+const FETCH_DEST: HeaderName = HeaderName::from_static("sec-fetch-dest");
+const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
+
 /// Returns the agent that the `Host` header names: `NAME.localhost`, with any port (RFC 6761,
 /// section 6.3).
 pub(crate) fn agent_of(host: &str) -> Option<&str> {
@@ -48,7 +52,7 @@ pub(super) fn without_port(host: &str) -> &str {
     host.rsplit_once(':').map_or(host, |(name, _port)| name)
 }
 
-/// Returns `true` for a request of another protocol, such as a WebSocket. HTTP/2 is answered in HTTP/1.1:
+/// Returns `true` for a request of another protocol, such as a WebSocket. An upgrade to HTTP/2 is ignored:
 /// further requests would pass without a check, and clients in Java prefer it for each.
 pub(super) fn is_upgrade(headers: &HeaderMap) -> bool {
     let protocol = headers.get(header::UPGRADE);
@@ -56,7 +60,7 @@ pub(super) fn is_upgrade(headers: &HeaderMap) -> bool {
 }
 
 /// Rewrites a request for the connection to the agent.
-pub(super) fn prepare(parts: &mut Parts, upgrades: bool) {
+pub(super) fn prepare(parts: &mut Parts, client: &Downstream, upgrades: bool) {
     let upgrade = parts.headers.get(header::UPGRADE).filter(|_| upgrades).cloned();
     remove_hop_by_hop(&mut parts.headers);
     if let Some(protocol) = upgrade {
@@ -69,20 +73,28 @@ pub(super) fn prepare(parts: &mut Parts, upgrades: bool) {
     if let Some(host) = parts.headers.get(header::HOST).cloned() {
         parts.headers.insert(FORWARDED_HOST, host);
     }
-    let client = parts.extensions.get::<ConnectInfo<SocketAddr>>();
-    let client = client.map_or(Ok(HeaderValue::from_static("127.0.0.1")), |client| {
-        HeaderValue::try_from(client.0.ip().to_string())
-    });
-    if let Ok(client) = client {
-        parts.headers.insert(FORWARDED_FOR, client);
-    }
+    parts.headers.insert(FORWARDED_FOR, client.address.clone());
     parts.headers.insert(FORWARDED_PROTO, HeaderValue::from_static("http"));
+    if parts.version == Version::HTTP_2 {
+        join_cookies(&mut parts.headers);
+    }
     // A server expects the path alone (RFC 9112, section 3.2.1).
     if parts.uri.authority().is_some() {
         let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
         if let Ok(path) = path.parse() {
             parts.uri = path;
         }
+    }
+}
+
+/// Joins the cookies in one header, as HTTP/1.1 requires (RFC 9113, section 8.2.3).
+fn join_cookies(headers: &mut HeaderMap) {
+    let cookies: Vec<&[u8]> =
+        headers.get_all(header::COOKIE).iter().map(HeaderValue::as_bytes).collect();
+    if cookies.len() > 1
+        && let Ok(joined) = HeaderValue::from_bytes(&cookies.join(&b"; "[..]))
+    {
+        headers.insert(header::COOKIE, joined);
     }
 }
 
@@ -117,18 +129,20 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
 /// agent would take clicks that a person means for the other page.
 pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool {
     let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
-    let is_link = *method == Method::GET
-        && text(HeaderName::from_static("sec-fetch-mode")) == Some("navigate")
-        && text(HeaderName::from_static("sec-fetch-dest")).is_none_or(|place| place == "document");
+    let is_link = || {
+        *method == Method::GET
+            && text(FETCH_MODE) == Some("navigate")
+            && text(FETCH_DEST).is_none_or(|place| place == "document")
+    };
     let host = text(header::HOST);
     // Browsers mark links only on the way to this machine; without the mark, other addresses would
     // open from no page.
     let referer = || text(header::REFERER).filter(|_| host.is_none_or(is_local));
     let is_foreign = match text(header::ORIGIN).or_else(referer).map(host_of) {
         Some(page) => !is_local(page) && Some(page) != host,
-        None => text(HeaderName::from_static("sec-fetch-site")) == Some("cross-site"),
+        None => text(FETCH_SITE) == Some("cross-site"),
     };
-    is_foreign && !is_link
+    is_foreign && !is_link()
 }
 
 /// Returns the host and the port in an address; empty if there is no host.
@@ -150,23 +164,28 @@ mod tests {
 
     #[test]
     fn agent_gets_the_path_alone_and_the_address_of_its_client() {
-        let prepared = |uri: &str, client: Option<&str>| {
-            let mut request = Request::new(Body::empty());
-            *request.uri_mut() = uri.parse().unwrap();
-            if let Some(client) = client {
-                let client: SocketAddr = client.parse().unwrap();
-                request.extensions_mut().insert(ConnectInfo(client));
-            }
-            let (mut parts, _) = request.into_parts();
-            prepare(&mut parts, false);
+        let prepared = |uri: &str, client: &str| {
+            let (mut parts, ()) = Request::get(uri).body(()).unwrap().into_parts();
+            prepare(&mut parts, &Downstream::new(client.parse().unwrap()), false);
             (parts.uri.to_string(), parts.headers[FORWARDED_FOR].to_str().unwrap().to_owned())
         };
         let (path, own) = ("/a?b=c".to_owned(), "127.0.0.1".to_owned());
 
-        assert_eq!(prepared("/a?b=c", None), (path.clone(), own.clone()));
-        assert_eq!(prepared("http://photos.localhost/a?b=c", None), (path, own));
-        let (_, client) = prepared("/", Some("192.168.1.7:50000"));
+        assert_eq!(prepared("/a?b=c", "127.0.0.1"), (path.clone(), own.clone()));
+        assert_eq!(prepared("http://photos.localhost/a?b=c", "::1"), (path, own));
+        let (_, client) = prepared("/", "192.168.1.7");
         assert_eq!(client, "192.168.1.7");
+    }
+
+    #[test]
+    fn cookies_of_http_2_are_joined() {
+        let request = Request::builder().version(Version::HTTP_2);
+        let request = request.header("cookie", "a=1").header("cookie", "b=2");
+        let (mut parts, ()) = request.body(()).unwrap().into_parts();
+
+        prepare(&mut parts, &Downstream::local(), false);
+
+        assert_eq!(Vec::from_iter(parts.headers.get_all("cookie")), ["a=1; b=2"]);
     }
 
     #[test]
@@ -177,7 +196,7 @@ mod tests {
         }
         let (mut parts, _) = request.into_parts();
 
-        prepare(&mut parts, false);
+        prepare(&mut parts, &Downstream::local(), false);
 
         assert!(parts.headers.values().all(|value| value != "for=10.0.0.1"), "{parts:?}");
     }

@@ -1,18 +1,23 @@
 //! HTTP requests to agents.
 
-use std::{io, time::Duration};
+use std::{
+    io, mem,
+    pin::Pin,
+    task::{Context, Poll},
+    time::Duration,
+};
 
 use axum::{
     body::{Body, Bytes},
     extract::Request,
-    http::{Method, StatusCode, Version},
+    http::{StatusCode, Version},
     response::{IntoResponse as _, Response},
 };
 use covey_types::Name;
-use futures::{FutureExt as _, StreamExt as _, stream};
-use http_body_util::{BodyExt as _, BodyStream, StreamBody, combinators::UnsyncBoxBody};
+use futures::FutureExt as _;
+use http_body_util::BodyExt as _;
 use hyper::{
-    body::{Body as _, Incoming},
+    body::{Body as _, Frame, Incoming},
     client::conn::http1,
     upgrade::OnUpgrade,
 };
@@ -23,15 +28,16 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, CONNECT_TIMEOUT, ConnectError, Gateway, NewConnection,
+    AgentPort, CONNECT_TIMEOUT, ConnectError, Downstream, Gateway, NewConnection,
     connections::{HttpConnection, InFlight, Instance},
+    grpc::is_grpc,
     headers::{is_from_another_site, is_upgrade, prepare, remove_hop_by_hop, state_chunks},
 };
 use crate::rpc::{AgentCallError, Routes};
 
 /// Attempts to send a request without an effect: one that ends its agent must not end every next
 /// instance, too.
-const MAX_ATTEMPTS: u32 = 3;
+pub(super) const MAX_ATTEMPTS: u32 = 3;
 /// Interval at which a request without an answer checks the route: far below the seconds of silence
 /// after which a node is down.
 const ROUTE_INTERVAL: Duration = Duration::from_millis(250);
@@ -40,23 +46,58 @@ const ROUTE_INTERVAL: Duration = Duration::from_millis(250);
 /// and is killed within two more.
 const LOSS_INTERVAL: Duration = Duration::from_secs(8);
 
-/// Body of an agent's answer.
-type AnswerBody = UnsyncBoxBody<Bytes, hyper::Error>;
+/// Body of an agent's answer. The request is in flight until the body is dropped.
+struct AnswerBody {
+    /// Part that was read ahead.
+    first: Option<Frame<Bytes>>,
+    rest: Incoming,
+    in_flight: InFlight,
+}
+
+impl hyper::body::Body for AnswerBody {
+    type Data = Bytes;
+    type Error = hyper::Error;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<hyper::Result<Frame<Bytes>>>> {
+        match self.first.take() {
+            Some(first) => Poll::Ready(Some(Ok(first))),
+            None => Pin::new(&mut self.rest).poll_frame(context),
+        }
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.first.is_none() && self.rest.is_end_stream()
+    }
+}
 
 impl Gateway {
     /// Passes a request on to an agent, and its answer back.
-    pub(crate) async fn serve(&self, agent: &Name, mut request: Request) -> Response {
+    pub(crate) async fn serve(
+        &self,
+        agent: &Name,
+        mut request: Request,
+        client: &Downstream,
+    ) -> Response {
         if is_from_another_site(request.method(), request.headers()) {
             let text = "Pages of other sites have no access to the agents of this cluster.\n";
             return (StatusCode::FORBIDDEN, text).into_response();
         }
         let span = self.begin_span(&mut request);
-        let upgrades = is_upgrade(request.headers());
-        let client = upgrades.then(|| (self.clone(), hyper::upgrade::on(&mut request)));
-        let (instance, answer) = match self.forward(agent, request, upgrades).await {
-            Ok((answer, in_flight)) => {
-                (in_flight.instance.clone(), pass_on(answer, in_flight, client))
-            }
+        let upgrade = is_upgrade(request.headers()).then(|| hyper::upgrade::on(&mut request));
+        // Rare paths are boxed: the future is copied for each request.
+        let answer = if is_grpc(&request) {
+            let answer = Box::pin(self.forward_grpc(agent, request, client)).await;
+            answer.map(|(answer, in_flight)| {
+                answer.map(|rest| AnswerBody { first: None, rest, in_flight })
+            })
+        } else {
+            self.forward(agent, request, client, upgrade.is_some()).await
+        };
+        let (instance, answer) = match answer {
+            Ok(answer) => (answer.body().in_flight.instance.clone(), self.pass_on(answer, upgrade)),
             Err(error) => (agent.clone(), error.into_response()),
         };
         if let Some(span) = span {
@@ -71,10 +112,11 @@ impl Gateway {
         &self,
         agent: &Name,
         request: Request,
+        client: &Downstream,
         upgrades: bool,
-    ) -> Result<(hyper::Response<AnswerBody>, InFlight), GatewayError> {
+    ) -> Result<hyper::Response<AnswerBody>, GatewayError> {
         let (mut parts, mut body) = request.into_parts();
-        prepare(&mut parts, upgrades);
+        prepare(&mut parts, client, upgrades);
         state_chunks(&mut parts.headers, &body);
         let is_repeatable = parts.method.is_safe() && body.is_end_stream();
         let deadline = Instant::now() + CONNECT_TIMEOUT;
@@ -87,18 +129,17 @@ impl Gateway {
             attempts += 1;
             let (mut connection, in_flight) = match waiting.take() {
                 Some(waiting) => waiting,
-                None => self.open_http(agent, upgrades, deadline).await?,
+                None => Box::pin(self.open_http(agent, upgrades, deadline)).await?,
             };
-            let mut request = Request::new(std::mem::take(&mut body));
+            let mut request = Request::new(mem::take(&mut body));
             *request.method_mut() = parts.method.clone();
             *request.uri_mut() = parts.uri.clone();
             *request.headers_mut() = parts.headers.clone();
             let is_last = !is_repeatable || attempts == MAX_ATTEMPTS;
-            let answer = async {
-                begun(&parts.method, connection.sender.send_request(request).await?).await
-            };
+            let answer = begun(connection.sender.send_request(request), in_flight);
             // A node that lost its power or its cable closes no connection.
             let answer = tokio::select! {
+                biased;
                 answer = answer => answer,
                 () = self.end_of_route(&connection.instance), if !is_last => continue,
             };
@@ -109,10 +150,38 @@ impl Gateway {
                     if !upgrades {
                         self.connections.keep(connection);
                     }
-                    return Ok((answer, in_flight));
+                    return Ok(answer);
                 }
             }
         }
+    }
+
+    /// Passes an answer on. The request is in flight until the end of the body, or of the upgraded
+    /// connection.
+    fn pass_on(
+        &self,
+        mut answer: hyper::Response<AnswerBody>,
+        client: Option<OnUpgrade>,
+    ) -> Response {
+        if answer.status() != StatusCode::SWITCHING_PROTOCOLS {
+            remove_hop_by_hop(answer.headers_mut());
+            // The version concerns one connection alone (RFC 9110, section 2.5).
+            *answer.version_mut() = Version::HTTP_11;
+            return answer.map(Body::new);
+        }
+        let server = hyper::upgrade::on(&mut answer);
+        let (head, AnswerBody { in_flight, .. }) = answer.into_parts();
+        if let Some(client) = client
+            && let Some(route) = self.rpc.routes().get(&in_flight.instance)
+        {
+            let gateway = self.clone();
+            drop(tokio::spawn(async move {
+                let instance = (in_flight.instance.clone(), route);
+                gateway.run_connection(&instance, join(client, server)).await;
+                drop(in_flight);
+            }));
+        }
+        Response::from_parts(head, Body::empty())
     }
 
     /// Waits until the route to an instance is gone: its node is down, or the agent moved or ended.
@@ -169,29 +238,21 @@ async fn loss(routes: &Routes, (name, route): &Instance) {
     }
 }
 
-/// Waits for the first bytes of a body of known length, which follow the head at once. Until then, the
-/// client has nothing, and the request can be repeated.
+/// Waits for an answer, and for the first bytes of a body of known length, which follow the head at once.
+/// Until then, the client has nothing, and the request can be repeated.
 async fn begun(
-    method: &Method,
-    answer: hyper::Response<Incoming>,
+    answer: impl Future<Output = hyper::Result<hyper::Response<Incoming>>>,
+    in_flight: InFlight,
 ) -> hyper::Result<hyper::Response<AnswerBody>> {
-    let (head, mut body) = answer.into_parts();
-    let body = if body.size_hint().exact().is_some_and(|length| length > 0) {
-        let first = body.frame().await.transpose()?;
-        let first = stream::iter(first.map(Ok));
-        AnswerBody::new(StreamBody::new(first.chain(BodyStream::new(body))))
-    } else if *method == Method::HEAD {
-        // A stream has no known length: axum would state the length 0, which is not that of the page.
-        AnswerBody::new(StreamBody::new(BodyStream::new(body)))
-    } else {
-        AnswerBody::new(body)
-    };
-    Ok(hyper::Response::from_parts(head, body))
+    let mut answer = answer.await?;
+    let has_length = answer.body().size_hint().exact().is_some_and(|length| length > 0);
+    let first = if has_length { answer.body_mut().frame().await.transpose()? } else { None };
+    Ok(answer.map(|rest| AnswerBody { first, rest, in_flight }))
 }
 
 /// Reason why a request got no answer of an agent.
 #[derive(Debug, thiserror::Error)]
-enum GatewayError {
+pub(super) enum GatewayError {
     #[error(transparent)]
     Connect(#[from] ConnectError),
     /// The agent closed the connection before its answer, which was no valid HTTP, or did not begin.
@@ -214,37 +275,6 @@ impl GatewayError {
     }
 }
 
-/// Passes an answer on. The request is in flight until the end of the body, or of the upgraded
-/// connection.
-fn pass_on(
-    mut answer: hyper::Response<AnswerBody>,
-    in_flight: InFlight,
-    client: Option<(Gateway, OnUpgrade)>,
-) -> Response {
-    if answer.status() == StatusCode::SWITCHING_PROTOCOLS {
-        let server = hyper::upgrade::on(&mut answer);
-        if let Some((gateway, client)) = client
-            && let Some(route) = gateway.rpc.routes().get(&in_flight.instance)
-        {
-            drop(tokio::spawn(async move {
-                let instance = (in_flight.instance.clone(), route);
-                gateway.run_connection(&instance, join(client, server)).await;
-                drop(in_flight);
-            }));
-        }
-        return answer.map(Body::new);
-    }
-    remove_hop_by_hop(answer.headers_mut());
-    // The version concerns one connection alone (RFC 9110, section 2.5).
-    *answer.version_mut() = Version::HTTP_11;
-    // The closure is dropped with the body.
-    let with_request = move |error: hyper::Error| {
-        let _held = &in_flight;
-        error
-    };
-    answer.map(|body| Body::new(body.map_err(with_request)))
-}
-
 /// Connects the two sides of an upgraded connection, such as a WebSocket.
 async fn join(client: OnUpgrade, server: OnUpgrade) -> io::Result<()> {
     let client = client.await.map_err(io::Error::other)?;
@@ -255,11 +285,15 @@ async fn join(client: OnUpgrade, server: OnUpgrade) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use std::future::ready;
+
+    use axum::http::Method;
     use covey_core::outbox::Route;
     use covey_types::{Epoch, NodeId};
+    use futures::stream;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, duplex};
 
-    use super::*;
+    use super::{super::Connections, *};
 
     #[tokio::test(start_paused = true)]
     async fn instance_is_lost_after_two_checks_without_a_route() {
@@ -316,7 +350,8 @@ mod tests {
             server.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.unwrap();
         };
         let (answer, ()) = tokio::join!(sender.send_request(request), serve);
-        let answer = begun(&Method::HEAD, answer.unwrap()).await.unwrap();
+        let in_flight = Connections::default().begin(&Name::new("photos").unwrap());
+        let answer = begun(ready(answer), in_flight).await.unwrap();
 
         assert_eq!(answer.body().size_hint().exact(), None);
     }

@@ -35,7 +35,7 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, Gateway,
+    AgentPort, Downstream, Gateway,
     connections::Instance,
     headers::{is_from_another_site, prepare, remove_hop_by_hop},
 };
@@ -96,14 +96,18 @@ enum ServerFailure {
 
 impl Gateway {
     /// Answers a request to the API for models.
-    pub(crate) async fn serve_models(&self, request: Request) -> Response {
-        match self.answer_of_model(request).await {
+    pub(crate) async fn serve_models(&self, request: Request, client: &Downstream) -> Response {
+        match self.answer_of_model(request, client).await {
             Ok(answer) => answer,
             Err(error) => (error.status(), Json(error.body())).into_response(),
         }
     }
 
-    async fn answer_of_model(&self, request: Request) -> Result<Response, ModelError> {
+    async fn answer_of_model(
+        &self,
+        request: Request,
+        client: &Downstream,
+    ) -> Result<Response, ModelError> {
         if is_from_another_site(request.method(), request.headers()) {
             return Err(ModelError::ForeignPage);
         }
@@ -121,7 +125,7 @@ impl Gateway {
         // The room is held until the answer begins.
         let (body, _room) = read_body(body).await?;
         let query = ModelQuery::read(&body).ok_or(ModelError::NoModel)?;
-        prepare(&mut parts, false);
+        prepare(&mut parts, client, false);
         for name in OWN_HEADERS {
             parts.headers.remove(name);
         }

@@ -11,28 +11,11 @@ use axum::{
     middleware::Next,
     response::{IntoResponse as _, Response},
 };
-use covey_types::Name;
 
 use super::{
     super::{ApiResult, ErrorCode},
     HttpState,
 };
-use crate::gateway::agent_of;
-
-/// Passes requests for `NAME.localhost` on to the agent `NAME`, which has an origin of its own.
-pub(super) async fn agents(
-    State(shared): State<Arc<HttpState>>,
-    request: Request,
-    next: Next,
-) -> Response {
-    match one(request.headers(), &header::HOST).and_then(agent_of).map(str::to_ascii_lowercase) {
-        None => next.run(request).await,
-        Some(agent) => match Name::new(&agent) {
-            Ok(agent) => shared.gateway.serve(&agent, request).await,
-            Err(_) => (StatusCode::NOT_FOUND, "No agent can have this name.\n").into_response(),
-        },
-    }
-}
 
 /// Rejects requests with a foreign host name or origin.
 ///

@@ -1,0 +1,95 @@
+//! Server for HTTP/1.1, and for HTTP/2 with prior knowledge (RFC 9113, section 3.3).
+//!
+//! Requests to agents pass no router: its layers would cost a sixth of the rate.
+
+use std::{
+    convert::Infallible,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    pin::pin,
+    sync::Arc,
+};
+
+use axum::{
+    body::Body,
+    extract::Request,
+    http::{HeaderValue, Version, header},
+    response::Response,
+    serve::Listener,
+};
+use futures::FutureExt as _;
+use hyper::{
+    body::{Body as _, Incoming},
+    service::service_fn,
+};
+use hyper_util::{
+    rt::{TokioExecutor, TokioIo},
+    server::{conn::auto::Builder, graceful::GracefulShutdown},
+};
+
+use super::grpc::{GrpcConnections, STREAM_WINDOW};
+
+/// Connection of a client.
+#[derive(Debug)]
+pub(crate) struct Downstream {
+    /// Address of the client, as agents get it.
+    pub(super) address: HeaderValue,
+    pub(super) grpc: GrpcConnections,
+}
+
+impl Downstream {
+    /// Creates the state of a client on this machine.
+    pub(crate) fn local() -> Self {
+        Self::new(Ipv4Addr::LOCALHOST.into())
+    }
+
+    /// Creates the state of a client at `ip`. Agents get one address for all of loopback.
+    pub(super) fn new(ip: IpAddr) -> Self {
+        let address = if ip.is_loopback() {
+            HeaderValue::from_static("127.0.0.1")
+        } else {
+            // RFC 7239, section 6.2.
+            HeaderValue::try_from(ip.to_string()).unwrap_or(HeaderValue::from_static("unknown"))
+        };
+        Self { address, grpc: GrpcConnections::default() }
+    }
+}
+
+/// Answers the requests of a listener's clients until `closed` is ready, then waits for the answers that
+/// have begun. If the future is dropped, these answers are finished in the background.
+pub(crate) async fn serve<F>(
+    mut listener: impl Listener<Addr = SocketAddr>,
+    closed: impl Future<Output = ()>,
+    answer: impl Fn(Request, Arc<Downstream>) -> F + Clone + Send + Sync + 'static,
+) where
+    F: Future<Output = Response> + Send + 'static,
+{
+    let mut builder = Builder::new(TokioExecutor::new());
+    builder.http2().initial_stream_window_size(STREAM_WINDOW);
+    let (connections, mut closed) = (GracefulShutdown::new(), pin!(closed));
+    loop {
+        let (stream, peer) = tokio::select! {
+            client = listener.accept() => client,
+            () = &mut closed => break,
+        };
+        let (answer, downstream) = (answer.clone(), Arc::new(Downstream::new(peer.ip())));
+        let service = service_fn(move |request| {
+            answer(normalized(request), Arc::clone(&downstream)).map(Ok::<_, Infallible>)
+        });
+        let connection = builder.serve_connection_with_upgrades(TokioIo::new(stream), service);
+        // An error concerns the one client, which may leave at any time.
+        drop(tokio::spawn(connections.watch(connection.into_owned())));
+    }
+    drop(listener);
+    connections.shutdown().await;
+}
+
+/// Returns a request that names its host in the header `Host`, also in HTTP/2 (RFC 9113, section 8.3.1).
+fn normalized(mut request: Request<Incoming>) -> Request {
+    if request.version() == Version::HTTP_2
+        && let Some(authority) = request.uri().authority()
+        && let Ok(host) = HeaderValue::from_str(authority.as_str())
+    {
+        request.headers_mut().insert(header::HOST, host);
+    }
+    request.map(|body| if body.is_end_stream() { Body::empty() } else { Body::new(body) })
+}

@@ -1,0 +1,75 @@
+// Client that sends all requests over one HTTP/2 connection. Arguments: address of the gateway, check.
+//
+// The agent `echo` is `grpc.mjs`, and `photos` is `site.py`.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, constants } from "node:http2";
+import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+
+const [address, check] = process.argv.slice(2);
+const session = connect(`http://${address}`);
+const GRPC = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
+
+async function request(host, headers = {}, body = undefined) {
+  const stream = session.request({ ":authority": host, ...headers }, { endStream: !body });
+  if (body) stream.end(body);
+  const [head] = await once(stream, "response");
+  return { status: head[":status"], head, body: await text(stream) };
+}
+
+/** Begins a call, and returns it with the node of the server. */
+async function call(signal = undefined) {
+  const headers = { ":authority": "echo.localhost", ":path": "/echo", ...GRPC };
+  const stream = session.request(headers, { signal }).on("error", () => {});
+  const [node] = await once(stream.setEncoding("utf8"), "data");
+  return { stream, node };
+}
+
+async function calls() {
+  const { stream } = await call();
+  for (const message of ["one", "two"]) {
+    stream.write(message);
+    assert.deepEqual(await once(stream, "data"), [message], "both directions stream");
+  }
+  const [trailers] = await once(stream.end(), "trailers");
+  assert.equal(trailers["grpc-status"], "0");
+
+  const cancelled = async () => {
+    const { head } = await request("echo.localhost", { ":path": "/cancelled", ...GRPC });
+    return Number(head["grpc-message"]);
+  };
+  const before = await cancelled();
+  const leaving = new AbortController();
+  await call(leaving.signal);
+  leaving.abort();
+  while ((await cancelled()) === before) await sleep(10);
+}
+
+async function pages() {
+  assert.equal((await request("photos.localhost")).status, 200);
+  const file = Buffer.alloc(4 << 20);
+  const post = { ":method": "POST", "content-length": file.length };
+  assert.equal((await request("photos.localhost", post, file)).body, String(file.length));
+  assert.equal((await request("videos.localhost")).status, 404);
+  assert.equal((await request("photos.localhost", { origin: "http://example.org" })).status, 403);
+  assert.equal((await request("example.org", { host: "localhost" })).status, 403);
+}
+
+/** Prints a line once a call is open; the test then cuts the cable of the server. */
+async function loss() {
+  const { stream, node } = await call();
+  console.log("open");
+  await new Promise((closed) => stream.on("close", closed));
+  assert.notEqual(stream.rstCode, constants.NGHTTP2_NO_ERROR);
+  assert.notEqual((await call()).node, node);
+}
+
+async function refused() {
+  assert.equal((await request("photos.local")).status, 505);
+}
+
+setTimeout(() => assert.fail(`${check} did not end`), 60_000);
+await { calls, pages, loss, refused }[check]();
+process.exit();
