@@ -44,10 +44,12 @@ fn jobs_survive_the_loss_of_a_computer_and_end_with_their_caller() {
     let nested = shell(caller, folder.path(), "covey map -- covey run -- echo {} ::: $(seq 20)");
     assert_eq!(nested, expected[..20]);
 
+    // `timeout` leaves the process group of the job.
+    let job = r#"sleep 86399 & timeout 99 sh -c "echo begun; exec sleep 86399""#;
     for signal in ["INT", "HUP", "KILL"] {
         // A test run in the background would pass on that it ignores SIGINT.
         let script = format!(
-            "set -m; env --default-signal covey run --on b -- sh -c 'sleep 86399 & echo begun; sleep 86399' > begun & \
+            "set -m; env --default-signal covey run --on b -- sh -c '{job}' > begun & \
              while kill -0 $! && [ ! -s begun ]; do :; done; kill -{signal} $!; wait $!; rm begun"
         );
         shell(caller, folder.path(), &script);

@@ -15,6 +15,7 @@ use super::{
     files::ProgramStartError,
     programs::Programs,
     run::{TERM_GRACE, ended, group_of, isolated, prepare, watch_end},
+    tree,
 };
 use crate::{
     job::{JobError, JobProgram, JobSpool, JobStream},
@@ -47,7 +48,7 @@ impl From<ProgramStartError> for JobError {
 }
 
 /// Runs a program until its end. Once `stop` completes, the process group gets `SIGTERM`, and
-/// `SIGKILL` a second later.
+/// a second later `SIGKILL`, as do the processes that it has started in other groups.
 pub(super) async fn run(
     programs: &Programs,
     job: JobProgram,
@@ -80,6 +81,8 @@ pub(super) async fn run(
         () = stop => {
             let _gone_already = kill_process_group(group.0, Kill::TERM);
             let _late = time::timeout(TERM_GRACE, ended(&mut child, end.as_ref())).await;
+            // Only here: reading the table of all processes takes longer than a short job.
+            tree::kill(group.0).await;
         }
     }
     drop(group);
