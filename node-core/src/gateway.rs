@@ -55,7 +55,7 @@ pub(crate) use headers::agent_of;
 pub(crate) use lan::LanServices;
 pub(crate) use listeners::{PortClients, TcpListeners};
 pub(crate) use mcp::McpConnection;
-pub(crate) use server::{Downstream, serve};
+pub(crate) use server::{Downstream, MAX_STREAMS, serve};
 pub(crate) use tunnel::accept;
 
 /// Connections to the ports of agents; cheap to clone.

@@ -34,7 +34,7 @@ fn pages_and_grpc_calls_pass_over_http_2() {
         }
     }
     let on_lan = format!("{}:4703", Lan::address(home.host()));
-    let mut phone = cluster.lan.inside(PHONE, || client(&on_lan, "refused"));
+    let mut phone = cluster.lan.inside(PHONE, || client(&on_lan, "stranger"));
     assert!(phone.wait().unwrap().success());
 
     let mut caller = at_gateway(other, "loss");

@@ -276,7 +276,7 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
         let targets = Arc::clone(&targets);
         async move { answer(&targets.0, &targets.1, request, &client).await }
     };
-    gateway::serve(listener, closed, answer).await;
+    gateway::serve(listener, gateway::MAX_STREAMS, closed, answer).await;
 }
 
 /// Passes requests for `NAME.localhost` on to the agent `NAME`, which has a separate origin, and all

@@ -13,7 +13,7 @@ use std::{
 
 use axum::{
     extract::Request,
-    http::{StatusCode, Version, header::HOST},
+    http::{StatusCode, header::HOST},
     response::{IntoResponse as _, Response},
     serve::{Listener, ListenerExt as _},
 };
@@ -27,7 +27,7 @@ use tokio::{
 };
 
 use super::{
-    Downstream, Gateway, agent_of,
+    Downstream, Gateway, MAX_STREAMS, agent_of,
     headers::{name_in, without_port},
     serve,
 };
@@ -71,6 +71,7 @@ const KEEPALIVE_TIME: Duration = Duration::from_mins(1);
 impl Gateway {
     /// Serves the agents that requests name as their host, until the future is dropped.
     pub(super) async fn serve_audience(&self, listener: AudienceListener) {
+        let streams = listener.audience.max_streams();
         let state = Arc::new((self.clone(), listener.audience.clone()));
         let listener = HttpListener { listener, places: Arc::new(Semaphore::new(MAX_CLIENTS)) };
         let listener = listener.tap_io(|client| {
@@ -81,7 +82,7 @@ impl Gateway {
             let state = Arc::clone(&state);
             async move { state.0.serve_host(&state.1, request, &client).await }
         };
-        serve(listener, pending(), answer).await;
+        serve(listener, streams, pending(), answer).await;
     }
 
     async fn serve_host(
@@ -90,10 +91,6 @@ impl Gateway {
         request: Request,
         client: &Downstream,
     ) -> Response {
-        if request.version() == Version::HTTP_2 && !audience.may_use_http_2() {
-            let text = "Devices on the network reach agents by HTTP/1.1.\n";
-            return (StatusCode::HTTP_VERSION_NOT_SUPPORTED, text).into_response();
-        }
         let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
         match host.and_then(|host| audience.agent(host)) {
             Some(agent) => self.serve(&agent, request, client).await,
@@ -127,9 +124,13 @@ impl Audience {
         matches!(self, Self::Containers(_))
     }
 
-    /// Returns `true` if the clients may use HTTP/2, in which one place holds hundreds of requests.
-    fn may_use_http_2(&self) -> bool {
-        matches!(self, Self::Containers(_))
+    /// Returns the maximum number of open requests on an HTTP/2 connection. Each may take a descriptor, so
+    /// strangers have one, as in HTTP/1.1.
+    fn max_streams(&self) -> u32 {
+        match self {
+            Self::Containers(_) => MAX_STREAMS,
+            Self::Lan(_) => 1,
+        }
     }
 
     /// Returns the agent that a `Host` header names.

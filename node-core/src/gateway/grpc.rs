@@ -18,23 +18,51 @@ use hyper::{
     rt::Executor,
 };
 use hyper_util::rt::TokioIo;
-use tokio::{sync::Mutex, time::Instant};
+use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use super::{
-    AgentPort, CONNECT_TIMEOUT, Downstream, Gateway, NewConnection,
+    AgentPort, CONNECT_TIMEOUT, Downstream, Gateway, NewConnection, RETRY_INTERVAL,
     connections::{InFlight, Instance},
     headers::prepare,
     http::{GatewayError, MAX_ATTEMPTS},
+    server::{MAX_STREAMS, STREAM_WINDOW},
 };
 
-/// Flow-control window of a stream in bytes: that of a tunnel. Connections have a multiple, so one stream
-/// without a reader stops no other.
-pub(super) const STREAM_WINDOW: u32 = 256 << 10;
-
-/// Connections of one client, by instance. The lock is held while one is opened, so that simultaneous calls
-/// share it.
+/// Connections of one client.
 #[derive(Debug, Default)]
-pub(super) struct GrpcConnections(Mutex<BTreeMap<Name, (Route, SendRequest<Body>)>>);
+pub(super) struct GrpcConnections(Mutex<GrpcTable>);
+
+#[derive(Debug, Default)]
+struct GrpcTable {
+    open: BTreeMap<Name, (Route, SendRequest<Body>)>,
+    /// Time at which a call last passed over the open connections, for a less busy instance.
+    spread: Option<Instant>,
+}
+
+impl GrpcConnections {
+    /// Returns the first of `instances` that is connected, with its connection; `None` if the caller has to
+    /// open one. An instance before it may refuse connections, so one call in [`RETRY_INTERVAL`] tries.
+    fn choose(&self, instances: Vec<Instance>) -> Option<(Name, SendRequest<Body>)> {
+        let mut table = self.0.lock();
+        table.open.retain(|_, (_, sender)| !sender.is_closed());
+        let (place, chosen) =
+            instances.into_iter().enumerate().find_map(|(place, (name, route))| {
+                let (_, sender) = table.open.get(&name).filter(|(open, _)| *open == route)?;
+                Some((place, (name, sender.clone())))
+            })?;
+        if place > 0 && table.spread.is_none_or(|time| time.elapsed() >= RETRY_INTERVAL) {
+            table.spread = Some(Instant::now());
+            return None;
+        }
+        Some(chosen)
+    }
+
+    /// Keeps a connection. An earlier one to the same instance closes after its last call.
+    fn keep(&self, (name, route): Instance, sender: SendRequest<Body>) {
+        self.0.lock().open.insert(name, (route, sender));
+    }
+}
 
 /// Returns `true` for a gRPC call; gRPC-Web is none.
 pub(super) fn is_grpc(request: &Request) -> bool {
@@ -80,30 +108,22 @@ impl Gateway {
         client: &Downstream,
         deadline: Instant,
     ) -> Result<(SendRequest<Body>, InFlight), GatewayError> {
-        let mut open = client.grpc.0.lock().await;
-        open.retain(|name, (route, sender)| {
-            !sender.is_closed() && self.rpc.routes().get(name) == Some(*route)
-        });
         if self.rpc.may_call()
-            && let Some((name, _)) = self.instances(agent).first()
-            && let Some((_, sender)) = open.get(name)
+            && let Some((instance, sender)) = client.grpc.choose(self.instances(agent))
         {
-            return Ok((sender.clone(), self.connections.begin(name)));
+            return Ok((sender, self.connections.begin(&instance)));
         }
         let NewConnection { tunnel, instance, in_flight } =
             self.connect(agent, AgentPort::Http, deadline).await?;
-        let mut builder = Builder::new(self.executor(&instance));
+        let mut builder =
+            Builder::new(InstanceExecutor { gateway: self.clone(), instance: instance.clone() });
         builder.initial_stream_window_size(STREAM_WINDOW);
+        builder.initial_connection_window_size(MAX_STREAMS * STREAM_WINDOW);
         let (sender, connection) = builder.handshake(TokioIo::new(tunnel)).await?;
         // Ends with the last sender, or with the tasks of the executor.
         drop(tokio::spawn(connection));
-        let (name, route) = instance;
-        open.insert(name, (route, sender.clone()));
+        client.grpc.keep(instance, sender.clone());
         Ok((sender, in_flight))
-    }
-
-    fn executor(&self, instance: &Instance) -> InstanceExecutor {
-        InstanceExecutor { gateway: self.clone(), instance: instance.clone() }
     }
 }
 
@@ -138,7 +158,31 @@ fn prepare_call(parts: &mut Parts, client: &Downstream) {
 
 #[cfg(test)]
 mod tests {
+    use covey_types::{Epoch, NodeId};
+    use hyper_util::rt::TokioExecutor;
+    use tokio::{io::duplex, time::advance};
+
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn instance_without_a_connection_is_tried_by_few_calls() {
+        let instance = |name: &str, epoch| {
+            let route = Route { node: NodeId([1; 32]), epoch: Epoch(epoch), token: None };
+            (Name::new(name).unwrap(), route)
+        };
+        let (client, _server) = duplex(1_024);
+        let builder = Builder::new(TokioExecutor::new());
+        let (sender, _connection) = builder.handshake(TokioIo::new(client)).await.unwrap();
+        let connections = GrpcConnections::default();
+        connections.keep(instance("api.2", 1), sender);
+        let reuses =
+            || connections.choose(vec![instance("api.1", 1), instance("api.2", 1)]).is_some();
+
+        assert_eq!([reuses(), reuses(), reuses()], [false, true, true]);
+        advance(RETRY_INTERVAL).await;
+        assert_eq!([reuses(), reuses()], [false, true]);
+        assert!(connections.choose(vec![instance("api.2", 2)]).is_none(), "a later instance");
+    }
 
     #[test]
     fn call_is_recognized_by_version_and_content_type() {

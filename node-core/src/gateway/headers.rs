@@ -98,11 +98,17 @@ fn join_cookies(headers: &mut HeaderMap) {
     }
 }
 
-/// States that a body without a known length comes in chunks: hyper drops that of a GET request
-/// otherwise.
-pub(super) fn state_chunks(headers: &mut HeaderMap, body: &Body) {
-    if body.size_hint().exact().is_none() {
-        headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
+/// States the framing of a body where hyper would not: it drops the chunks of a GET request, and strict
+/// servers refuse a POST request without a length (RFC 9110, section 8.6).
+pub(super) fn state_framing(parts: &mut Parts, body: &Body) {
+    match body.size_hint().exact() {
+        None => {
+            parts.headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
+        }
+        Some(0) if matches!(parts.method, Method::POST | Method::PUT | Method::PATCH) => {
+            parts.headers.insert(header::CONTENT_LENGTH, HeaderValue::from_static("0"));
+        }
+        Some(_) => {}
     }
 }
 

@@ -31,7 +31,7 @@ use super::{
     AgentPort, CONNECT_TIMEOUT, ConnectError, Downstream, Gateway, NewConnection,
     connections::{HttpConnection, InFlight, Instance},
     grpc::is_grpc,
-    headers::{is_from_another_site, is_upgrade, prepare, remove_hop_by_hop, state_chunks},
+    headers::{is_from_another_site, is_upgrade, prepare, remove_hop_by_hop, state_framing},
 };
 use crate::rpc::{AgentCallError, Routes};
 
@@ -117,7 +117,7 @@ impl Gateway {
     ) -> Result<hyper::Response<AnswerBody>, GatewayError> {
         let (mut parts, mut body) = request.into_parts();
         prepare(&mut parts, client, upgrades);
-        state_chunks(&mut parts.headers, &body);
+        state_framing(&mut parts, &body);
         let is_repeatable = parts.method.is_safe() && body.is_end_stream();
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         // The server may close a waiting connection at the same moment, so only a request that can
@@ -320,7 +320,7 @@ mod tests {
         drop(tokio::spawn(connection));
         let body = Body::from_stream(stream::iter([Ok::<_, io::Error>("query")]));
         let (mut parts, body) = Request::new(body).into_parts();
-        state_chunks(&mut parts.headers, &body);
+        state_framing(&mut parts, &body);
         let request = Request::from_parts(parts, body);
 
         let mut received = Vec::<u8>::new();

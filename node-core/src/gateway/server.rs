@@ -12,7 +12,7 @@ use std::{
 use axum::{
     body::Body,
     extract::Request,
-    http::{HeaderValue, Version, header},
+    http::{HeaderValue, Method, Version, header},
     response::Response,
     serve::Listener,
 };
@@ -26,7 +26,13 @@ use hyper_util::{
     server::{conn::auto::Builder, graceful::GracefulShutdown},
 };
 
-use super::grpc::{GrpcConnections, STREAM_WINDOW};
+use super::grpc::GrpcConnections;
+
+/// Maximum number of open requests on an HTTP/2 connection: the default of hyper.
+pub(crate) const MAX_STREAMS: u32 = 200;
+/// Flow-control window of an HTTP/2 stream in bytes: that of a tunnel. The window of a connection has room
+/// for all its streams, so those without a reader stop no other.
+pub(super) const STREAM_WINDOW: u32 = 256 << 10;
 
 /// Connection of a client.
 #[derive(Debug)]
@@ -56,15 +62,22 @@ impl Downstream {
 
 /// Answers the requests of a listener's clients until `closed` is ready, then waits for the answers that
 /// have begun. If the future is dropped, these answers are finished in the background.
+///
+/// `streams` is the maximum number of open requests on an HTTP/2 connection.
 pub(crate) async fn serve<F>(
     mut listener: impl Listener<Addr = SocketAddr>,
+    streams: u32,
     closed: impl Future<Output = ()>,
     answer: impl Fn(Request, Arc<Downstream>) -> F + Clone + Send + Sync + 'static,
 ) where
     F: Future<Output = Response> + Send + 'static,
 {
     let mut builder = Builder::new(TokioExecutor::new());
-    builder.http2().initial_stream_window_size(STREAM_WINDOW);
+    builder
+        .http2()
+        .max_concurrent_streams(streams)
+        .initial_stream_window_size(STREAM_WINDOW)
+        .initial_connection_window_size(streams * STREAM_WINDOW);
     let (connections, mut closed) = (GracefulShutdown::new(), pin!(closed));
     loop {
         let (stream, peer) = tokio::select! {
@@ -72,8 +85,13 @@ pub(crate) async fn serve<F>(
             () = &mut closed => break,
         };
         let (answer, downstream) = (answer.clone(), Arc::new(Downstream::new(peer.ip())));
-        let service = service_fn(move |request| {
-            answer(normalized(request), Arc::clone(&downstream)).map(Ok::<_, Infallible>)
+        let service = service_fn(move |request: Request<Incoming>| {
+            // hyper omits the body in HTTP/1.1 alone.
+            let omits_body =
+                request.method() == Method::HEAD && request.version() == Version::HTTP_2;
+            answer(normalized(request), Arc::clone(&downstream)).map(move |answer| {
+                Ok::<_, Infallible>(if omits_body { answer.map(|_| Body::empty()) } else { answer })
+            })
         });
         let connection = builder.serve_connection_with_upgrades(TokioIo::new(stream), service);
         // An error concerns the one client, which may leave at any time.

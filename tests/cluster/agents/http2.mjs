@@ -9,7 +9,7 @@ import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const [address, check] = process.argv.slice(2);
-const session = connect(`http://${address}`);
+const session = connect(`http://${address}`, { maxSessionMemory: 100 });
 const GRPC = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
 
 async function request(host, headers = {}, body = undefined) {
@@ -45,6 +45,14 @@ async function calls() {
   await call(leaving.signal);
   leaving.abort();
   while ((await cancelled()) === before) await sleep(10);
+
+  const file = Buffer.alloc(1 << 20);
+  for (let stalled = 0; stalled < 8; stalled++) {
+    const headers = { ":authority": "echo.localhost", ":path": "/unread", ...GRPC };
+    session.request(headers).end(file);
+  }
+  const beside = await request("echo.localhost", { ":path": "/echo", ...GRPC }, file);
+  assert.ok(beside.body.length > file.length, "calls without a reader stop no other");
 }
 
 async function pages() {
@@ -52,7 +60,10 @@ async function pages() {
   const file = Buffer.alloc(4 << 20);
   const post = { ":method": "POST", "content-length": file.length };
   assert.equal((await request("photos.localhost", post, file)).body, String(file.length));
+  assert.equal((await request("photos.localhost", { ":method": "POST" })).body, "0");
   assert.equal((await request("videos.localhost")).status, 404);
+  const head = await request("videos.localhost", { ":method": "HEAD" });
+  assert.deepEqual([head.status, head.body], [404, ""]);
   assert.equal((await request("photos.localhost", { origin: "http://example.org" })).status, 403);
   assert.equal((await request("example.org", { host: "localhost" })).status, 403);
 }
@@ -66,10 +77,12 @@ async function loss() {
   assert.notEqual((await call()).node, node);
 }
 
-async function refused() {
-  assert.equal((await request("photos.local")).status, 505);
+async function stranger() {
+  assert.equal((await request("photos.local")).status, 200);
+  assert.equal((await request("echo.localhost")).status, 404);
+  assert.equal(session.remoteSettings.maxConcurrentStreams, 1);
 }
 
 setTimeout(() => assert.fail(`${check} did not end`), 60_000);
-await { calls, pages, loss, refused }[check]();
+await { calls, pages, loss, stranger }[check]();
 process.exit();
