@@ -452,7 +452,7 @@ fn files_that_a_command_names_by_relative_paths_travel_along() {
         travel(&["--", "./src/lib.rs", "Cargo.toml", "src", "/etc/hosts", "-v.1"]);
     assert_eq!(command, ["./src/lib.rs", "Cargo.toml", "src", "/etc/hosts", "-v.1"]);
     assert_eq!(files, ["src/lib.rs", "Cargo.toml"]);
-    let outside = travel(&["--", "../README.md"]);
+    let outside = travel(&["--", "../../README.md"]);
     assert_eq!(outside, (words(&["./README.md"]), words(&["README.md"])));
     let renamed = travel(&["--file", "Cargo.toml=run", "--", "./run"]);
     assert_eq!(renamed, (words(&["./run"]), words(&["run"])));
