@@ -1,6 +1,6 @@
 //! Server for HTTP/1.1, and for HTTP/2 with prior knowledge (RFC 9113, section 3.3).
 //!
-//! Requests to agents pass no router: its layers would cost a sixth of the rate.
+//! Requests to agents pass no router: its layers would cost a fifth of the rate.
 
 use std::{
     convert::Infallible,
