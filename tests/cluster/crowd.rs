@@ -26,6 +26,10 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const ONE_AGAIN: Duration = Duration::from_secs(10);
 /// The least time a split must last for both sides to run everything: silence, and the starts.
 const SPLIT: Duration = Duration::from_secs(30);
+/// Time for which a flapping link works: a dial attempt follows within 200 ms, and unoptimised code
+/// needs the rest for its handshake. Too short for retransmissions of TCP, so two outages count as
+/// one silence unless the nodes dial.
+const BETWEEN_OUTAGES: Duration = Duration::from_millis(300);
 
 /// Each agent of a killed node runs once again and is named; no other was touched.
 #[test]
@@ -60,16 +64,19 @@ fn short_outages_and_a_crash_loop_restart_and_move_none_of_hundreds() {
     let before = census(&cluster).unwrap();
 
     for round in 1..=rounds_or(1) {
-        for blip_ms in [200, 2_000, 5_000] {
-            let cut = &cluster.nodes[(round as usize) % cluster.nodes.len()];
-
-            // A port that is plugged in takes a second to forward: this cut is as long as it says.
-            cluster.lan.shut(cut.host(), &["iif eth0"], &["oif eth0"]);
-            hold(Duration::from_millis(blip_ms));
-            cluster.lan.shut(cut.host(), &[], &[]);
+        let host = cluster.nodes[(round as usize) % cluster.nodes.len()].host();
+        for outages_ms in [&[200][..], &[2_000], &[2_000, 5_000]] {
+            for &outage_ms in outages_ms {
+                // A packet filter, since a port that is plugged in takes a second to forward.
+                cluster.lan.shut(host, &["iif eth0"], &["oif eth0"]);
+                hold(Duration::from_millis(outage_ms));
+                cluster.lan.shut(host, &[], &[]);
+                hold(BETWEEN_OUTAGES);
+            }
             cluster.await_all();
 
-            assert_eq!(census(&cluster).unwrap(), before, "after {blip_ms} ms in round {round}");
+            let after = census(&cluster).unwrap();
+            assert_eq!(after, before, "after {outages_ms:?} ms in round {round}");
         }
         let name = format!("stillborn-{round}");
         let spec = pupil(&name, &["stillborn"]);
