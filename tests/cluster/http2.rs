@@ -29,7 +29,7 @@ fn pages_and_grpc_calls_pass_over_http_2() {
     });
 
     for node in [home, other] {
-        for check in ["pages", "calls"] {
+        for check in ["pages", "uploads", "calls"] {
             assert!(at_gateway(node, check).wait().unwrap().success(), "{check}");
         }
     }

@@ -6,11 +6,13 @@ use std::{
     fs,
     io::{BufRead as _, BufReader},
     os::unix::fs::PermissionsExt as _,
+    path::Path,
     process::{Child, Command, Output, Stdio},
     thread,
     time::{Duration, Instant},
 };
 
+const COVEY: &str = env!("CARGO_BIN_EXE_covey");
 /// Time limit for a condition.
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -23,9 +25,15 @@ struct Node {
 impl Node {
     /// Starts a node in the time zone `zone`, and waits for its control endpoint.
     fn start(zone: &str) -> Self {
+        Self::start_executable(Path::new(COVEY), zone)
+    }
+
+    fn start_executable(executable: &Path, zone: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let ports = ["--lobby-port=0", "--fabric-port=0", "--control-port=0"];
-        let mut process = covey(&folder)
+        let mut process = Command::new(executable)
+            .arg("--data")
+            .arg(folder.path())
             .env("TZ", zone)
             .args(["node", "--no-mdns", "--no-same-machine", "--listen=127.0.0.1"])
             .args(ports)
@@ -59,7 +67,7 @@ impl Drop for Node {
 }
 
 fn covey(folder: &tempfile::TempDir) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_covey"));
+    let mut command = Command::new(COVEY);
     command.arg("--data").arg(folder.path());
     command
 }
@@ -104,11 +112,39 @@ fn small_program_guards_the_agents() {
     node.read(&["start", "talker", "--", "sh", "-c", "echo runs; sleep 1000"]);
     eventually("it runs", || node.read(&["logs", "talker"]).contains("runs"));
 
+    let program = guard_of(&node);
+    assert!(program.ends_with("covey-guard"), "{program:?}");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn node_without_the_small_program_is_its_own_guard() {
+    // A hard link needs the file system of the executable.
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let alone = folder.path().canonicalize().unwrap().join("covey");
+    fs::hard_link(COVEY, &alone).unwrap();
+    let mut node = Node::start_executable(&alone, "UTC");
+    let script = "sleep 1000 & echo child=$!; wait";
+    node.read(&["start", "parent", "--", "sh", "-c", script]);
+    eventually("it runs", || node.read(&["logs", "parent"]).contains("child="));
+    let log = node.read(&["logs", "parent"]);
+    let child = log.split_whitespace().find_map(|word| word.strip_prefix("child=")).unwrap();
+    let child_runs = || fs::read_link(format!("/proc/{child}/exe")).is_ok();
+    assert_eq!(guard_of(&node), alone);
+    assert!(child_runs(), "{log}");
+
+    node.process.kill().unwrap();
+
+    eventually("the child of the program ends", || !child_runs());
+}
+
+/// Returns the executable of the guard that watches the programs of a node.
+#[cfg(target_os = "linux")]
+fn guard_of(node: &Node) -> std::path::PathBuf {
     let parent = node.process.id().to_string();
     let found = Command::new("pgrep").args(["-P", &parent, "-f", "__guard watch"]).output();
     let guard: u32 = String::from_utf8(found.unwrap().stdout).unwrap().trim().parse().unwrap();
-    let program = fs::read_link(format!("/proc/{guard}/exe")).unwrap();
-    assert!(program.ends_with("covey-guard"), "{program:?}");
+    fs::read_link(format!("/proc/{guard}/exe")).unwrap()
 }
 
 #[test]

@@ -68,6 +68,24 @@ async function pages() {
   assert.equal((await request("example.org", { host: "localhost" })).status, 403);
 }
 
+/** An upload without a length that the client resets must not reach the agent as a whole file. */
+async function uploads() {
+  const state = async () => (await request("photos.localhost", { ":path": "/upload" })).body;
+  for (const outcome of ["complete", "aborted"]) {
+    const leaving = new AbortController();
+    const headers = { ":authority": "photos.localhost", ":method": "PUT" };
+    const stream = session.request(headers, { signal: leaving.signal }).on("error", () => {});
+    stream.resume().write("half");
+    while ((await state()) !== "open") await sleep(10);
+
+    if (outcome === "complete") stream.end();
+    else leaving.abort();
+
+    while ((await state()) === "open") await sleep(10);
+    assert.equal(await state(), outcome);
+  }
+}
+
 /** Prints a line once a call is open; the test then cuts the cable of the server. */
 async function loss() {
   const { stream, node } = await call();
@@ -84,5 +102,5 @@ async function stranger() {
 }
 
 setTimeout(() => assert.fail(`${check} did not end`), 60_000);
-await { calls, pages, loss, stranger }[check]();
+await { calls, pages, uploads, loss, stranger }[check]();
 process.exit();

@@ -2,6 +2,7 @@
 
 The answer to `/endless` ends when the client leaves; `/left` is the number of those clients.
 A request to `/drop` gets no answer; `/dropped` is the number of those requests.
+`/upload` is the state of the latest PUT request, which has a chunked body: open, complete or aborted.
 
 At a port named `echo`, it sends back its node and all that it received until the client closed its
 half of the connection.
@@ -18,6 +19,7 @@ class Site(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     left = 0
     dropped = 0
+    upload = ""
 
     def do_GET(self):
         if "Upgrade" in self.headers:
@@ -30,6 +32,8 @@ class Site(BaseHTTPRequestHandler):
             return self.drop()
         if self.path == "/dropped":
             return self.answer(str(Site.dropped).encode())
+        if self.path == "/upload":
+            return self.answer(Site.upload.encode())
         self.answer(os.environ["COVEY_NODE"].encode())
 
     def do_POST(self):
@@ -40,6 +44,13 @@ class Site(BaseHTTPRequestHandler):
         if self.path == "/drop":
             return self.drop()
         self.answer(str(count).encode())
+
+    def do_PUT(self):
+        Site.upload = "open"
+        complete = b"0\r\n" in self.rfile
+        Site.upload = "complete" if complete else "aborted"
+        self.close_connection = True
+        self.answer(b"")
 
     def drop(self):
         Site.dropped += 1
