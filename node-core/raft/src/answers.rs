@@ -86,7 +86,7 @@ impl RaftGroup {
     }
 
     /// Checks and submits a proposal that the member `from` forwarded for its user.
-    async fn propose_for(
+    pub(super) async fn propose_for(
         &self,
         from: NodeId,
         entry: ProposalEntry,

@@ -7,15 +7,14 @@ use covey_state::{
         AttemptEnd, Pay, Price, Queue, Settlement, StrategyKind, TaskAssignment, TaskCommand,
         TaskResponse,
     },
-    cluster_state::{ApplyResponse, Proposal},
+    cluster_state::{ApplyResponse, Proposal, ProposalEntry},
     coordination::{CoordinationCommand, CoordinationResponse},
     economics::{self, Party, hosting, ledger},
     sessions::{self, ParticipantAnswer, ParticipantResponse, Session, SessionPlan},
 };
 use covey_types::{Credits, Epoch, Name, account::Account, certificate::Role};
-use futures::future::join_all;
 
-use super::{PATIENCE, ProposeError, Site, door, holder, id, name, submit};
+use super::{PATIENCE, ProposeError, Site, Wall, door, holder, id, name, submit};
 
 /// What a member reports of agents comes from their node, and of other work from its steward.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -25,7 +24,7 @@ async fn member_reports_only_on_its_own_agents_and_work() {
     let leader = site.leader().unwrap();
     let (other, victim) = ((leader + 1) % 3, (leader + 2) % 3);
     let propose = async |node: usize, proposal: Proposal| {
-        site.group(node).propose(proposal, None, Duration::from_millis(500)).await.unwrap_err()
+        site.group(node).propose(proposal, None, PATIENCE).await.unwrap_err()
     };
     let say = || -> Proposal {
         let (agent, word) = (name(&format!("on-{victim}")), "1".to_owned());
@@ -53,8 +52,12 @@ async fn member_reports_only_on_its_own_agents_and_work() {
         economics::EconomicsCommand::Close { agent, owner }.into()
     };
 
-    let stolen = [say(), spend(), inherit()].map(|proposal| propose(other, proposal));
-    assert_eq!(join_all(stolen).await, [const { ProposeError::NoLeader }; 3]);
+    // A member repeats these until its deadline, which may pass before the last answer arrives.
+    for stolen in [say(), spend(), inherit()] {
+        let entry = ProposalEntry::new(id(other), Wall(0), stolen);
+        let answer = site.group(leader).propose_for(id(other), entry).await;
+        assert_eq!(answer, Err(ProposeError::NoLeader));
+    }
     assert_eq!(propose(other, cancel()).await, ProposeError::Forbidden);
     for own in [say(), spend(), cancel()] {
         let refused = propose(victim, own).await;
