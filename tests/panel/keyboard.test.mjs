@@ -105,7 +105,7 @@ test("keys do nothing while one types", async () => {
     await go("#/agents");
     await page.keyboard.press("/");
     await page.keyboard.type("gn?");
-    assert.match(page.url(), /#\/agents\?q=gn%3F$/);
+    await page.waitForURL(/#\/agents\?q=gn%3F$/);
     assert.equal(await page.locator("dialog[open]").count(), 0);
   });
 });

@@ -116,7 +116,7 @@ test("timeline looks back as far as one chooses, by button and by key", async ()
     await page
       .getByRole("group", { name: /^Placement of the last 5 minutes/ })
       .waitFor();
-    assert.ok(page.url().includes("reach=5m"));
+    await page.waitForURL((url) => url.href.includes("reach=5m"));
     assert.equal(await lost.count(), 0);
     await page.keyboard.press("+");
     for (const place of ["15m", "1h", "all"]) {

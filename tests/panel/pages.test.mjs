@@ -314,7 +314,7 @@ test("words beside buttons and charts stand on their line", async () => {
 
 test("token leaves the address bar and survives a reload", async () => {
   await at("three", {}, async ({ page }) => {
-    assert.ok(!page.url().includes("token"));
+    await page.waitForURL((url) => !url.href.includes("token"));
     await page.reload();
     await page.getByText("Connected to amber-otter").waitFor();
   });

@@ -30,7 +30,7 @@ test("rebalance is opened by button, key and palette, and Escape closes it", asy
     await page.keyboard.type("balance");
     await page.keyboard.press("Enter");
     await paneOf(page).waitFor();
-    assert.ok(page.url().endsWith(PANE));
+    await page.waitForURL((url) => url.href.endsWith(PANE));
   });
 });
 
