@@ -36,6 +36,7 @@ mod start;
 mod supervise;
 #[cfg(test)]
 mod tests;
+mod uplink;
 mod views;
 
 pub(crate) use adapters::{NodeParts, NodeRpc};

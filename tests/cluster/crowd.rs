@@ -115,7 +115,7 @@ fn hundreds_of_a_frozen_node_run_elsewhere_and_the_stale_ones_stop() {
 /// After a split in which both sides ran everything, one of each is left.
 #[test]
 fn healed_split_leaves_one_of_each_of_hundreds() {
-    let Some(cluster) = crowd() else { return };
+    let Some(cluster) = crowd_of("any_partition") else { return };
 
     for round in 1..=rounds_or(1) {
         let alone = u8::try_from(round % 3 + 1).unwrap();
@@ -137,10 +137,15 @@ fn healed_split_leaves_one_of_each_of_hundreds() {
 
 /// Three nodes that run all of them.
 fn crowd() -> Option<Cluster> {
+    crowd_of("witnessed")
+}
+
+fn crowd_of(class: &str) -> Option<Cluster> {
     let cluster = Cluster::new(3, 0)?;
     let [first, ..] = cluster.nodes.as_slice() else { panic!("three nodes") };
     for n in 0..agents() {
-        let spec = bystander(&format!("{PREFIX}{n}"));
+        let mut spec = bystander(&format!("{PREFIX}{n}"));
+        spec["class"] = json!(class);
         drop(first.get("agent.start", &json!({ "spec": spec, "pin": null })));
     }
     eventually("all of them run", PATIENCE, || census(&cluster));

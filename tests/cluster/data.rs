@@ -30,7 +30,9 @@ fn data_follows_a_program_that_moves_or_loses_its_node() {
 pub(crate) fn follow_data(database: &str, rounds: u32) {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let scratch = tempfile::tempdir().unwrap();
-    let journal = Journal::start(&cluster.nodes[0], "journal", (database, &[]), scratch.path());
+    // This class does not wait for the return of a killed node.
+    let eager = ["--class", "any-partition"];
+    let journal = Journal::start(&cluster.nodes[0], "journal", (database, &eager), scratch.path());
     let (mut instance, _) = journal.await_instance(0);
     for round in 0..rounds {
         let entries = usize::try_from(ENTRIES + MORE_ENTRIES * (round % CYCLE)).unwrap();

@@ -11,7 +11,9 @@ const PATIENCE: Duration = Duration::from_secs(40);
 fn name_claimed_on_both_sides_has_one_holder_after_healing() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     let [left, middle, right] = cluster.nodes.as_slice() else { panic!("three nodes") };
-    cluster.run(&pupil("pupil", &[]), None);
+    let mut eager = pupil("pupil", &[]);
+    eager["class"] = json!("any_partition");
+    cluster.run(&eager, None);
 
     cluster.lan.split(&[&[1], &[2, 3]]);
     eventually("each side holds the other to be down", PATIENCE, || {

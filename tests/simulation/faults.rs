@@ -47,7 +47,8 @@ fn cluster_settles_without_a_member_that_never_comes_back() {
         // Every node detects the death at a different time.
         world.run_for(Duration::from_secs(10));
 
-        settle_to(&mut world, SETTLE, |world| {
+        // A node that was cut off at that moment gives the member a minute to return.
+        settle_to(&mut world, SETTLE + Duration::from_mins(1), |world| {
             invariant::converged::check(world)?;
             invariant::one_winner::check(world)?;
             invariant::one_copy::check(world)

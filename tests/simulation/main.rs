@@ -67,3 +67,4 @@ mod services;
 mod sessions;
 #[cfg(test)]
 mod supervision;
+mod takeover;

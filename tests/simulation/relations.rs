@@ -149,9 +149,11 @@ fn losing_instance_takes_its_tree_along_for_every_seed() {
     each_seed("relations::losing_life", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         let (db, web) = (name("db"), name("web"));
-        let first = run_agent(&mut world, 0, &db);
-        want(&mut world, 1, needing(&web, &db, OnLoss::Restart));
-        let runs = all_run(&mut world, std::slice::from_ref(&web), SOON);
+        for spec in [workload::spec(db.clone()), needing(&web, &db, OnLoss::Restart)] {
+            want(&mut world, 1, AgentSpec { class: PartitionClass::AnyPartition, ..spec });
+        }
+        let runs = all_run(&mut world, &[db.clone(), web.clone()], SOON);
+        let first = world.copies(&db)[0].0;
         hang_on(&mut world, first, &db);
         let cut = world.isolate(&[first]);
         let twice = |world: &World| [&db, &web].iter().all(|it| world.copies(it).len() == 2);

@@ -20,6 +20,9 @@
 //!   incarnation, or a higher count of refuted accusations within an incarnation.
 //! - **M5 Waking first asks.** After a resume from sleep a node accuses no member, starts no agent
 //!   and claims no name until digests were compared and a grace period has passed.
+//! - **M6 Seen from inside.** The loss of a member counts as seen only if this node has been awake
+//!   since before the member's last message, and has evidence that it was not cut off itself: refused
+//!   connections, its witness and half of the members, or a majority for five minutes.
 //!
 //! # Not here
 //!
@@ -30,6 +33,7 @@ mod health;
 mod heartbeat;
 mod judge;
 mod link;
+mod loss;
 mod machine;
 mod peer;
 mod probe;
@@ -39,9 +43,11 @@ mod suspicion;
 #[cfg(test)]
 mod tests;
 mod views;
+mod witness;
 
 pub use detector::PhiEstimator;
 pub use health::Health;
+pub use loss::Loss;
 pub use machine::Membership;
 pub use peer::Peer;
 pub use roster::Roster;

@@ -29,6 +29,7 @@ mod settings;
 mod task_candidates;
 #[cfg(test)]
 mod tests;
+mod uplink;
 mod view;
 
 pub use command::Command;

@@ -31,6 +31,8 @@
 //!   granted by the Raft group, and ends before the lease expires.
 //! - **S9 Frozen.** While placement is frozen, a running agent stays on its node, and starts on no
 //!   other, unless a user starts, restarts or moves the agent.
+//! - **S10 Evidence first.** An agent of class `witnessed` is taken over after a loss that was
+//!   announced or seen. After any other loss, its node has a minute to return.
 //!
 //! # Not here
 //!
@@ -54,6 +56,7 @@ pub mod placement;
 mod relations;
 mod start_failure;
 mod steward;
+mod takeover;
 mod tcp_ports;
 #[cfg(test)]
 mod tests;
@@ -74,3 +77,5 @@ pub use relations::Relations;
 pub use start_failure::exclusions_of;
 pub use steward::{NodeRating, PendingAssignments, TargetChoice};
 pub(crate) use tcp_ports::moves_by_hand_off;
+
+pub use crate::membership::Loss;

@@ -107,7 +107,7 @@ fn zones_of(found: &[Interface]) -> Vec<u32> {
 }
 
 /// Returns `true` if the interface leads to a LAN.
-fn is_usable(found: &Interface) -> bool {
+pub(super) fn is_usable(found: &Interface) -> bool {
     !found.is_loopback() && !found.is_p2p() && is_up(found)
 }
 

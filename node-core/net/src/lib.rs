@@ -40,6 +40,7 @@ mod start;
 mod tests;
 mod translate;
 mod transport;
+mod uplink;
 
 pub use config::{DEFAULT_FABRIC_PORT, DEFAULT_LOBBY_PORT, NetConfig, PeerAddresses};
 pub use error::{DialAddressError, NetError, Network, SendError};
@@ -52,3 +53,4 @@ pub use report::{
     PeerAnswer, PeerCheck, PortReport, ProbeResult, SourceKind, SourceReport, SourceState,
 };
 pub use start::start;
+pub use uplink::probe_uplink;

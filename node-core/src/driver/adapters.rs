@@ -1,6 +1,6 @@
 //! Adapters that connect agent messages and rate limits to the networks, the host and consensus.
 
-use std::time::Duration;
+use std::{net::IpAddr, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use covey_core::Input;
@@ -48,6 +48,8 @@ pub(crate) struct NodeParts {
     pub(crate) monitor: Monitor,
     pub(crate) content: Content,
     pub(crate) jobs: Jobs,
+    /// Addresses at which the node listens.
+    pub(crate) listen: Arc<[IpAddr]>,
     pub(crate) wake: WakeOnLan,
 }
 

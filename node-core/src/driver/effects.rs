@@ -101,6 +101,7 @@ impl Driver {
             Effect::Listen(ports) => self.listeners.set(ports).await,
             Effect::ListenForContainers(ports) => self.container_listeners.set(ports).await,
             Effect::ServeLan(agents) => self.lan_services.set(agents),
+            Effect::ProbeUplink => self.uplink_probes.start(&self.parts.listen, &self.results),
             Effect::Reply { ticket, result } => self.reply(ticket, result),
         }
     }

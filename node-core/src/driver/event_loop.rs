@@ -28,6 +28,7 @@ use super::{
     lease_tasks::LeaseTasks,
     names::NameLeaseFollower,
     route_requests::{RouteRequests, is_useful, may_run},
+    uplink::UplinkProbes,
     views::{ViewChange, ViewPublisher},
 };
 use crate::{
@@ -64,6 +65,7 @@ pub(super) struct Driver {
     pub(super) folder_copies: FolderCopies,
     pub(super) container_listeners: TcpListeners,
     pub(super) lan_services: LanServices,
+    pub(super) uplink_probes: UplinkProbes,
 }
 
 /// Graceful leave in progress.
@@ -109,6 +111,7 @@ impl Driver {
             container_listeners: TcpListeners::new(gateway.clone(), PortClients::Containers),
             lan_services: LanServices::new(gateway),
             folder_copies,
+            uplink_probes: UplinkProbes::default(),
         };
         driver.set_callers();
         driver
@@ -268,6 +271,7 @@ impl Driver {
         let change = match &input {
             Input::Message { message: Message::Detect(_), .. }
             | Input::Sampled(_)
+            | Input::Uplink(_)
             | Input::Measured(_) => ViewChange::Measures,
             Input::AlertNotified(_)
             | Input::Appended { .. }

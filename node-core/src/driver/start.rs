@@ -161,6 +161,7 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
         monitor,
         content,
         jobs,
+        listen: options.listen.as_slice().into(),
         wake: WakeOnLan::new(RequestQueue::new(requests.downgrade())),
     };
     let (found, from_tasks) = mpsc::channel(QUEUE);

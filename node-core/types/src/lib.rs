@@ -28,6 +28,7 @@ pub mod short_name;
 pub mod time;
 pub mod trace;
 mod typescript;
+pub mod uplink;
 pub mod wire;
 
 pub use content::ContentId;

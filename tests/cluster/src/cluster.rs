@@ -24,17 +24,22 @@ impl Cluster {
     /// network namespaces are not available. Every member runs programs of the other members.
     #[must_use]
     pub fn new(size: u8, strangers: u8) -> Option<Self> {
-        Self::admitted_as("operator", size, strangers)
+        Some(Self::admitted_as("operator", size, Lan::new(size + strangers)?))
     }
 
     /// Returns a cluster of `size` admins, without strangers.
     #[must_use]
     pub fn of_admins(size: u8) -> Option<Self> {
-        Self::admitted_as("admin", size, 0)
+        Some(Self::admitted_as("admin", size, Lan::new(size)?))
     }
 
-    fn admitted_as(role: &str, size: u8, strangers: u8) -> Option<Self> {
-        let lan = Lan::new(size + strangers)?;
+    /// Returns a cluster of `size` admins on a network with a router.
+    #[must_use]
+    pub fn with_router(size: u8) -> Option<Self> {
+        Some(Self::admitted_as("admin", size, Lan::with_router(size)?))
+    }
+
+    fn admitted_as(role: &str, size: u8, lan: Arc<Lan>) -> Self {
         let mut nodes: Vec<_> = (1..=size)
             .zip('a'..)
             .map(|(host, name)| Node::new(&lan, host, &name.to_string(), "programs = \"cluster\""))
@@ -48,7 +53,7 @@ impl Cluster {
         }
         let cluster = Self { lan, nodes };
         cluster.await_all();
-        Some(cluster)
+        cluster
     }
 
     /// Waits until every node reports all nodes as alive and converged.

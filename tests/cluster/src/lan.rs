@@ -1,4 +1,4 @@
-//! Virtual LAN: a switch and hosts, in network namespaces.
+//! Virtual LAN: a switch, hosts and optionally a router, in network namespaces.
 
 use std::{
     fs::File,
@@ -30,6 +30,8 @@ pub struct Lan {
 impl Lan {
     /// Maximum number of groups in a network split.
     pub const MAX_GROUPS: usize = 3;
+    /// Address of the router, if the network has one.
+    pub const ROUTER: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 254);
 
     /// Creates a network of `hosts` hosts; returns `None` and prints the reason if namespaces are
     /// not available.
@@ -77,6 +79,65 @@ impl Lan {
         Some(Arc::new(lan))
     }
 
+    /// Creates a network like [`Self::new`], with a router as the default gateway of all hosts.
+    #[must_use]
+    pub fn with_router(hosts: u8) -> Option<Arc<Self>> {
+        let lan = Self::new(hosts)?;
+        let router = lan.router();
+        ip(&["netns", "add", &router]);
+        let port = format!(
+            "link add router type veth peer name eth0 netns {router}\n\
+             link set router master br0\n\
+             link set router up\n"
+        );
+        in_namespace(&lan.switch(), &port);
+        lan.replace_router("3c:a6:2f:00:00:01");
+        in_namespace(
+            &router,
+            &format!("addr add {}/24 dev eth0\nlink set eth0 up\n", Self::ROUTER),
+        );
+        for host in 1..=hosts {
+            lan.arrange(host, &format!("route add default via {}\n", Self::ROUTER));
+        }
+        Some(lan)
+    }
+
+    /// Switches the router off; all links stay up. The hosts `wired` share a switch and keep each
+    /// other, every other host reaches none.
+    pub fn stop_router(&self, wired: &[u8]) {
+        let others: Vec<u8> = (1..=self.hosts).filter(|host| !wired.contains(host)).collect();
+        let detach = others.iter().map(|host| format!("link set p{host} nomaster\n"));
+        in_namespace(
+            &self.switch(),
+            &format!("link set router nomaster\n{}", detach.collect::<String>()),
+        );
+    }
+
+    /// Switches the router on, and connects all hosts.
+    pub fn start_router(&self) {
+        in_namespace(&self.switch(), "link set router master br0\n");
+        self.heal();
+    }
+
+    /// Gives the router another hardware address, such as `3c:a6:2f:00:00:02`.
+    pub fn replace_router(&self, mac: &str) {
+        in_namespace(&self.router(), &format!("link set eth0 address {mac}\n"));
+        (1..=self.hosts).for_each(|host| self.arrange(host, "neigh flush dev eth0\n"));
+    }
+
+    /// Drops packets to the router that match one of the `nft` rules; replaces earlier rules.
+    pub fn shut_router(&self, received: &[&str]) {
+        drop_packets(&self.router(), received, &[]);
+    }
+
+    /// Separates `hosts` from each other until [`Self::heal`]; each keeps the router and all other
+    /// hosts, as on an access point that isolates its clients.
+    pub fn separate(&self, hosts: &[u8]) {
+        let orders =
+            hosts.iter().map(|host| format!("link set p{host} type bridge_slave isolated on\n"));
+        in_namespace(&self.switch(), &orders.collect::<String>());
+    }
+
     /// Address of a host.
     #[must_use]
     pub fn address(host: u8) -> Ipv4Addr {
@@ -109,7 +170,11 @@ impl Lan {
 
     /// Connects all hosts to one switch again.
     pub fn heal(&self) {
-        let orders = (1..=self.hosts).map(|host| format!("link set p{host} master br0\n"));
+        let orders = (1..=self.hosts).map(|host| {
+            format!(
+                "link set p{host} master br0\nlink set p{host} type bridge_slave isolated off\n"
+            )
+        });
         in_namespace(&self.switch(), &orders.collect::<String>());
     }
 
@@ -138,17 +203,7 @@ impl Lan {
     /// Drops packets of a host that match one of the `nft` rules, such as `udp dport 5353`;
     /// replaces earlier rules.
     pub fn shut(&self, host: u8, received: &[&str], sent: &[&str]) {
-        let drops =
-            |rules: &[&str]| rules.iter().map(|rule| format!("{rule} drop\n")).collect::<String>();
-        let chain = |name: &str, rules: &[&str]| {
-            format!("chain {name} {{\ntype filter hook {name} priority 0\n{}}}\n", drops(rules))
-        };
-        let (input, output) = (chain("input", received), chain("output", sent));
-        let table = "table inet shut";
-        filter(
-            &self.namespace(host),
-            &format!("{table}\ndelete {table}\n{table} {{\n{input}{output}}}\n"),
-        );
+        drop_packets(&self.namespace(host), received, sent);
     }
 
     /// Replaces the address of a host, like a new DHCP lease.
@@ -189,6 +244,10 @@ impl Lan {
         format!("{}-sw", self.name)
     }
 
+    fn router(&self) -> String {
+        format!("{}-rt", self.name)
+    }
+
     fn namespace(&self, host: u8) -> String {
         assert!((1..=self.hosts).contains(&host), "there is no host {host}");
         format!("{}-h{host}", self.name)
@@ -200,6 +259,19 @@ impl Drop for Lan {
         for host in 1..=self.hosts {
             remove(&self.namespace(host));
         }
+        remove(&self.router());
         remove(&self.switch());
     }
+}
+
+/// Replaces the rules by which a namespace drops received and sent packets.
+fn drop_packets(namespace: &str, received: &[&str], sent: &[&str]) {
+    let drops =
+        |rules: &[&str]| rules.iter().map(|rule| format!("{rule} drop\n")).collect::<String>();
+    let chain = |name: &str, rules: &[&str]| {
+        format!("chain {name} {{\ntype filter hook {name} priority 0\n{}}}\n", drops(rules))
+    };
+    let (input, output) = (chain("input", received), chain("output", sent));
+    let table = "table inet shut";
+    filter(namespace, &format!("{table}\ndelete {table}\n{table} {{\n{input}{output}}}\n"));
 }

@@ -539,7 +539,7 @@ export class World {
         ...{ memory_mib: 512, handle_ms: 60_000, start_ms: 10_000 },
         ...{ mailbox: 1_024, concurrency: 1 },
       },
-      ...{ metadata: {}, replicas: 1, class: "any_partition" },
+      ...{ metadata: {}, replicas: 1, class: "witnessed" },
       handoff: { state: false, checkpoint_ms: 1_000 },
       ...{ group: null, depends_on: [], secrets: [], data: null },
       ...this.specs.get(name),

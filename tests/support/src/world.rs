@@ -16,6 +16,7 @@ mod lobby;
 mod meter;
 mod names;
 mod process;
+mod router;
 mod shell;
 
 use std::{
@@ -36,6 +37,7 @@ use covey_types::{Epoch, Name, NodeId, Ticket};
 pub(crate) use self::faults::Relief;
 pub use self::{
     process::Process,
+    router::Gateway,
     shell::{Merge, Start},
 };
 use crate::{
@@ -136,6 +138,7 @@ pub struct World {
     tickets: u64,
     replies: BTreeMap<Ticket, Result<CommandOutcome, CommandError>>,
     cuts: BTreeMap<u64, Vec<(usize, usize)>>,
+    uplinks: router::Uplinks,
     /// Machines with a fault that only a restart of the process ends.
     restarts: BTreeSet<usize>,
     /// Pending lobby requests.
@@ -194,6 +197,7 @@ impl World {
             tickets: 0,
             replies: BTreeMap::new(),
             cuts: BTreeMap::new(),
+            uplinks: router::Uplinks::default(),
             restarts: BTreeSet::new(),
             asking: BTreeSet::new(),
             answering: None,

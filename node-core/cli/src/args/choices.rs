@@ -51,6 +51,7 @@ pub(crate) const PARTITION_CLASSES: Choices = &[
     ("any-partition", "Runs in every partition; one copy remains after healing"),
     ("majority-only", "Runs in the partition with more than half of the members"),
     ("exclusive", "Never runs twice at any moment"),
+    ("witnessed", "Starts elsewhere once its node is known to be lost (default)"),
 ];
 pub(crate) const GROUP_STRATEGIES: Choices = &[
     ("one-for-one", "No exits"),

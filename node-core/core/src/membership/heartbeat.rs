@@ -53,6 +53,7 @@ impl Membership {
         peer.sign = sign;
         peer.is_resuming = waking;
         peer.phi.record_heartbeat(now.at);
+        peer.heard_at = now.at;
         peer.heartbeats = peer.heartbeats.saturating_add(1);
         peer.clear();
         if peer.heartbeats == 1 && !peer.state.is_present() {

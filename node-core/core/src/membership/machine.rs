@@ -13,7 +13,9 @@ use covey_types::{
 };
 
 use crate::{
-    membership::{Health, Roster, peer::Peer, sleep::SleepState, views::PublishedViews},
+    membership::{
+        Health, Roster, peer::Peer, sleep::SleepState, views::PublishedViews, witness::WitnessLog,
+    },
     message::{DetectorMessage, LivenessStamp, Message},
     outbox::{Effect, InternalEvent, Liveness, Outbox},
     records::PeerState,
@@ -34,6 +36,9 @@ pub struct Membership {
     pub(super) last_step: Now,
     pub(super) published: PublishedViews,
     pub(super) leaving: bool,
+    pub(super) witness: WitnessLog,
+    /// Start of this node, or its latest resume.
+    pub(super) awake_since: Instant,
 }
 
 /// Change of a peer's state.
@@ -64,6 +69,8 @@ impl Membership {
             last_step: now,
             published: PublishedViews::default(),
             leaving: false,
+            witness: WitnessLog::new(now.at),
+            awake_since: now.at,
         }
     }
 
@@ -209,6 +216,7 @@ impl Membership {
             for node in nodes {
                 self.check(now, node, out);
             }
+            self.watch_uplink(now, out);
             self.publish_views(now, out);
         }
     }
@@ -240,6 +248,7 @@ impl Membership {
     }
 
     pub(super) fn set(&mut self, now: Now, node: NodeId, verdict: PeerChange, out: &mut Outbox) {
+        self.record_presence(now, node, verdict);
         let Some(peer) = self.peers.get_mut(&node) else { return };
         let state = match verdict {
             PeerChange::Alive => PeerState::Alive,

@@ -11,7 +11,11 @@ use covey_types::{
     time::{Instant, Wall},
 };
 
-use crate::{membership::PhiEstimator, message::LivenessStamp, records::PeerState};
+use crate::{
+    membership::{PhiEstimator, loss::Absence},
+    message::LivenessStamp,
+    records::PeerState,
+};
 
 /// Local knowledge about a member.
 #[derive(Clone, Debug)]
@@ -54,6 +58,12 @@ pub struct Peer {
     pub probe_at: Instant,
     /// Heartbeat whose echo is pending.
     pub sent: Option<(u64, Instant)>,
+    /// Arrival of the latest heartbeat.
+    pub(super) heard_at: Instant,
+    /// Latest change from absent to present.
+    pub(super) present_since: Instant,
+    /// Circumstances of the current absence; `None` if the peer is present, or never was.
+    pub(super) absence: Option<Absence>,
     /// Latest round trips; `None` for a late echo.
     round_trips: VecDeque<Option<Duration>>,
 }
@@ -90,6 +100,9 @@ impl Peer {
             backoff: Self::BACKOFF.0,
             probe_at: dial_at,
             sent: None,
+            heard_at: Instant::default(),
+            present_since: met,
+            absence: None,
             round_trips: VecDeque::new(),
         }
     }

@@ -107,6 +107,7 @@ impl Membership {
 
     fn resume(&mut self, now: Now, out: &mut Outbox) {
         self.check_at = now.at;
+        self.interrupt_witness(now);
         for peer in self.peers.values_mut() {
             peer.exclude(now.at, Duration::MAX);
             peer.refused = None;

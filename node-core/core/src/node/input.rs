@@ -13,6 +13,7 @@ use covey_types::{
     ids::{Epoch, Name, NodeId, Ticket},
     lease::LockKey,
     node_summary::{DiskState, LanAddress, MachineLoad},
+    uplink::Uplink,
 };
 
 use crate::{
@@ -146,6 +147,8 @@ pub enum Input {
     Voters(Voters),
     /// The operating system announced the imminent sleep of the machine.
     Suspending,
+    /// Result of [`Effect::ProbeUplink`](crate::Effect::ProbeUplink).
+    Uplink(Uplink),
     /// Load sample of this machine.
     Sampled(MachineLoad),
     /// Exceeded thresholds of this machine and its agents; reported after every sample, even if

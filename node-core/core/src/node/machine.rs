@@ -223,6 +223,7 @@ impl Node {
             Input::Rented(paid_placements) => self.supervision.on_paid_placements(paid_placements),
             Input::Voters(voters) => self.on_voters(now, voters),
             Input::Suspending => self.membership.suspend(now, &mut self.out),
+            Input::Uplink(uplink) => self.on_uplink(now, uplink),
             Input::Sampled(load) => self.on_sample(load),
             Input::Measured(found) => self.on_measured(now, found),
             Input::AlertNotified(notice) => self.on_alert_notified(&notice),

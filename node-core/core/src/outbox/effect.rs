@@ -139,6 +139,9 @@ pub enum Effect {
     ListenForContainers(BTreeMap<u16, Name>),
     /// Sets the agents that this node serves to the local network, by HTTP and under their names.
     ServeLan(BTreeSet<Name>),
+    /// Probes the link and the default gateway; always answered by
+    /// [`Input::Uplink`](crate::Input::Uplink).
+    ProbeUplink,
     /// Answers a command.
     Reply { ticket: Ticket, result: Result<CommandOutcome, CommandError> },
 }

@@ -119,6 +119,7 @@ impl DecisionInputs<'_> {
 
     /// Returns a reason as a sentence.
     #[must_use]
+    #[expect(clippy::too_many_lines, reason = "one arm for each reason")]
     pub fn sentence(&self, hold: &HoldReason) -> String {
         let title = |node: &NodeId| {
             self.candidate(*node).map_or_else(|| node.short(), PlacementCandidate::title)
@@ -141,6 +142,24 @@ impl DecisionInputs<'_> {
             HoldReason::Margin(left) => format!(
                 "an unreachable member may still run it; starts in {} s at the latest",
                 left.as_secs() + 1
+            ),
+            HoldReason::MayReturn { node, left } => format!(
+                "{} may still run it: this node did not see it fail; starts in {} s unless it returns",
+                title(node),
+                left.as_secs() + 1
+            ),
+            HoldReason::NoRouter(node) => format!(
+                "{} may still run it: this node does not reach its router either; waits for the network",
+                title(node)
+            ),
+            HoldReason::TakeoverWait { node, left } => format!(
+                "{} has its newest data; starts from the last copy in {} s unless it returns",
+                title(node),
+                left.as_secs() + 1
+            ),
+            HoldReason::UnseenLoss(node) => format!(
+                "{} may have newer data; restart the agent to start from the last copy",
+                title(node)
             ),
             HoldReason::NoQuorum(voters) => format!(
                 "no quorum: {} of {} required voters are reachable",

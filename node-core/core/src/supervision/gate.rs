@@ -11,7 +11,7 @@ use covey_types::{
 use crate::{
     records::{SharedKey, SharedValue},
     supervision::{
-        DesiredState, HostedAgent, Tables, decision_inputs::DecisionInputs,
+        DesiredState, HostedAgent, Loss, Tables, decision_inputs::DecisionInputs,
         majority::PartitionSide, stored_agent,
     },
 };
@@ -35,6 +35,14 @@ pub enum HoldReason {
     Minority(PartitionSide),
     /// The partition without a majority may still run the agent for this long.
     Margin(Duration),
+    /// An absent member may still run the agent, and has this long to return.
+    MayReturn { node: NodeId, left: Duration },
+    /// An absent member may still run the agent, and this node does not reach its router either.
+    NoRouter(NodeId),
+    /// The absent member with the agent's data has this long to return.
+    TakeoverWait { node: NodeId, left: Duration },
+    /// The absent member with the agent's data may have continued to run it.
+    UnseenLoss(NodeId),
     /// Too few voters are reachable to rule out a second instance.
     NoQuorum(Voters),
     /// The Raft group denied the lease, because a different node, if known, may still run the
@@ -90,6 +98,14 @@ impl DecisionInputs<'_> {
                 holds.extend(self.margin(wanted.spec).map(HoldReason::Margin));
             }
         }
+        if wanted.spec.class == PartitionClass::Witnessed && self.holder(&wanted.name).is_none() {
+            let has_data = wanted.spec.data.is_some();
+            holds.extend(if has_data {
+                self.data_takeover(wanted)
+            } else {
+                self.unseen_loss(wanted)
+            });
+        }
         let voters = self.agent_leases.voters();
         if wanted.spec.class == PartitionClass::Exclusive && !voters.has_quorum() {
             holds.push(HoldReason::NoQuorum(voters));
@@ -108,6 +124,21 @@ impl DecisionInputs<'_> {
             holds.extend(self.earlier_sibling(wanted).map(HoldReason::Earlier));
         }
         holds
+    }
+
+    /// Returns the wait of an agent with data for its absent node: a takeover costs the writes after
+    /// the last copy.
+    fn data_takeover(&self, wanted: &DesiredState<'_>) -> Option<HoldReason> {
+        const TAKEOVER_WAIT: Duration = Duration::from_secs(30);
+        let Some(node) = self.absent_holder(wanted) else { return self.unheard_member(wanted) };
+        match self.loss(node)? {
+            Loss::Announced => None,
+            Loss::Seen { silent_for } => {
+                let left = TAKEOVER_WAIT.saturating_sub(silent_for);
+                (!left.is_zero()).then_some(HoldReason::TakeoverWait { node, left })
+            }
+            Loss::Unseen => Some(HoldReason::UnseenLoss(node)),
+        }
     }
 
     /// Returns `true` if this node lacks the lease of an exclusive agent.

@@ -1,8 +1,6 @@
 //! Validation of agents whose server runs already: on the node, or behind a URL.
 
-use crate::agent::{
-    AgentSpec, PartitionClass, PlacementStrategy, Port, PortProtocol, Runtime, SpecError,
-};
+use crate::agent::{AgentSpec, PlacementStrategy, Port, PortProtocol, Runtime, SpecError};
 
 impl AgentSpec {
     /// Returns `true` if the agent serves language models.
@@ -51,7 +49,7 @@ impl AgentSpec {
             ),
             (self.replicas == 1, "replicas", "a program: the server of an endpoint runs once"),
             (
-                self.class == PartitionClass::AnyPartition,
+                self.class.permits_duplicates(),
                 "class",
                 "a program: Covey does not end the server of an endpoint",
             ),

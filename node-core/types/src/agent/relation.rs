@@ -10,12 +10,22 @@ use crate::ids::Name;
 #[serde(rename_all = "snake_case")]
 pub enum PartitionClass {
     /// Runs in every partition; after healing a single instance remains.
-    #[default]
     AnyPartition,
     /// Runs only in the partition that contains more than half of the members.
     MajorityOnly,
     /// Runs at most once at any time, under a lease granted by a majority of the Raft voters.
     Exclusive,
+    /// Starts on another node only with evidence that its node is lost, and not merely out of reach.
+    #[default]
+    Witnessed,
+}
+
+impl PartitionClass {
+    /// Returns `true` if the class lets two instances run at once.
+    #[must_use]
+    pub fn permits_duplicates(self) -> bool {
+        matches!(self, Self::AnyPartition | Self::Witnessed)
+    }
 }
 
 /// State transfer of an agent that moves.

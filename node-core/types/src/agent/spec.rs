@@ -522,7 +522,7 @@ impl AgentSpec {
             && !self.ports.is_empty()
             && !uses_folder
             && !self.keeps_state()
-            && self.class == PartitionClass::AnyPartition
+            && self.class.permits_duplicates()
     }
 
     /// Returns the grace period of a stop before the host kills the agent: the time limit of a

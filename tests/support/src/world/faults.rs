@@ -298,6 +298,8 @@ impl World {
     pub fn heal(&mut self) {
         self.faults = None;
         self.network.weather = self.setup.weather;
+        self.start_router();
+        (0..self.setup.machines).for_each(|index| self.plug(index));
         for cut in self.cuts.keys().copied().collect::<Vec<_>>() {
             self.mend(cut);
         }

@@ -263,6 +263,7 @@ impl World {
             | Effect::Archive(_)
             | Effect::ListenForContainers(_)
             | Effect::ServeLan(_) => {}
+            Effect::ProbeUplink => self.probe_uplink(machine),
             Effect::Listen(ports) => {
                 if let Some(process) = &mut self.machine_mut(machine).process {
                     process.listeners = ports;

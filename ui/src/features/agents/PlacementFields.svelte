@@ -29,6 +29,10 @@
     auction: { word: "Auction", hint: "The node with the lowest price." },
   } as const satisfies Record<PlacementStrategy, { word: string; hint: string }>;
   const CLASSES = {
+    witnessed: {
+      word: "Wait for evidence",
+      hint: "Starts elsewhere once its node is known to be lost, not when the router restarts.",
+    },
     any_partition: {
       word: "Run on every side",
       hint: "Afterwards one instance remains, and the changes of the others are lost.",

@@ -134,7 +134,7 @@ export function emptyDraft(template: Template): Draft {
     strategy: "rendezvous",
     spreadBy: "",
     replicas: 1,
-    class: "any_partition",
+    class: "witnessed",
     handoff: false,
     checkpointMs: 1_000,
     redistribute: false,

@@ -4576,7 +4576,7 @@ remark: string, assessed: SessionFeedback | null, };
 /**
  * Behaviour of an agent during a network partition.
  */
-export type PartitionClass = "any_partition" | "majority_only" | "exclusive";
+export type PartitionClass = "any_partition" | "majority_only" | "exclusive" | "witnessed";
 
 /**
  * Reason of a payment.

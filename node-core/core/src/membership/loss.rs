@@ -1,0 +1,208 @@
+//! Evidence about absent members: losses that were announced, seen, or not seen.
+
+use std::time::Duration;
+
+use covey_types::{
+    event::DownCause,
+    ids::NodeId,
+    limits::SUSPECT_AFTER,
+    time::{Instant, Now},
+    uplink::{Uplink, Witness},
+};
+
+use crate::{
+    membership::{Membership, Peer, machine::PeerChange, witness::ProbeRate},
+    outbox::{Effect, Outbox},
+    records::PeerState,
+};
+
+/// Evidence of this node about an absent member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Loss {
+    /// The member announced its leave or sleep, and this node has been awake and connected since.
+    Announced,
+    /// This node observed the loss, and has evidence that it was not cut off itself.
+    Seen {
+        /// Time since the last message of the member.
+        silent_for: Duration,
+    },
+    /// The member may be running: this node has started, woken or reconnected since its last message,
+    /// or may be the one that is cut off.
+    Unseen,
+}
+
+/// Circumstances in which a present member became absent.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Absence {
+    /// Time of the verdict.
+    at: Instant,
+    /// Latest time at which a message of the member may have arrived, here or at a probed member.
+    silent_since: Instant,
+    cause: AbsenceCause,
+    /// Number of members that may have run until the loss, including this node.
+    up_before: usize,
+    /// Number of those that remained reachable.
+    stayed: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum AbsenceCause {
+    Announced,
+    /// The member's machine has refused connections ever since.
+    Refused,
+    Silent,
+}
+
+impl Membership {
+    /// Time that absent members have to return after a loss that was not seen: computers start, and
+    /// find their network, within a minute of each other.
+    pub const RETURN_TIME: Duration = Duration::from_mins(1);
+    /// Silence after which a majority needs no witness: a router restarts within five minutes, also
+    /// after an update.
+    pub const ROUTER_RESTART: Duration = Duration::from_mins(5);
+    /// Time after a resume in which messages prove nothing: they may have waited in a socket.
+    const BACKLOG_TIME: Duration = Duration::from_secs(1);
+
+    /// Returns the evidence about an absent member (M6); `None` while the member is present.
+    #[must_use]
+    pub fn loss(&self, now: Now, node: NodeId) -> Option<Loss> {
+        if self.is_present(node) {
+            return None;
+        }
+        let peer = self.peers.get(&node);
+        let Some((peer, absence)) = peer.and_then(|peer| Some((peer, peer.absence?))) else {
+            return Some(Loss::Unseen);
+        };
+        let silent_for = now.at.since(absence.silent_since);
+        let is_awake = self.awake_since < peer.heard_at && !self.is_asleep();
+        let is_unbroken = self.witness.is_unbroken(peer.heard_at, now.at);
+        // The last heartbeat precedes a cut by less than this, so a later probe has met the cut.
+        let is_confirmed = self.witness.has_confirmed(absence.silent_since + SUSPECT_AFTER);
+        let is_witnessed = is_unbroken && is_confirmed && absence.stayed * 2 >= absence.up_before;
+        let is_outvoted = || silent_for >= Self::ROUTER_RESTART && self.keeps_majority(absence);
+        Some(match absence.cause {
+            _ if !is_awake => Loss::Unseen,
+            AbsenceCause::Announced if is_unbroken => Loss::Announced,
+            AbsenceCause::Refused => Loss::Seen { silent_for },
+            _ if is_witnessed || is_outvoted() => Loss::Seen { silent_for },
+            AbsenceCause::Announced | AbsenceCause::Silent => Loss::Unseen,
+        })
+    }
+
+    /// Returns `true` if the machine of an absent member refuses connections: its node does not run.
+    #[must_use]
+    pub fn is_refusing(&self, now: Now, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|peer| is_refusing(peer, now.at))
+    }
+
+    /// Returns the start of the time in which an absent member could have reached this node; `None`
+    /// while this node is cut off: its router fell silent together with the member, or later.
+    #[must_use]
+    pub fn reachable_since(&self, now: Now, node: NodeId) -> Option<Instant> {
+        let absence = self.peers.get(&node).and_then(|peer| peer.absence);
+        let silent_since = absence.map(|absence| absence.silent_since).unwrap_or_default();
+        // A router that was silent while the member was heard proves nothing, and neither does a
+        // link, which may end at the member.
+        let is_cut_off = self.witness.kind() == Witness::Router
+            && self
+                .witness
+                .lost_since(now.at)
+                .is_some_and(|lost| lost + SUSPECT_AFTER >= silent_since);
+        (!is_cut_off).then(|| silent_since.max(self.witness.interrupted()))
+    }
+
+    /// Returns the kind of this node's witness.
+    #[must_use]
+    pub fn witness(&self) -> Witness {
+        self.witness.kind()
+    }
+
+    /// Handles the result of [`Effect::ProbeUplink`].
+    pub fn on_uplink(&mut self, now: Now, uplink: Uplink) {
+        self.witness.on_probed(now.at, uplink);
+    }
+
+    /// Requests a probe of the uplink if one is due, and ends the evidence of refusals that ceased.
+    pub(super) fn watch_uplink(&mut self, now: Now, out: &mut Outbox) {
+        let mut rate = if self.peers.is_empty() { ProbeRate::Alone } else { ProbeRate::Resting };
+        for peer in self.peers.values_mut() {
+            let (is_refusing, is_present) = (is_refusing(peer, now.at), peer.state.is_present());
+            if peer.doubtful_since.is_some() {
+                rate = ProbeRate::Urgent;
+            }
+            let Some(absence) = peer.absence.as_mut().filter(|_| !is_present) else { continue };
+            if absence.cause == AbsenceCause::Refused && !is_refusing {
+                absence.cause = AbsenceCause::Silent;
+            }
+            if now.at.since(absence.at) < Self::RETURN_TIME {
+                rate = ProbeRate::Urgent;
+            }
+        }
+        if !self.is_asleep() && self.witness.begin_probe(now.at, rate) {
+            out.effect(Effect::ProbeUplink);
+        }
+    }
+
+    /// Discards the evidence from before a resume.
+    pub(super) fn interrupt_witness(&mut self, now: Now) {
+        self.awake_since = now.at + Self::BACKLOG_TIME;
+        self.witness.interrupt(self.awake_since);
+    }
+
+    /// Records the circumstances of a change of a peer's state, before the change.
+    pub(super) fn record_presence(&mut self, now: Now, node: NodeId, change: PeerChange) {
+        let Some(peer) = self.peers.get(&node) else { return };
+        let was_present = peer.state.is_present();
+        let cause = match change {
+            PeerChange::Alive | PeerChange::Suspect => None,
+            PeerChange::Sleeping | PeerChange::Gone(DownCause::Left) => {
+                Some(AbsenceCause::Announced)
+            }
+            PeerChange::Gone(DownCause::Refused) => Some(AbsenceCause::Refused),
+            PeerChange::Gone(DownCause::Silent) => Some(AbsenceCause::Silent),
+        };
+        let silent_since = now.at.ago(peer.silence(now.at));
+        let absence =
+            cause.filter(|_| was_present).map(|cause| self.absence(now, silent_since, cause));
+        let Some(peer) = self.peers.get_mut(&node) else { return };
+        if absence.is_some() {
+            peer.absence = absence;
+        } else if cause.is_none() && !was_present {
+            peer.absence = None;
+            peer.present_since = now.at;
+        }
+    }
+
+    /// Counts the members around a loss. Members that fell silent at the same time are still present,
+    /// or were declared down a moment earlier.
+    fn absence(&self, now: Now, silent_since: Instant, cause: AbsenceCause) -> Absence {
+        let was_up = |peer: &&Peer| {
+            let fell = |it: Absence| it.cause == AbsenceCause::Silent && it.at >= silent_since;
+            peer.state.is_present() || peer.absence.is_some_and(fell)
+        };
+        let has_stayed = |peer: &&Peer| {
+            let heard = now.at.ago(peer.silence(now.at));
+            peer.state.is_present() && heard > silent_since + SUSPECT_AFTER
+        };
+        let is_alive = |peer: &&Peer| peer.state == PeerState::Alive;
+        let up_before = 1 + self.peers.values().filter(was_up).count();
+        let stayed = match cause {
+            AbsenceCause::Silent => 1 + self.peers.values().filter(has_stayed).count(),
+            // No time has passed in which others could be heard; this node stands in for the member.
+            AbsenceCause::Announced | AbsenceCause::Refused => {
+                self.peers.values().filter(is_alive).count().max(1)
+            }
+        };
+        Absence { at: now.at, silent_since, cause, up_before, stayed }
+    }
+
+    /// Returns `true` if more than half of the members from before a loss have been present since.
+    fn keeps_majority(&self, absence: Absence) -> bool {
+        let has_stayed = |peer: &&Peer| peer.state.is_present() && peer.present_since < absence.at;
+        (1 + self.peers.values().filter(has_stayed).count()) * 2 > absence.up_before
+    }
+}
+
+fn is_refusing(peer: &Peer, now: Instant) -> bool {
+    !peer.connected && peer.refused.is_some_and(|at| now.since(at) < Membership::REFUSAL_TTL)
+}

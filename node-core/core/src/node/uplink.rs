@@ -1,0 +1,48 @@
+//! Probes of the machine's uplink, and the evidence about absent members.
+
+use covey_types::{
+    ids::NodeId,
+    time::Now,
+    uplink::{Router, Uplink},
+};
+
+use crate::{
+    membership::Loss,
+    node::Node,
+    records::{SharedKey, SharedValue},
+};
+
+impl Node {
+    /// Returns the evidence about an absent member; `None` while the member is present.
+    #[must_use]
+    pub fn loss(&self, node: NodeId) -> Option<Loss> {
+        self.membership.loss(self.now, node)
+    }
+
+    /// Handles the result of a probe. A router that is a member falls silent with that member, so the
+    /// link takes its place.
+    pub(super) fn on_uplink(&mut self, now: Now, uplink: Uplink) {
+        let uplink = match uplink {
+            Uplink::Replied(router) | Uplink::Silent(router) if self.is_member(router) => {
+                Uplink::Link
+            }
+            Uplink::Replied(_)
+            | Uplink::Silent(_)
+            | Uplink::Down
+            | Uplink::Link
+            | Uplink::DirectCable
+            | Uplink::OwnHost => uplink,
+        };
+        self.membership.on_uplink(now, uplink);
+    }
+
+    fn is_member(&self, router: Router) -> bool {
+        let prefix = format!("/ip4/{}/", router.ip);
+        self.roster.iter().filter(|(node, _)| *node != self.me).any(|(node, _)| {
+            let shared = self.gossip.shared().get(&SharedKey::LanAddresses(node));
+            let is_card = matches!(shared, Some(SharedValue::LanAddresses(cards))
+                if cards.iter().any(|card| router.may_be(Router { ip: card.ip, mac: Some(card.mac) })));
+            is_card || self.addresses_of(node).iter().any(|address| address.starts_with(&prefix))
+        })
+    }
+}

@@ -1,0 +1,226 @@
+//! Probe of this machine's uplink: the state of its link, and a reply of its default gateway.
+//!
+//! Every kind of reply counts, and none needs privileges. Routes are read on Linux alone; elsewhere the
+//! link is the witness.
+
+use std::{
+    fs,
+    io::{self, ErrorKind},
+    net::{IpAddr, Ipv4Addr},
+    time::Duration,
+};
+
+use covey_types::uplink::{Router, Uplink};
+use futures::{FutureExt as _, future::select_ok};
+use if_addrs::Interface;
+use socket2::{Domain, Protocol, Socket, Type};
+use tokio::{
+    net::{TcpStream, UdpSocket},
+    task::spawn_blocking,
+    time::{sleep, timeout},
+};
+
+use super::interfaces::is_usable;
+
+/// Time for a reply: twice the round trip of the slowest supported network.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
+/// Delay before the next kind of request: a router replies sooner, so a probe is usually one packet.
+const HEDGE_DELAY: Duration = Duration::from_millis(100);
+/// ICMP echo request; the kernel fills in identifier and checksum.
+const ECHO_REQUEST: [u8; 8] = [8, 0, 0, 0, 0, 0, 0, 0];
+/// DNS query for the name servers of the root, without recursion: it stays in the router.
+const DNS_QUERY: [u8; 17] = [0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 1];
+const DNS_PORT: u16 = 53;
+/// TCP port that is closed on routers, so the reply is a reset (discard, RFC 863).
+const CLOSED_PORT: u16 = 9;
+/// Name prefixes of bridges to this machine's own containers and virtual machines.
+const GUEST_BRIDGES: [&str; 6] = ["docker", "br-", "podman", "cni", "virbr", "lxcbr"];
+/// Prefixes of the hardware addresses with which hosts route for their guests: QEMU's user network, the
+/// NAT of `VirtualBox`, Docker's bridge, and Hyper-V.
+const HOST_MACS: [&[u8]; 4] =
+    [&[0x52, 0x55], &[0x52, 0x54, 0x00, 0x12, 0x35], &[0x02, 0x42], &[0x00, 0x15, 0x5d]];
+
+/// Probes the uplink of a node that listens at the addresses `listen`, for at most two seconds.
+///
+/// A node on loopback alone sends nothing: its link never fails.
+pub async fn probe_uplink(listen: &[IpAddr]) -> Uplink {
+    if listen.iter().all(IpAddr::is_loopback) {
+        return Uplink::Link;
+    }
+    let listen = listen.to_vec();
+    let uplink = spawn_blocking(move || {
+        let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
+        classify(interfaces, &listen, &fs::read_to_string("/proc/net/route").unwrap_or_default())
+    });
+    let ip = match uplink.await.unwrap_or(Uplink::Down) {
+        Uplink::Silent(router) => router.ip,
+        other @ (Uplink::Down
+        | Uplink::Link
+        | Uplink::DirectCable
+        | Uplink::OwnHost
+        | Uplink::Replied(_)) => return other,
+    };
+    let has_replied = replies(ip).await;
+    let neighbours = spawn_blocking(|| fs::read_to_string("/proc/net/arp").unwrap_or_default());
+    let router = Router { ip, mac: mac_of(ip, &neighbours.await.unwrap_or_default()) };
+    if router.mac.is_some_and(|mac| HOST_MACS.iter().any(|prefix| mac.starts_with(prefix))) {
+        Uplink::OwnHost
+    } else if has_replied {
+        Uplink::Replied(router)
+    } else {
+        Uplink::Silent(router)
+    }
+}
+
+/// Returns the uplink before any request, from the interfaces and the routing table.
+fn classify(mut interfaces: Vec<Interface>, listen: &[IpAddr], routes: &str) -> Uplink {
+    interfaces.retain(|found| {
+        let is_used = listen.iter().any(|ip| ip.is_unspecified() || *ip == found.ip());
+        is_used && is_usable(found)
+    });
+    let is_up = |name: &str| interfaces.iter().any(|found| found.name == name);
+    if let Some(ip) = default_gateway(routes, is_up) {
+        let is_own = interfaces.iter().any(|found| found.ip() == ip);
+        return if is_own { Uplink::Link } else { Uplink::Silent(Router { ip, mac: None }) };
+    }
+    interfaces.retain(|found| !GUEST_BRIDGES.iter().any(|prefix| found.name.starts_with(prefix)));
+    if interfaces.is_empty() {
+        Uplink::Down
+    } else if interfaces.iter().all(Interface::is_link_local) {
+        Uplink::DirectCable
+    } else {
+        Uplink::Link
+    }
+}
+
+/// Returns the gateway of the default route with the lowest metric, from the text of `/proc/net/route`.
+fn default_gateway(routes: &str, is_up: impl Fn(&str) -> bool) -> Option<Ipv4Addr> {
+    let route = |line: &str| {
+        let fields: Vec<&str> = line.split_whitespace().collect();
+        let [name, "00000000", gateway, _, _, _, metric, "00000000", ..] = fields[..] else {
+            return None;
+        };
+        let gateway = Ipv4Addr::from(u32::from_str_radix(gateway, 16).ok()?.to_ne_bytes());
+        let metric: u32 = metric.parse().ok()?;
+        (is_up(name) && !gateway.is_unspecified()).then_some((metric, gateway))
+    };
+    routes.lines().filter_map(route).min().map(|(_, gateway)| gateway)
+}
+
+/// Returns the hardware address of a neighbour, from the text of `/proc/net/arp`.
+fn mac_of(ip: Ipv4Addr, neighbours: &str) -> Option<[u8; 6]> {
+    neighbours.lines().find_map(|line| {
+        let fields: Vec<&str> = line.split_whitespace().collect();
+        let [address, _, flags, mac, ..] = fields[..] else { return None };
+        if address.parse() != Ok(ip) || flags == "0x0" {
+            return None;
+        }
+        let bytes = mac.split(':').map(|byte| u8::from_str_radix(byte, 16).ok());
+        bytes.collect::<Option<Vec<u8>>>()?.try_into().ok()
+    })
+}
+
+/// Returns `true` if the machine at `ip` replies to an echo request, a connection or a DNS query.
+async fn replies(ip: Ipv4Addr) -> bool {
+    let echo = async { exchange(echo_socket()?, ip, &ECHO_REQUEST).await };
+    let reset = async {
+        sleep(HEDGE_DELAY).await;
+        TcpStream::connect((ip, CLOSED_PORT)).await.map(drop).or_else(accept_refusal)
+    };
+    let dns = async {
+        sleep(HEDGE_DELAY * 2).await;
+        exchange(UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).await?, ip, &DNS_QUERY).await
+    };
+    let first = select_ok([echo.boxed(), reset.boxed(), dns.boxed()]);
+    timeout(REPLY_TIMEOUT, first).await.is_ok_and(|reply| reply.is_ok())
+}
+
+/// Opens an ICMP socket; fails unless `net.ipv4.ping_group_range` includes a group of the user.
+fn echo_socket() -> io::Result<UdpSocket> {
+    let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::ICMPV4))?;
+    socket.set_nonblocking(true)?;
+    UdpSocket::from_std(socket.into())
+}
+
+/// Sends a datagram and waits for any reply. An ICMP socket ignores the port.
+async fn exchange(socket: UdpSocket, ip: Ipv4Addr, request: &[u8]) -> io::Result<()> {
+    socket.connect((ip, DNS_PORT)).await?;
+    socket.send(request).await?;
+    socket.recv(&mut [0; 1]).await.map(drop).or_else(accept_refusal)
+}
+
+/// Counts a refusal as a reply: only the other machine sends one.
+fn accept_refusal(error: io::Error) -> io::Result<()> {
+    if error.kind() == ErrorKind::ConnectionRefused { Ok(()) } else { Err(error) }
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use if_addrs::{IfAddr, IfOperStatus, Ifv4Addr};
+
+    use super::*;
+
+    const ANY: [IpAddr; 1] = [IpAddr::V4(Ipv4Addr::UNSPECIFIED)];
+
+    #[tokio::test]
+    async fn node_on_loopback_has_its_link_as_witness() {
+        assert_eq!(probe_uplink(&[Ipv4Addr::LOCALHOST.into()]).await, Uplink::Link);
+    }
+
+    #[test]
+    fn gateway_is_that_of_the_best_route_with_a_carrier() {
+        let (cable, radio) = (card("eth0", [10, 0, 0, 5]), card("wlan0", [10, 1, 0, 5]));
+        let tunnel = Interface { is_p2p: true, ..card("tun0", [10, 8, 0, 5]) };
+        let unplugged = Interface { oper_status: IfOperStatus::Down, ..cable.clone() };
+        let routes = [
+            route("tun0", [10, 8, 0, 1], 50),
+            route("wlan0", [10, 1, 0, 1], 600),
+            route("eth0", [10, 0, 0, 1], 100),
+        ]
+        .concat();
+        let silent = |ip: [u8; 4]| Uplink::Silent(Router { ip: ip.into(), mac: None });
+        let all = vec![tunnel, cable, radio.clone()];
+
+        assert_eq!(classify(all.clone(), &ANY, &routes), silent([10, 0, 0, 1]));
+        assert_eq!(classify(all, &[radio.ip()], &routes), silent([10, 1, 0, 1]));
+        assert_eq!(classify(vec![unplugged.clone(), radio], &ANY, &routes), silent([10, 1, 0, 1]));
+        assert_eq!(classify(vec![unplugged], &ANY, &routes), Uplink::Down);
+    }
+
+    #[test]
+    fn link_without_a_gateway_is_told_from_a_cable_and_a_bridge() {
+        let bridge = card("docker0", [172, 17, 0, 1]);
+        let beside = |ip| classify(vec![bridge.clone(), card("eth0", ip)], &ANY, "");
+
+        assert_eq!(beside([10, 0, 0, 5]), Uplink::Link);
+        assert_eq!(beside([169, 254, 3, 4]), Uplink::DirectCable);
+        assert_eq!(classify(vec![bridge], &ANY, ""), Uplink::Down);
+    }
+
+    #[test]
+    fn incomplete_neighbour_has_no_hardware_address() {
+        let table = "IP address  HW type  Flags  HW address  Mask  Device\n\
+                     10.0.0.1  0x1  0x2  3c:a6:2f:00:00:01  *  eth0\n\
+                     10.0.0.2  0x1  0x0  00:00:00:00:00:00  *  eth0\n";
+
+        assert_eq!(mac_of([10, 0, 0, 1].into(), table), Some([0x3c, 0xa6, 0x2f, 0, 0, 1]));
+        assert_eq!(mac_of([10, 0, 0, 2].into(), table), None);
+    }
+
+    fn card(name: &str, ip: [u8; 4]) -> Interface {
+        let netmask = Ipv4Addr::new(255, 255, 255, 0);
+        Interface {
+            name: name.to_owned(),
+            addr: IfAddr::V4(Ifv4Addr { ip: ip.into(), netmask, prefixlen: 24, broadcast: None }),
+            index: None,
+            oper_status: IfOperStatus::Up,
+            is_p2p: false,
+        }
+    }
+
+    fn route(name: &str, gateway: [u8; 4], metric: u32) -> String {
+        let gateway = u32::from_ne_bytes(gateway);
+        format!("{name}\t00000000\t{gateway:08X}\t0003\t0\t0\t{metric}\t00000000\t0\t0\t0\n")
+    }
+}

@@ -1,0 +1,25 @@
+//! Probes of the machine's uplink, on request of the node.
+
+use std::{net::IpAddr, sync::Arc};
+
+use covey_core::Input;
+use tokio::{sync::mpsc, task::JoinSet};
+
+/// Probes in progress; they end with the event loop.
+#[derive(Debug, Default)]
+pub(super) struct UplinkProbes {
+    tasks: JoinSet<()>,
+}
+
+impl UplinkProbes {
+    /// Starts a probe for a node that listens at `listen`; the result goes to `results`.
+    pub(super) fn start(&mut self, listen: &Arc<[IpAddr]>, results: &mpsc::Sender<Input>) {
+        while self.tasks.try_join_next().is_some() {}
+        let (listen, results) = (Arc::clone(listen), results.clone());
+        self.tasks.spawn(async move {
+            let uplink = covey_net::probe_uplink(&listen).await;
+            // A closed queue means that the node has stopped.
+            drop(results.send(Input::Uplink(uplink)).await);
+        });
+    }
+}

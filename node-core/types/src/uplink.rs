@@ -1,0 +1,54 @@
+//! Connection of a machine to its local network, and the witness that follows from it.
+
+use std::net::Ipv4Addr;
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+/// Result of a probe of the machine's connection to its local network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Uplink {
+    /// No interface has a carrier.
+    Down,
+    /// The link is up, in a network without a default gateway.
+    Link,
+    /// The link is up with link-local addresses alone, as on a cable between two computers: it
+    /// fails together with the other computer.
+    DirectCable,
+    /// The default gateway is the host of this virtual machine or container: neither it nor the
+    /// link ever fails.
+    OwnHost,
+    /// The default gateway replied.
+    Replied(Router),
+    /// The link is up, and the default gateway did not reply.
+    Silent(Router),
+}
+
+/// Default gateway of a network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Router {
+    pub ip: Ipv4Addr,
+    /// Hardware address; `None` while the router answers no ARP request.
+    pub mac: Option<[u8; 6]>,
+}
+
+impl Router {
+    /// Returns `true` unless the addresses show that `other` is a different device.
+    #[must_use]
+    pub fn may_be(self, other: Self) -> bool {
+        self.ip == other.ip && self.mac.zip(other.mac).is_none_or(|(own, other)| own == other)
+    }
+}
+
+/// Means by which a node tells the loss of a member from the loss of its own network.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum Witness {
+    /// Carrier of the node's own link.
+    #[default]
+    Link,
+    /// Replies of the default gateway.
+    Router,
+    /// No witness: the node observes no loss of a member, except that of its process.
+    None,
+}

@@ -1,0 +1,120 @@
+//! Router of the simulated network, and the links of the machines.
+//!
+//! By default every machine reaches a router, whatever is cut between machines: with
+//! [`World::isolate`], members keep their router and lose each other.
+
+use std::{collections::BTreeMap, net::Ipv4Addr};
+
+use covey_core::Input;
+use covey_types::uplink::{Router, Uplink};
+
+use crate::world::{World, shell::Happening};
+
+/// Default gateway of all machines.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Gateway {
+    /// Router that replies to probes.
+    #[default]
+    Router,
+    /// Router that forwards, and replies to no probe.
+    Mute,
+    /// Machine of the cluster, whose own gateway is a router.
+    Member(usize),
+    /// No gateway: a switch alone.
+    Switch,
+    /// No gateway, and link-local addresses.
+    DirectCable,
+}
+
+/// State of the router and of the links.
+#[derive(Debug, Default)]
+pub(super) struct Uplinks {
+    gateway: Gateway,
+    /// Number of replaced routers.
+    replaced: u8,
+    /// Cut that lasts while the router is off.
+    outage: Option<u64>,
+    /// Machines without a link, with their cuts.
+    unplugged: BTreeMap<usize, u64>,
+}
+
+impl World {
+    const ROUTER_IP: Ipv4Addr = Ipv4Addr::new(10, 0, 255, 1);
+    /// Durations of a probe with and without a reply, in microseconds.
+    const PROBE_REPLY: u64 = 1_000;
+    const PROBE_TIMEOUT: u64 = 2_000_000;
+
+    /// Changes the default gateway of all machines.
+    pub fn set_gateway(&mut self, gateway: Gateway) {
+        self.uplinks.gateway = gateway;
+    }
+
+    /// Switches the router off, unless it is off; all links stay up. The machines `wired` share a
+    /// switch and keep each other, every other machine reaches none.
+    pub fn stop_router(&mut self, wired: &[usize]) {
+        if self.uplinks.outage.is_some() {
+            return;
+        }
+        let machines = self.setup.machines;
+        let pairs = (0..machines).flat_map(|from| (0..machines).map(move |to| (from, to)));
+        let is_routed = |(from, to): &(usize, usize)| {
+            from != to && !(wired.contains(from) && wired.contains(to))
+        };
+        self.uplinks.outage = Some(self.cut(pairs.filter(is_routed).collect()));
+    }
+
+    /// Switches the router on.
+    pub fn start_router(&mut self) {
+        if let Some(cut) = self.uplinks.outage.take() {
+            self.mend(cut);
+        }
+    }
+
+    /// Replaces the router, on or off, by one with the same IP address and another hardware address.
+    pub fn replace_router(&mut self) {
+        self.uplinks.replaced = self.uplinks.replaced.wrapping_add(1);
+    }
+
+    /// Takes the link of a machine down: it reaches neither the router nor another machine.
+    pub fn unplug(&mut self, index: usize) {
+        if !self.uplinks.unplugged.contains_key(&index) {
+            let cut = self.isolate(&[index]);
+            self.uplinks.unplugged.insert(index, cut);
+        }
+    }
+
+    /// Brings the link of a machine up.
+    pub fn plug(&mut self, index: usize) {
+        if let Some(cut) = self.uplinks.unplugged.remove(&index) {
+            self.mend(cut);
+        }
+    }
+
+    /// Schedules the result of a probe.
+    pub(super) fn probe_uplink(&mut self, machine: usize) {
+        let uplink = self.uplink(machine);
+        let is_silent = matches!(uplink, Uplink::Silent(_));
+        let delay = if is_silent { Self::PROBE_TIMEOUT } else { Self::PROBE_REPLY };
+        let life = self.machine(machine).life;
+        self.after(delay, Happening::Deliver { machine, life, input: Input::Uplink(uplink) });
+    }
+
+    fn uplink(&self, machine: usize) -> Uplink {
+        let Uplinks { gateway, replaced, outage, unplugged } = &self.uplinks;
+        let router = Router { ip: Self::ROUTER_IP, mac: Some([0x3c, 0, 0, 0, 0, *replaced]) };
+        match *gateway {
+            _ if unplugged.contains_key(&machine) => Uplink::Down,
+            Gateway::Switch => Uplink::Link,
+            Gateway::DirectCable => Uplink::DirectCable,
+            Gateway::Member(member) if member != machine => {
+                let ip = Ipv4Addr::new(10, 0, 0, u8::try_from(member).unwrap_or(u8::MAX));
+                let router = Router { ip, mac: None };
+                let replies = self.passes(machine, member) && self.passes(member, machine);
+                if replies { Uplink::Replied(router) } else { Uplink::Silent(router) }
+            }
+            _ if outage.is_some() => Uplink::Silent(Router { mac: None, ..router }),
+            Gateway::Mute => Uplink::Silent(router),
+            Gateway::Router | Gateway::Member(_) => Uplink::Replied(router),
+        }
+    }
+}
