@@ -5,12 +5,14 @@
 
 mod copies;
 mod download;
+mod upkeep;
 
-use std::{io, path::PathBuf};
+use std::{io, path::PathBuf, sync::Arc};
 
-use covey_content::{ContentError, ContentStore, FileTree, ObjectId};
+use covey_content::{ContentError, ContentStore, DamagedTree, ObjectId};
 use covey_net::{Net, Tunnel};
 use covey_types::{ContentId, NodeId, agent::DataCopy};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::{io::AsyncWriteExt as _, task::spawn_blocking};
 
@@ -19,13 +21,18 @@ use crate::{
     tunnel::{self, TunnelRequest},
 };
 
-pub(crate) use copies::keep_copies;
+pub(crate) use upkeep::keep_up;
+
+/// Objects that a holder reads at once: two megabytes at most.
+const READ_AHEAD: usize = 8;
 
 /// Content of this node and of the other members; cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct Content {
     store: ContentStore,
     net: Net,
+    /// Kept trees that the last repair has left incomplete.
+    damaged: Arc<Mutex<Vec<DamagedTree>>>,
 }
 
 /// Purpose of a tunnel between two content stores.
@@ -56,7 +63,7 @@ impl Content {
     /// Joins the store to the members, and announces the kept trees: members forget the
     /// announcements of a former run.
     pub(crate) fn new(store: ContentStore, net: Net) -> Self {
-        let content = Self { store, net };
+        let content = Self { store, net, damaged: Arc::default() };
         let announced = content.clone();
         drop(tokio::spawn(async move {
             match announced.run(ContentStore::owners).await {
@@ -80,12 +87,17 @@ impl Content {
         run(&self.store, work).await
     }
 
-    /// Sets the quota, and evicts content above it.
+    /// Sets the quota, 0 for half of the disk, and evicts content above it.
     pub(crate) async fn set_quota(&self, mib: u32) {
         let set = self.run(move |store| store.set_quota(u64::from(mib) << 20)).await;
         if let Err(error) = set {
             tracing::warn!(%error, "content above the quota cannot be deleted");
         }
+    }
+
+    /// Returns the kept trees that lack an object which no reachable member has.
+    pub(crate) fn damaged(&self) -> Vec<DamagedTree> {
+        self.damaged.lock().clone()
     }
 
     /// Announces this node as a holder of a tree.
@@ -101,6 +113,7 @@ impl Content {
         holders: &[NodeId],
         folder: PathBuf,
     ) -> Result<(), ContentFetchError> {
+        let _guard = self.store.guard();
         let restore = move |store: &ContentStore| store.restore(id, &folder);
         self.fetch(id, holders).await?;
         match self.run(restore.clone()).await {
@@ -185,26 +198,34 @@ impl Content {
         }
     }
 
-    /// Sends the requested objects until `from` closes the tunnel. The list of the files in a data folder
-    /// is missing for members without access to it: its id is known to all, and the ids of the chunks are
-    /// in the list alone.
+    /// Sends the requested objects until `from` closes the tunnel. The root of a data folder is missing
+    /// for members without access to it: its id is known to all, and the ids of all other objects follow from
+    /// the root alone.
     async fn send_objects(
         &self,
         (from, requests): (NodeId, &RequestQueue),
         tunnel: &mut Tunnel,
     ) -> io::Result<()> {
         loop {
-            for id in tunnel::read::<Vec<ObjectId>>(tunnel).await? {
-                let object = self.run(move |store| store.object(&id)).await;
-                let mut bytes = object.map_err(io::Error::other)?.unwrap_or_default();
-                if let Some(agent) = FileTree::agent_of(&bytes) {
-                    let may_read = requests.read(move |node| node.may_read_data(&agent, from));
-                    if !may_read.await.unwrap_or(false) {
-                        bytes.clear();
+            for ids in tunnel::read::<Vec<ObjectId>>(tunnel).await?.chunks(READ_AHEAD) {
+                let ids = ids.to_vec();
+                let objects =
+                    self.run(move |store| ids.iter().map(|id| store.object(id)).collect());
+                let objects: Vec<Option<Vec<u8>>> = objects.await.map_err(io::Error::other)?;
+                let mut answer = Vec::new();
+                for mut bytes in objects.into_iter().map(Option::unwrap_or_default) {
+                    if let Some(agent) = ContentStore::agent_of(&bytes) {
+                        let may_read = requests.read(move |node| node.may_read_data(&agent, from));
+                        if !may_read.await.unwrap_or(false) {
+                            bytes.clear();
+                        }
                     }
+                    answer.extend(
+                        u32::try_from(bytes.len()).map_err(io::Error::other)?.to_be_bytes(),
+                    );
+                    answer.append(&mut bytes);
                 }
-                tunnel.write_u32(u32::try_from(bytes.len()).map_err(io::Error::other)?).await?;
-                tunnel.write_all(&bytes).await?;
+                tunnel.write_all(&answer).await?;
             }
             tunnel.flush().await?;
         }

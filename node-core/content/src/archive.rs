@@ -1,73 +1,102 @@
 //! Trees as tar archives, the form in which clients send and get files.
 
 use std::{
-    collections::BTreeMap,
-    io::{self, Read, Write},
-    path::{Component, Path},
+    collections::{BTreeMap, BTreeSet},
+    io::{self, Read, Seek as _, SeekFrom, Write},
+    path::Path,
 };
 
 use covey_types::ContentId;
 use tar::{Archive, Builder, EntryType, Header};
+use tempfile::SpooledTempFile;
 
-use crate::{ContentError, ContentStore, EntryKind, FileTree, TreeEntry, scan};
+use crate::{
+    ContentError, ContentStore, LeftOut,
+    builder::TreeBuilder,
+    disk,
+    index::Class,
+    page::{Attributes, Entry, EntryKind, FileContent},
+    path::{Bytes, PathCheck, TreePath},
+    tree::OnDamage,
+};
 
 /// Nanoseconds per second: archives have times in seconds.
 const SECOND: i64 = 1_000_000_000;
+/// Beginning of the keys of extended attributes, as GNU tar and libarchive write them.
+const EXTENDED: &str = "SCHILY.xattr.";
+/// Bytes of small files that wait in memory for the end of an archive; further ones wait on the disk.
+const SPOOL_LEN: usize = 8 << 20;
+
+/// Entry of an archive that was read.
+#[derive(Clone, Debug)]
+struct Member {
+    /// Number that hard links share.
+    number: usize,
+    attributes: Attributes,
+    kind: MemberKind,
+}
+
+#[derive(Clone, Debug)]
+enum MemberKind {
+    Stored(EntryKind),
+    /// Small file in the spool.
+    Spooled {
+        offset: u64,
+        length: usize,
+    },
+}
 
 impl ContentStore {
-    /// Stores the files of a tar archive. Devices and pipes are left out.
+    /// Stores the files of a tar archive.
     ///
     /// # Errors
     ///
-    /// See [`ContentError`].
+    /// See [`ContentError`]; [`ContentError::Path`] also for a device or a pipe.
     pub fn put_archive(&self, source: impl Read) -> Result<ContentId, ContentError> {
         let _guard = self.guard();
         let mut archive = Archive::new(source);
-        let mut entries: BTreeMap<String, TreeEntry> = BTreeMap::new();
-        for member in archive.entries()? {
+        let mut spool = SpooledTempFile::new_in(SPOOL_LEN, &self.0.folder);
+        let (mut members, mut linked) = (BTreeMap::<TreePath, Member>::new(), BTreeMap::new());
+        for (number, member) in archive.entries()?.enumerate() {
             let mut member = member?;
-            let path = inside(&member.path()?)?;
-            let header = member.header();
-            let (mode, seconds, kind) = (header.mode()?, header.mtime()?, header.entry_type());
-            let modified = i64::try_from(seconds).unwrap_or_default().saturating_mul(SECOND);
-            let target = member.link_name()?.map(|target| scan::text(&target)).transpose()?;
-            let kind = match (kind, target) {
-                (EntryType::Directory, _) => EntryKind::Folder,
-                (EntryType::Symlink, Some(target)) => EntryKind::Link { target },
-                (EntryType::Link, Some(target)) => {
-                    let linked = entries.get(&inside(Path::new(&target))?);
-                    let refusal = || ContentError::Path { path: target.clone() };
-                    linked.map(|entry| entry.kind.clone()).ok_or_else(refusal)?
-                }
-                (kind, _) if kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse() => {
-                    self.put_file(&mut member)?
-                }
-                _ => continue,
+            let kind = member.header().entry_type();
+            if kind.is_pax_global_extensions() {
+                continue;
+            }
+            let path = TreePath::of(&member.path()?)?;
+            let member = if kind.is_hard_link() {
+                let target = TreePath::of(&member.link_name()?.unwrap_or_default())?;
+                let first = members.get(&target).ok_or_else(|| target.refusal())?;
+                linked.insert(first.number, None);
+                first.clone()
+            } else {
+                let attributes = attributes(&mut member)?;
+                let kind =
+                    self.put_member(&mut member, &mut spool)?.ok_or_else(|| path.refusal())?;
+                Member { number, attributes, kind }
             };
-            let is_link = matches!(kind, EntryKind::Link { .. });
-            let (mode, modified) = if is_link { (0o777, 0) } else { (mode & 0o777, modified) };
-            // An archive may leave out folders.
-            for (end, _) in path.match_indices('/') {
-                let folder = path.get(..end).unwrap_or_default().to_owned();
-                entries.entry(folder.clone()).or_insert_with(|| TreeEntry {
-                    path: folder,
-                    mode: 0o755,
-                    modified,
-                    kind: EntryKind::Folder,
-                    owner: None,
-                });
-            }
-            if !path.is_empty() {
-                let entry = TreeEntry { path: path.clone(), mode, modified, kind, owner: None };
-                entries.insert(path, entry);
-            }
+            members.insert(path, member);
         }
         // Zeros fill the last block.
         io::copy(&mut archive.into_inner(), &mut io::sink())?;
-        self.put_entries(FileTree {
-            entries: entries.into_values().collect(),
-            ..FileTree::default()
-        })
+        members.remove(&TreePath::default());
+        let (mut tree, mut check) = (TreeBuilder::new(self, Class::Cached), PathCheck::default());
+        for (path, Member { number, attributes, kind }) in members {
+            let mut kind = kind.load(&mut spool)?;
+            if let (EntryKind::File { same_as, .. }, Some(first)) =
+                (&mut kind, linked.get_mut(&number))
+            {
+                same_as.clone_from(first);
+                first.get_or_insert_with(|| path.clone());
+            }
+            // An archive may leave out folders.
+            let folders = check.missing_folders(&path).into_iter().map(Entry::folder);
+            for entry in folders.chain([Entry { path, attributes, kind }]) {
+                check.admit(&entry.path, entry.kind == EntryKind::Folder)?;
+                tree.push(entry, None)?;
+            }
+        }
+        Ok(tree.finish(None, None)?.0.content)
     }
 
     /// Writes the files of a tree as a tar archive.
@@ -77,46 +106,172 @@ impl ContentStore {
     /// [`ContentError::Missing`] if a part of the tree is not here, and I/O errors.
     pub fn write_archive(&self, id: ContentId, target: impl Write) -> Result<(), ContentError> {
         let _guard = self.guard();
-        let tree = self.complete(id)?;
-        let mut archive = Builder::new(target);
-        for TreeEntry { path, mode, modified, kind, .. } in &tree.entries {
-            let mut header = Header::new_gnu();
-            header.set_mode(*mode);
-            header.set_mtime(u64::try_from(modified / SECOND).unwrap_or_default());
-            header.set_uid(0);
-            header.set_gid(0);
-            header.set_size(0);
-            match kind {
-                EntryKind::Folder => {
-                    header.set_entry_type(EntryType::Directory);
-                    archive.append_data(&mut header, path, io::empty())?;
-                }
-                EntryKind::Link { target } => {
-                    header.set_entry_type(EntryType::Symlink);
-                    archive.append_link(&mut header, path, target)?;
-                }
-                EntryKind::File { size, chunks } => {
-                    header.set_size(*size);
-                    archive.append_data(&mut header, path, self.file(chunks))?;
-                }
+        self.complete(id)?;
+        self.archive_path(id, Path::new(""), target)
+    }
+
+    /// Writes `path` and everything below it as a tar archive, with the paths that they have in the tree.
+    /// An empty path stands for the whole tree.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::NoFile`], [`ContentError::Missing`] if a part of these files is not here, and I/O
+    /// errors. The archive is incomplete.
+    pub fn archive_path(
+        &self,
+        id: ContentId,
+        path: &Path,
+        target: impl Write,
+    ) -> Result<(), ContentError> {
+        self.archive(id, path, OnDamage::Fail, target).map(drop)
+    }
+
+    /// Writes every intact file as [`archive_path`](Self::archive_path) does. Returns the others.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::NoFile`], [`ContentError::Missing`] if the root is not here, and I/O errors.
+    pub fn salvage_archive(
+        &self,
+        id: ContentId,
+        path: &Path,
+        target: impl Write,
+    ) -> Result<Vec<LeftOut>, ContentError> {
+        self.archive(id, path, OnDamage::LeaveOut, target)
+    }
+
+    /// Returns the files that [`salvage_archive`](Self::salvage_archive) would leave out. Reads all chunks.
+    ///
+    /// # Errors
+    ///
+    /// See [`salvage_archive`](Self::salvage_archive).
+    pub fn left_out(&self, id: ContentId, path: &Path) -> Result<Vec<LeftOut>, ContentError> {
+        let _guard = self.guard();
+        self.visit(id, &TreePath::of(path)?, OnDamage::LeaveOut, |_| Ok(()))
+    }
+
+    fn archive(
+        &self,
+        id: ContentId,
+        path: &Path,
+        on_damage: OnDamage,
+        target: impl Write,
+    ) -> Result<Vec<LeftOut>, ContentError> {
+        let _guard = self.guard();
+        let (mut archive, mut files) = (Builder::new(target), BTreeSet::new());
+        let left_out = self.visit(id, &TreePath::of(path)?, on_damage, |entry| {
+            self.append(&mut archive, &entry, &files).map_err(|error| {
+                let is_damaged =
+                    self.has_all(entry.references(), Class::Unknown).is_ok_and(|has| !has);
+                if is_damaged { ContentError::Missing(id) } else { error }
+            })?;
+            files.insert(entry.path);
+            Ok(())
+        })?;
+        archive.into_inner()?.flush()?;
+        Ok(left_out)
+    }
+
+    /// Adds an entry to an archive that has the paths `files`.
+    fn append(
+        &self,
+        archive: &mut Builder<impl Write>,
+        entry: &Entry,
+        files: &BTreeSet<TreePath>,
+    ) -> Result<(), ContentError> {
+        let Attributes { mode, modified, owner, extended } = &entry.attributes;
+        let key = |name: &Bytes| format!("{EXTENDED}{}", String::from_utf8_lossy(&name.0));
+        let records: Vec<_> = extended.iter().map(|(name, value)| (key(name), &*value.0)).collect();
+        archive.append_pax_extensions(records.iter().map(|(key, value)| (key.as_str(), *value)))?;
+        let (mut header, path) = (Header::new_gnu(), entry.path.to_path());
+        header.set_mode(*mode);
+        header.set_mtime(u64::try_from(modified.unwrap_or(0) / SECOND).unwrap_or_default());
+        header.set_uid(owner.map_or(0, |owner| owner.user.into()));
+        header.set_gid(owner.map_or(0, |owner| owner.group.into()));
+        header.set_size(0);
+        match &entry.kind {
+            EntryKind::Folder => {
+                header.set_entry_type(EntryType::Directory);
+                archive.append_data(&mut header, path, io::empty())?;
+            }
+            EntryKind::Link { target } => {
+                header.set_entry_type(EntryType::Symlink);
+                archive.append_link(&mut header, path, disk::name(&target.0))?;
+            }
+            EntryKind::File { same_as: Some(first), .. } if files.contains(first) => {
+                header.set_entry_type(EntryType::Link);
+                archive.append_link(&mut header, path, first.to_path())?;
+            }
+            EntryKind::File { content, .. } => {
+                header.set_size(content.size());
+                archive.append_data(&mut header, path, self.file(content)?)?;
             }
         }
-        archive.into_inner()?.flush()?;
         Ok(())
+    }
+
+    /// Stores the content of a file, folder or symbolic link; `None` for anything else.
+    fn put_member(
+        &self,
+        member: &mut tar::Entry<'_, impl Read>,
+        spool: &mut SpooledTempFile,
+    ) -> Result<Option<MemberKind>, ContentError> {
+        let kind = member.header().entry_type();
+        if kind.is_dir() {
+            return Ok(Some(MemberKind::Stored(EntryKind::Folder)));
+        }
+        if kind.is_symlink() {
+            let target = member.link_name_bytes().map(|target| Bytes(target.into_owned()));
+            return Ok(target.map(|target| MemberKind::Stored(EntryKind::Link { target })));
+        }
+        if !(kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse()) {
+            return Ok(None);
+        }
+        Ok(Some(match self.put_file(member, Class::Cached)? {
+            FileContent::Inline(Bytes(bytes)) => {
+                let offset = spool.stream_position()?;
+                spool.write_all(&bytes)?;
+                MemberKind::Spooled { offset, length: bytes.len() }
+            }
+            content @ FileContent::Parts(_) => {
+                MemberKind::Stored(EntryKind::File { content, same_as: None })
+            }
+        }))
     }
 }
 
-/// Returns a path of an archive relative to the root; empty for the root itself.
-fn inside(path: &Path) -> Result<String, ContentError> {
-    let mut parts = Vec::new();
-    for part in path.components() {
-        match part {
-            Component::Normal(part) => parts.push(scan::text(part.as_ref())?),
-            Component::CurDir => {}
-            Component::ParentDir | Component::RootDir | Component::Prefix(_) => {
-                return Err(ContentError::Path { path: path.display().to_string() });
+impl MemberKind {
+    fn load(self, spool: &mut SpooledTempFile) -> io::Result<EntryKind> {
+        match self {
+            Self::Stored(kind) => Ok(kind),
+            Self::Spooled { offset, length } => {
+                let mut bytes = vec![0; length];
+                spool.seek(SeekFrom::Start(offset))?;
+                spool.read_exact(&mut bytes)?;
+                Ok(EntryKind::File { content: FileContent::Inline(Bytes(bytes)), same_as: None })
             }
         }
     }
-    Ok(parts.join("/"))
+}
+
+/// Returns the attributes of a member. Its owner is left out: the files belong to the node that restores them.
+fn attributes(member: &mut tar::Entry<'_, impl Read>) -> io::Result<Attributes> {
+    let header = member.header();
+    if header.entry_type().is_symlink() {
+        return Ok(Attributes { mode: 0o777, ..Attributes::default() });
+    }
+    let mode = header.mode()? & 0o7777;
+    let modified = i64::try_from(header.mtime()?).unwrap_or_default().saturating_mul(SECOND);
+    let mut extended = BTreeMap::new();
+    for record in member.pax_extensions()?.into_iter().flatten() {
+        let Ok(record) = record else {
+            tracing::warn!("attribute with a line break in an archive is left out");
+            continue;
+        };
+        if let Some(name) = record.key_bytes().strip_prefix(EXTENDED.as_bytes()) {
+            extended.insert(Bytes(name.to_vec()), Bytes(record.value_bytes().to_vec()));
+        }
+    }
+    let extended = extended.into_iter().collect();
+    Ok(Attributes { mode, modified: Some(modified), owner: None, extended })
 }

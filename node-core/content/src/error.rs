@@ -1,6 +1,9 @@
 //! Error of the content store.
 
-use std::io::{self, ErrorKind};
+use std::{
+    io::{self, ErrorKind},
+    path::Path,
+};
 
 use covey_types::{ContentId, content::ObjectId};
 
@@ -19,17 +22,27 @@ pub enum ContentError {
         /// Quota, in bytes.
         quota: u64,
     },
+    /// The volume has no room but its reserve: delete other files.
+    #[error("the disk is almost full: Covey leaves its last {} MiB free", reserve >> 20)]
+    Reserve {
+        /// Size of the reserve, in bytes.
+        reserve: u64,
+    },
     /// The tree, or a part of it, is not in this store: fetch it from a member that has it.
     #[error("the content {0} is not completely on this node")]
     Missing(ContentId),
     /// The bytes do not have the stated hash, or are no list of files.
     #[error("the object {0} is damaged")]
     Corrupt(ObjectId),
-    /// The path leaves the folder, occurs twice, or is not Unicode.
+    /// The path leaves the folder, occurs twice, or names a pipe or a device.
     #[error(
-        "the path {path:?} cannot be stored: it has to be Unicode, unique, and inside the folder"
+        "the path {path:?} cannot be stored: it has to be a file, folder or link, unique, and inside \
+         the folder"
     )]
     Path { path: String },
+    /// The tree has nothing at the path: list its files.
+    #[error("there is no file or folder {path:?}")]
+    NoFile { path: String },
     /// Invalid glob pattern.
     #[error("the pattern {pattern:?} is invalid: {reason}")]
     Pattern { pattern: String, reason: &'static str },
@@ -39,12 +52,19 @@ pub enum ContentError {
 }
 
 impl ContentError {
+    /// Adds the path of a file to an I/O error.
+    pub(crate) fn at(self, path: &Path) -> Self {
+        let Self::Io(error) = self else { return self };
+        io::Error::new(error.kind(), format!("{}: {error}", path.display())).into()
+    }
+
     /// Returns `true` if the quota or the disk has no room.
     #[must_use]
     pub fn is_full(&self) -> bool {
         let is_full = |error: &io::Error| {
             matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
         };
-        matches!(self, Self::NoSpace { .. }) || matches!(self, Self::Io(error) if is_full(error))
+        matches!(self, Self::NoSpace { .. } | Self::Reserve { .. })
+            || matches!(self, Self::Io(error) if is_full(error))
     }
 }

@@ -1,65 +1,47 @@
-//! Files on the disk: their content as chunks, and their attributes.
+//! Contents of files: cut into chunks, read from the store, and written to the disk.
 
 use std::{
-    fs::{File, Metadata},
+    fs::File,
     io::{self, Cursor, Read, Seek as _, SeekFrom, Write as _},
     path::Path,
-    slice,
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    vec,
 };
 
-use covey_types::content::ObjectId;
+use covey_types::{ContentId, content::ObjectId};
 use fastcdc::v2020::StreamCDC;
 
-use crate::{ContentError, ContentStore, EntryKind, FileOwner};
+use crate::{
+    ContentError, ContentStore, disk,
+    index::Class,
+    page::{FileContent, Page, Part, PartList},
+    path::{Bytes, TreePath},
+    tree::OnDamage,
+};
 
 /// Size of a chunk in bytes: minimum, average and maximum. Smaller chunks find more equal parts,
 /// and larger ones need fewer files and requests.
-pub(crate) const CHUNK_SIZE: (usize, usize, usize) = (16 << 10, 64 << 10, 256 << 10);
+pub(crate) const CHUNK_SIZE: (usize, usize, usize) =
+    (16 << 10, 64 << 10, ContentStore::MAX_OBJECT_LEN);
+/// Maximum size of a file that is part of its leaf, in bytes: as an object, it would take a block of the
+/// disk, a sync and a request.
+pub(crate) const MAX_INLINE: usize = 4 << 10;
+/// Block of a file system, the least size of a hole.
+const ZEROS: [u8; 4 << 10] = [0; 4 << 10];
 
-impl ContentStore {
-    /// Maximum length of a chunk in bytes.
-    pub const MAX_CHUNK_LEN: usize = CHUNK_SIZE.2;
-    /// Maximum length of a list of files in bytes: that of a terabyte, which has 16 million chunks.
-    pub const MAX_LIST_LEN: usize = 512 << 20;
+/// Part of a stored file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FileChunk {
+    /// All bytes of a small file.
+    Inline(Vec<u8>),
+    Object(ObjectId),
+}
 
-    /// Stores the content of a file.
-    pub(crate) fn put_file(&self, source: impl Read) -> Result<EntryKind, ContentError> {
-        let (min, average, max) = CHUNK_SIZE;
-        let (mut size, mut chunks) = (0, Vec::new());
-        for chunk in StreamCDC::new(source, min, average, max) {
-            let bytes = chunk.map_err(io::Error::from)?.data;
-            size += bytes.len() as u64;
-            chunks.push(self.put(&bytes)?);
-        }
-        Ok(EntryKind::File { size, chunks })
-    }
-
-    /// Writes a file with these chunks to the empty file `to`. Chunks of zeros become holes: a sparse file,
-    /// such as the disk of a virtual machine, may be larger than the disk of this node.
-    pub(crate) fn write_file(&self, chunks: &[ObjectId], mut to: File) -> io::Result<()> {
-        let mut length = 0;
-        for id in chunks {
-            let bytes = self.chunk(id)?;
-            length += bytes.len() as u64;
-            if bytes.iter().any(|byte| *byte != 0) {
-                to.write_all(&bytes)?;
-            } else {
-                to.seek(SeekFrom::Start(length))?;
-            }
-        }
-        to.set_len(length)
-    }
-
-    fn chunk(&self, id: &ObjectId) -> io::Result<Vec<u8>> {
-        let bytes = self.object(id).map_err(io::Error::other)?;
-        bytes.ok_or_else(|| io::Error::other(ContentError::Corrupt(*id)))
-    }
-
-    /// Returns a reader of a file with these chunks.
-    pub(crate) fn file<'a>(&'a self, chunks: &'a [ObjectId]) -> FileReader<'a> {
-        FileReader { store: self, chunks: chunks.iter(), chunk: Cursor::default() }
-    }
+/// Chunk at its place in a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct PlacedChunk {
+    pub(crate) offset: u64,
+    pub(crate) length: u64,
+    pub(crate) id: ObjectId,
 }
 
 /// Reader of a stored file.
@@ -67,8 +49,139 @@ impl ContentStore {
 pub(crate) struct FileReader<'a> {
     store: &'a ContentStore,
     /// Chunks that follow.
-    chunks: slice::Iter<'a, ObjectId>,
+    chunks: vec::IntoIter<PlacedChunk>,
     chunk: Cursor<Vec<u8>>,
+}
+
+impl ContentStore {
+    /// Returns the parts of the file at `path` in a tree, in their order. Needs no chunks.
+    ///
+    /// # Errors
+    ///
+    /// See [`list`](Self::list).
+    pub fn file_chunks(&self, id: ContentId, path: &Path) -> Result<Vec<FileChunk>, ContentError> {
+        let mut chunks = Vec::new();
+        self.visit(id, &TreePath::of(path)?, OnDamage::Fail, |entry| {
+            match entry.content() {
+                Some(FileContent::Inline(bytes)) => chunks.push(FileChunk::Inline(bytes.0.clone())),
+                Some(FileContent::Parts(list)) => {
+                    chunks
+                        .extend(self.chunks(list)?.iter().map(|chunk| FileChunk::Object(chunk.id)));
+                }
+                None => {}
+            }
+            Ok(())
+        })?;
+        Ok(chunks)
+    }
+
+    /// Stores the content of a file.
+    pub(crate) fn put_file(
+        &self,
+        mut source: impl Read,
+        class: Class,
+    ) -> Result<FileContent, ContentError> {
+        let mut start = Vec::with_capacity(MAX_INLINE + 1);
+        source.by_ref().take(MAX_INLINE as u64 + 1).read_to_end(&mut start)?;
+        if start.len() <= MAX_INLINE {
+            return Ok(FileContent::Inline(Bytes(start)));
+        }
+        let (min, average, max) = CHUNK_SIZE;
+        let mut parts = Vec::new();
+        for chunk in StreamCDC::new(start.as_slice().chain(source), min, average, max) {
+            let bytes = chunk.map_err(io::Error::from)?.data;
+            parts.push(Part { id: self.put(&bytes, class)?, length: bytes.len() as u64 });
+        }
+        self.put_parts(parts, class)
+    }
+
+    /// Returns the chunks of a file in their order.
+    pub(crate) fn chunks(&self, list: &PartList) -> Result<Vec<PlacedChunk>, ContentError> {
+        let mut parts = list.parts.clone();
+        for _ in 0..list.depth {
+            let mut below = Vec::new();
+            for part in parts {
+                let Some(Page::Parts(section)) = self.page(&part.id)? else {
+                    return Err(ContentError::Corrupt(part.id));
+                };
+                below.extend(section.parts);
+            }
+            parts = below;
+        }
+        let mut end = 0_u64;
+        let place = |Part { id, length }| {
+            let offset = end;
+            end = end.saturating_add(length);
+            PlacedChunk { offset, length, id }
+        };
+        Ok(parts.into_iter().map(place).collect())
+    }
+
+    /// Returns a reader of a file.
+    pub(crate) fn file(&self, content: &FileContent) -> Result<FileReader<'_>, ContentError> {
+        let (bytes, chunks) = match content {
+            FileContent::Inline(bytes) => (bytes.0.clone(), Vec::new()),
+            FileContent::Parts(list) => (Vec::new(), self.chunks(list)?),
+        };
+        Ok(FileReader { store: self, chunks: chunks.into_iter(), chunk: Cursor::new(bytes) })
+    }
+
+    /// Writes a file to `file`, which is new and has the path `path`.
+    pub(crate) fn write_file(
+        &self,
+        content: &FileContent,
+        mut file: &File,
+        path: &Path,
+    ) -> Result<(), ContentError> {
+        match content {
+            FileContent::Inline(bytes) => {
+                self.make_room_at(path, bytes.0.len() as u64)?;
+                Ok(file.write_all(&bytes.0)?)
+            }
+            FileContent::Parts(list) => {
+                self.write_chunks(&self.chunks(list)?, file, path)?;
+                Ok(file.set_len(list.size())?)
+            }
+        }
+    }
+
+    /// Writes chunks to their places in `file`, which has the path `path`. Blocks of zeros become holes: a
+    /// sparse file, such as the disk of a virtual machine, may be larger than the disk of this node.
+    pub(crate) fn write_chunks(
+        &self,
+        chunks: &[PlacedChunk],
+        mut file: &File,
+        path: &Path,
+    ) -> Result<(), ContentError> {
+        let (end, mut last) = (file.metadata()?.len(), None);
+        for chunk in chunks {
+            // A long hole repeats one chunk.
+            let bytes = match last.take() {
+                Some((id, bytes)) if id == chunk.id => bytes,
+                Some(_) | None => self.chunk(chunk)?,
+            };
+            let mut offset = chunk.offset;
+            for (run, is_zero) in runs(&bytes, offset) {
+                let length = run.len() as u64;
+                if !is_zero || offset < end && !disk::punch_hole(file, offset, length) {
+                    if offset + length > end {
+                        self.make_room_at(path, length)?;
+                    }
+                    file.seek(SeekFrom::Start(offset))?;
+                    file.write_all(run)?;
+                }
+                offset += length;
+            }
+            last = Some((chunk.id, bytes));
+        }
+        Ok(())
+    }
+
+    /// Returns the bytes of a chunk.
+    pub(crate) fn chunk(&self, chunk: &PlacedChunk) -> Result<Vec<u8>, ContentError> {
+        let bytes = self.object(&chunk.id)?.filter(|bytes| bytes.len() as u64 == chunk.length);
+        bytes.ok_or(ContentError::Corrupt(chunk.id))
+    }
 }
 
 impl Read for FileReader<'_> {
@@ -78,116 +191,26 @@ impl Read for FileReader<'_> {
             if count > 0 || buffer.is_empty() {
                 return Ok(count);
             }
-            let Some(id) = self.chunks.next() else { return Ok(0) };
-            self.chunk = Cursor::new(self.store.chunk(id)?);
+            let Some(next) = self.chunks.next() else { return Ok(0) };
+            self.chunk = Cursor::new(self.store.chunk(&next).map_err(io::Error::other)?);
         }
     }
 }
 
-/// Returns a time in nanoseconds since 1970.
-pub(crate) fn nanoseconds(time: SystemTime) -> i64 {
-    match time.duration_since(UNIX_EPOCH) {
-        Ok(since) => i64::try_from(since.as_nanos()).unwrap_or(i64::MAX),
-        Err(error) => i64::try_from(error.duration().as_nanos()).map_or(i64::MIN, |before| -before),
+/// Divides the bytes at `offset` of a file into runs of blocks. Returns each with `true` if it has only
+/// zeros.
+fn runs(bytes: &[u8], offset: u64) -> Vec<(&[u8], bool)> {
+    let into_block = usize::try_from(offset % ZEROS.len() as u64).unwrap_or_default();
+    let (first, others) = bytes.split_at((ZEROS.len() - into_block).min(bytes.len()));
+    let mut lengths: Vec<(usize, bool)> = Vec::new();
+    for block in [first].into_iter().chain(others.chunks(ZEROS.len())) {
+        let is_zero = ZEROS.starts_with(block);
+        match lengths.last_mut() {
+            Some((length, was_zero)) if *was_zero == is_zero => *length += block.len(),
+            Some(_) | None => lengths.push((block.len(), is_zero)),
+        }
     }
-}
-
-/// Returns the time that is `nanoseconds` after 1970.
-pub(crate) fn time(nanoseconds: i64) -> SystemTime {
-    let distance = Duration::from_nanos(nanoseconds.unsigned_abs());
-    if nanoseconds < 0 { UNIX_EPOCH - distance } else { UNIX_EPOCH + distance }
-}
-
-/// Returns the access rights of a file, without the special ones.
-#[cfg(unix)]
-pub(crate) fn mode(metadata: &Metadata) -> u32 {
-    use std::os::unix::fs::PermissionsExt as _;
-    metadata.permissions().mode() & 0o777
-}
-
-/// Without access rights, any file may be a program.
-#[cfg(not(unix))]
-pub(crate) fn mode(_: &Metadata) -> u32 {
-    0o755
-}
-
-/// Returns the time of the last change to a file or its attributes, in milliseconds since 1970.
-#[cfg(unix)]
-pub(crate) fn changed(metadata: &Metadata) -> Option<u64> {
-    use std::os::unix::fs::MetadataExt as _;
-    let (seconds, nanoseconds) = (metadata.ctime(), metadata.ctime_nsec());
-    u64::try_from(seconds.saturating_mul(1_000) + nanoseconds / 1_000_000).ok()
-}
-
-/// The system does not report the time.
-#[cfg(not(unix))]
-pub(crate) fn changed(_: &Metadata) -> Option<u64> {
-    None
-}
-
-/// Sets the access rights and the time of a file or folder.
-#[cfg(unix)]
-pub(crate) fn set_attributes(path: &Path, mode: u32, modified: i64) -> io::Result<()> {
-    use std::{fs::Permissions, os::unix::fs::PermissionsExt as _};
-
-    let file = File::open(path)?;
-    file.set_modified(time(modified))?;
-    file.set_permissions(Permissions::from_mode(mode & 0o777))
-}
-
-/// Sets the time of a file; the system has no access rights of this kind, and opens no folders.
-#[cfg(not(unix))]
-pub(crate) fn set_attributes(path: &Path, _: u32, modified: i64) -> io::Result<()> {
-    if path.is_dir() {
-        return Ok(());
-    }
-    File::options().write(true).open(path)?.set_modified(time(modified))
-}
-
-/// Returns the owner of a file.
-#[cfg(unix)]
-pub(crate) fn owner(metadata: &Metadata) -> Option<FileOwner> {
-    use std::os::unix::fs::MetadataExt as _;
-    Some(FileOwner { user: metadata.uid(), group: metadata.gid() })
-}
-
-/// Owners have no numbers on this system.
-#[cfg(not(unix))]
-pub(crate) fn owner(_: &Metadata) -> Option<FileOwner> {
-    None
-}
-
-/// Sets the owner of a file, folder or link, unless that needs more rights than this node has, or the
-/// system does not know the owner.
-#[cfg(unix)]
-pub(crate) fn set_owner(path: &Path, owner: Option<FileOwner>) -> io::Result<()> {
-    use io::ErrorKind::{InvalidInput, PermissionDenied};
-    let Some(FileOwner { user, group }) = owner else { return Ok(()) };
-    match std::os::unix::fs::lchown(path, Some(user), Some(group)) {
-        Err(error) if matches!(error.kind(), InvalidInput | PermissionDenied) => Ok(()),
-        changed => changed,
-    }
-}
-
-/// Files belong to this node on this system.
-#[cfg(not(unix))]
-pub(crate) fn set_owner(_: &Path, _: Option<FileOwner>) -> io::Result<()> {
-    Ok(())
-}
-
-/// Creates a symbolic link.
-#[cfg(unix)]
-pub(crate) fn link(target: &str, path: &Path) -> io::Result<()> {
-    std::os::unix::fs::symlink(target, path)
-}
-
-/// Links need a special right on this system.
-#[cfg(not(unix))]
-pub(crate) fn link(_: &str, _: &Path) -> io::Result<()> {
-    Err(io::Error::new(io::ErrorKind::Unsupported, "this system restores no symbolic links"))
-}
-
-/// Adds the path of a file to an error.
-pub(crate) fn at(path: &Path, error: &io::Error) -> io::Error {
-    io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+    let mut rest = bytes;
+    let take = |(length, is_zero)| (rest.split_off(..length).unwrap_or_default(), is_zero);
+    lengths.into_iter().map(take).collect()
 }

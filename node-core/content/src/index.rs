@@ -1,16 +1,18 @@
-//! Sizes and uses of the stored objects, and the trees that are kept.
+//! Sizes and uses of the stored objects, and counts of the references from kept trees.
+//!
+//! A page counts its references once, however many kept trees share it. To keep or release a tree thus
+//! costs as much as the tree differs from the others.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs::{self, DirEntry},
-    io,
+    fs, io,
     path::Path,
 };
 
-use covey_types::{ContentId, content::ObjectId, wire};
+use covey_types::{ContentId, content::ObjectId};
 
-/// Name of the folder with a file for each owner of trees.
-pub(crate) const OWNERS: &str = "owners";
+use crate::page::{Reference, ReferenceKind};
+
 /// Length of the names of folders with objects: the first byte of the hashes.
 pub(crate) const SHARD_LEN: usize = 2;
 
@@ -20,10 +22,28 @@ pub(crate) struct Index {
     /// `false` until the disk was read.
     pub(crate) is_loaded: bool,
     objects: BTreeMap<ObjectId, StoredObject>,
-    /// Size of all objects, in bytes.
+    /// Objects of kept trees that are not here, with the numbers of their references.
+    absent: BTreeMap<ObjectId, u32>,
+    /// Inner pages of kept trees.
+    pages: BTreeMap<ObjectId, KeptPage>,
+    /// Objects of the class [`Class::Data`] without a reference.
+    garbage: BTreeSet<ObjectId>,
+    /// Size of all objects, and of those without a reference, in bytes.
     size: u64,
+    unkept_size: u64,
     /// Kept trees by owner.
     pub(crate) owners: BTreeMap<String, Vec<ContentId>>,
+}
+
+/// Use of an object, which decides on its fate without an owner. The greatest of all uses counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Class {
+    /// Downloaded, or found at the start: stays like a cached object, since a transfer may continue.
+    Unknown,
+    /// Part of a data folder: freed at once, since data does not return to an earlier state.
+    Data,
+    /// Part of other files, such as those of jobs: stays until its room is needed.
+    Cached,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -31,8 +51,20 @@ struct StoredObject {
     size: u64,
     /// Number of the last use.
     used: u64,
-    /// `true` once the bytes were compared with the hash since the start.
+    /// Number of references from owners and from pages of kept trees.
+    references: u32,
+    class: Class,
+    /// `true` if the bytes are known to have the hash.
     is_verified: bool,
+    is_synced: bool,
+}
+
+#[derive(Debug, Default)]
+struct KeptPage {
+    /// Number of references to the object as a page: a file may have the same bytes.
+    references: u32,
+    /// Objects that the page names; `None` while it has not been readable.
+    children: Option<Box<[Reference]>>,
 }
 
 impl Index {
@@ -50,17 +82,19 @@ impl Index {
             }
             for file in fs::read_dir(shard.path())? {
                 let file = file?;
-                if let Some(id) = named(&file) {
+                let name = file.file_name();
+                if let Some(id) = name.to_str().and_then(|name| name.parse::<ObjectId>().ok()) {
                     let metadata = file.metadata()?;
                     found.push((metadata.modified()?, id, metadata.len()));
                 }
             }
         }
         found.sort_unstable();
-        let mut index = Self { is_loaded: true, owners: owners(folder)?, ..Self::default() };
+        let mut index = Self { is_loaded: true, ..Self::default() };
         for (used, (_, id, size)) in (0..).zip(found) {
-            index.insert(id, StoredObject { size, used, is_verified: false });
+            index.add(id, size, used, Class::Unknown);
         }
+        index.distrust();
         Ok(index)
     }
 
@@ -69,43 +103,99 @@ impl Index {
         self.size
     }
 
-    /// Returns the size of an object, in bytes.
-    pub(crate) fn length(&self, id: &ObjectId) -> Option<u64> {
-        self.objects.get(id).map(|object| object.size)
+    /// Returns the size of the objects that no owner keeps, in bytes.
+    pub(crate) fn unkept_size(&self) -> u64 {
+        self.unkept_size
+    }
+
+    /// Returns `true` if an object is here.
+    pub(crate) fn has(&self, id: &ObjectId) -> bool {
+        self.objects.contains_key(id)
+    }
+
+    /// Returns `true` if a kept tree lacks this object.
+    pub(crate) fn lacks(&self, id: &ObjectId) -> bool {
+        self.absent.contains_key(id)
+    }
+
+    /// Returns the objects that kept trees lack.
+    pub(crate) fn absent(&self) -> Vec<ObjectId> {
+        self.absent.keys().copied().collect()
+    }
+
+    /// Returns the objects of kept trees that are here.
+    pub(crate) fn kept(&self) -> Vec<ObjectId> {
+        let kept = self.objects.iter().filter(|(_, object)| object.references > 0);
+        kept.map(|(id, _)| *id).collect()
     }
 
     /// Adds an object that was written.
-    pub(crate) fn add(&mut self, id: ObjectId, size: u64, used: u64) {
-        self.insert(id, StoredObject { size, used, is_verified: true });
+    pub(crate) fn add(&mut self, id: ObjectId, size: u64, used: u64, class: Class) {
+        self.remove(&id);
+        let references = self.absent.remove(&id).unwrap_or(0);
+        let (is_verified, is_synced) = (true, false);
+        self.insert(id, StoredObject { size, used, references, class, is_verified, is_synced });
+    }
+
+    /// Removes an object that was deleted, or cannot be read.
+    pub(crate) fn remove(&mut self, id: &ObjectId) {
+        let Some(object) = self.objects.remove(id) else { return };
+        self.size -= object.size;
+        if object.references > 0 {
+            self.absent.insert(*id, object.references);
+        } else {
+            self.unkept_size -= object.size;
+            self.garbage.remove(id);
+        }
     }
 
     fn insert(&mut self, id: ObjectId, object: StoredObject) {
         self.size += object.size;
-        if let Some(replaced) = self.objects.insert(id, object) {
-            self.size -= replaced.size;
+        if object.references == 0 {
+            self.unkept_size += object.size;
         }
+        if object.is_garbage() {
+            self.garbage.insert(id);
+        }
+        self.objects.insert(id, object);
     }
 
-    /// Removes an object that was deleted.
-    pub(crate) fn remove(&mut self, id: &ObjectId) {
-        if let Some(removed) = self.objects.remove(id) {
-            self.size -= removed.size;
+    /// Changes an object, and returns it; `None` if it is not here.
+    fn change(
+        &mut self,
+        id: &ObjectId,
+        change: impl FnOnce(&mut StoredObject),
+    ) -> Option<StoredObject> {
+        let object = self.objects.get_mut(id)?;
+        let before = *object;
+        change(object);
+        let unkept = |object: &StoredObject| if object.references == 0 { object.size } else { 0 };
+        self.unkept_size = self.unkept_size + unkept(object) - unkept(&before);
+        if object.is_garbage() && !before.is_garbage() {
+            self.garbage.insert(*id);
+        } else if before.is_garbage() && !object.is_garbage() {
+            self.garbage.remove(id);
         }
+        Some(*object)
     }
 
     /// Records the use of an object. Returns `None` if it is not here, else `true` if it is
     /// verified.
-    pub(crate) fn touch(&mut self, id: &ObjectId, used: u64) -> Option<bool> {
-        let object = self.objects.get_mut(id)?;
-        object.used = used;
-        Some(object.is_verified)
+    pub(crate) fn touch(&mut self, id: &ObjectId, used: u64, class: Class) -> Option<bool> {
+        let touch = |object: &mut StoredObject| {
+            (object.used, object.class) = (object.used.max(used), object.class.max(class));
+        };
+        self.change(id, touch).map(|object| object.is_verified)
     }
 
     /// Records that the bytes of an object have its hash.
     pub(crate) fn mark_verified(&mut self, id: &ObjectId) {
-        if let Some(object) = self.objects.get_mut(id) {
-            object.is_verified = true;
-        }
+        self.change(id, |object| object.is_verified = true);
+    }
+
+    /// Records that an object survives a power failure.
+    pub(crate) fn mark_synced(&mut self, id: &ObjectId) {
+        self.change(id, |object| object.is_synced = true);
     }
 
     /// Records that the disk damages objects: each is compared with its hash again.
@@ -113,40 +203,134 @@ impl Index {
         self.objects.values_mut().for_each(|object| object.is_verified = false);
     }
 
-    /// Returns the objects outside `kept` without a use since `before`, each with its size, the
-    /// least recently used first.
-    pub(crate) fn evictable(&self, kept: &BTreeSet<ObjectId>, before: u64) -> Vec<(ObjectId, u64)> {
-        let objects = self.objects.iter();
-        let mut found: Vec<_> = objects
-            .filter(|(id, object)| object.used < before && !kept.contains(*id))
-            .map(|(id, object)| (object.used, *id, object.size))
-            .collect();
-        found.sort_unstable();
-        found.into_iter().map(|(_, id, size)| (id, size)).collect()
+    /// Counts a reference to each of `open`, and the references of the pages that thereby become kept;
+    /// `read` returns those, or `None` for an unreadable page. Returns the newly kept objects that are not
+    /// synced.
+    pub(crate) fn retain(
+        &mut self,
+        mut open: Vec<Reference>,
+        class: Class,
+        read: impl Fn(&ObjectId) -> Option<Vec<Reference>>,
+    ) -> Vec<ObjectId> {
+        let mut unsynced = Vec::new();
+        while let Some(Reference { id, kind }) = open.pop() {
+            let count = |object: &mut StoredObject| {
+                (object.references, object.class) =
+                    (object.references + 1, object.class.max(class));
+            };
+            match self.change(&id, count) {
+                Some(object) if object.references == 1 && !object.is_synced => unsynced.push(id),
+                Some(_) => {}
+                None => *self.absent.entry(id).or_default() += 1,
+            }
+            if kind == ReferenceKind::Inner {
+                self.pages.entry(id).or_default().references += 1;
+                open.extend(self.expand(&id, &read));
+            }
+        }
+        unsynced
     }
-}
 
-/// Returns the object that a file contains by its name.
-fn named(file: &DirEntry) -> Option<ObjectId> {
-    file.file_name().to_str()?.parse().ok()
-}
+    /// Reads a kept page unless its references are counted. Returns them, for the caller to count.
+    pub(crate) fn expand(
+        &mut self,
+        id: &ObjectId,
+        read: impl Fn(&ObjectId) -> Option<Vec<Reference>>,
+    ) -> Vec<Reference> {
+        let is_here = self.has(id);
+        let page = self.pages.get_mut(id).filter(|page| is_here && page.children.is_none());
+        let Some(page) = page else { return Vec::new() };
+        let Some(children) = read(id) else {
+            self.remove(id);
+            return Vec::new();
+        };
+        page.children = Some(children.as_slice().into());
+        children
+    }
 
-/// Reads the owners of kept trees.
-fn owners(folder: &Path) -> io::Result<BTreeMap<String, Vec<ContentId>>> {
-    let files = match fs::read_dir(folder.join(OWNERS)) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(BTreeMap::new()),
-        files => files?,
-    };
-    let mut owners = BTreeMap::new();
-    for file in files {
-        let path = file?.path();
-        match wire::decode::<(String, Vec<ContentId>)>(&fs::read(&path)?) {
-            Ok((owner, trees)) => drop(owners.insert(owner, trees)),
-            Err(error) => {
-                let path = path.display();
-                tracing::warn!(%path, %error, "list of kept content is damaged, and ignored");
+    /// Takes back the reference to each of `trees`. The use of a page counts for all objects below it:
+    /// operations do not descend into kept pages.
+    pub(crate) fn release(&mut self, trees: &[ContentId]) {
+        let mut open: Vec<_> = trees.iter().map(|id| (Reference::root(*id), 0)).collect();
+        while let Some((Reference { id, kind }, used)) = open.pop() {
+            let count = |object: &mut StoredObject| {
+                (object.references, object.used) = (object.references - 1, object.used.max(used));
+            };
+            let used = self.change(&id, count).map_or(used, |object| object.used);
+            if let Some(references) = self.absent.get_mut(&id) {
+                *references -= 1;
+                if *references == 0 {
+                    self.absent.remove(&id);
+                }
+            }
+            let page = self.pages.get_mut(&id).filter(|_| kind == ReferenceKind::Inner);
+            let Some(page) = page else { continue };
+            page.references -= 1;
+            if page.references == 0 {
+                let children = self.pages.remove(&id).and_then(|page| page.children);
+                open.extend(children.iter().flatten().map(|child| (*child, used)));
             }
         }
     }
-    Ok(owners)
+
+    /// Returns those references of a kept page below which an object may be missing; `None` for other
+    /// pages.
+    pub(crate) fn unchecked_references(&self, id: &ObjectId) -> Option<Vec<Reference>> {
+        let children = self.pages.get(id)?.children.as_ref()?;
+        Some(if self.absent.is_empty() { Vec::new() } else { children.to_vec() })
+    }
+
+    /// Returns those of the kept `trees` that lack an object.
+    pub(crate) fn damaged(&self, trees: &[ContentId]) -> Vec<ContentId> {
+        if self.absent.is_empty() {
+            return Vec::new();
+        }
+        let mut parents = BTreeMap::<ObjectId, Vec<ObjectId>>::new();
+        for (id, page) in &self.pages {
+            let matters =
+                |child: &&Reference| child.kind == ReferenceKind::Inner || self.lacks(&child.id);
+            for child in page.children.iter().flatten().filter(matters) {
+                parents.entry(child.id).or_default().push(*id);
+            }
+        }
+        let (mut open, mut damaged) = (self.absent(), BTreeSet::new());
+        while let Some(id) = open.pop() {
+            damaged.insert(id);
+            open.extend(parents.remove(&id).unwrap_or_default());
+        }
+        trees.iter().copied().filter(|id| damaged.contains(&ObjectId::from(*id))).collect()
+    }
+
+    /// Returns the objects of data folders that are not kept.
+    pub(crate) fn garbage(&self) -> Vec<ObjectId> {
+        self.garbage.iter().copied().collect()
+    }
+
+    /// Returns the size of an object that is not kept, and has had no use since `before`.
+    pub(crate) fn unused_size(&self, id: &ObjectId, before: u64) -> Option<u64> {
+        self.objects.get(id).filter(|object| object.is_unused(before)).map(|object| object.size)
+    }
+
+    /// Returns the objects that are not kept, and have had no use since `before`: garbage first, then the
+    /// least recently used.
+    pub(crate) fn evictable(&self, before: u64) -> Vec<ObjectId> {
+        if self.unkept_size == 0 {
+            return Vec::new();
+        }
+        let unused = self.objects.iter().filter(|(_, object)| object.is_unused(before));
+        let mut found: Vec<_> =
+            unused.map(|(id, object)| (!object.is_garbage(), object.used, *id)).collect();
+        found.sort_unstable();
+        found.into_iter().map(|(_, _, id)| id).collect()
+    }
+}
+
+impl StoredObject {
+    fn is_garbage(&self) -> bool {
+        self.references == 0 && self.class == Class::Data
+    }
+
+    fn is_unused(&self, before: u64) -> bool {
+        self.references == 0 && self.used < before
+    }
 }

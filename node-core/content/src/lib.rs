@@ -1,9 +1,9 @@
 //! Content store of a node: folders and files as chunks, each stored once under its hash.
 //!
 //! A file is cut into chunks at places that its bytes determine (`FastCDC`), so that versions of a
-//! file share most chunks. A [`FileTree`] lists the files of a folder with their chunks. Its
-//! encoding is an object like a chunk, and the hash of the encoding identifies the folder as a
-//! whole.
+//! file share most chunks. The sorted list of a folder's files is cut into pages in the same manner,
+//! and so is the list of these pages, up to a root (a Merkle tree). Pages are objects like chunks,
+//! and the hash of the root identifies the folder as a whole.
 //!
 //! # Invariants
 //!
@@ -13,26 +13,42 @@
 //! - **O3 Kept.** Eviction deletes no object of a tree with an owner, and none that an operation in
 //!   progress has used.
 //! - **O4 Inside.** Restoring a tree writes no file outside of its folder, and follows no link.
+//! - **O5 Durable.** A tree gets an owner only after all of its objects are synced.
 //!
-//! Objects are not synced: a power failure may damage the newest, which O1 covers.
+//! Other objects are not synced: a power failure may damage the newest, which O1 covers.
 //!
 //! # Not here
 //!
-//! Transfers between members: `covey_node`.
+//! Transfers between members, and the schedule of verification and repair: `covey_node`.
 
 mod archive;
+mod builder;
+mod disk;
 mod error;
 mod file;
 mod index;
+mod listing;
+mod owners;
+mod page;
+mod path;
+mod record;
 mod restore;
 mod scan;
+mod space;
 mod store;
 #[cfg(test)]
 mod tests;
 mod tree;
+mod update;
+mod verify;
 mod version;
+mod walk;
 
 pub use covey_types::content::ObjectId;
 pub use error::ContentError;
+pub use file::FileChunk;
+pub use listing::{FileChange, FileInfo, FileKind};
+pub use scan::Capture;
 pub use store::{ContentStore, EvictionGuard};
-pub use tree::{EntryKind, FileOwner, FileTree, TreeEntry};
+pub use tree::{LeftOut, StoredFolder};
+pub use verify::DamagedTree;

@@ -1,7 +1,8 @@
 //! Writes stored files into a folder.
 
 use std::{
-    fs::{self, OpenOptions},
+    collections::BTreeMap,
+    fs::{self, File},
     io::{self, ErrorKind},
     path::Path,
 };
@@ -9,11 +10,25 @@ use std::{
 use covey_os::folder;
 use covey_types::ContentId;
 
-use crate::{ContentError, ContentStore, EntryKind, TreeEntry, file};
+use crate::{
+    ContentError, ContentStore, LeftOut,
+    disk::{self, StatKind},
+    page::{Attributes, Entry, EntryKind, FileContent},
+    path::TreePath,
+    tree::OnDamage,
+};
+
+/// Entry that was written.
+#[derive(Debug)]
+struct Written {
+    kind: StatKind,
+    mode: u32,
+    modified: Option<i64>,
+}
 
 impl ContentStore {
-    /// Writes the files of a tree into `folder`, which may contain others. After an error, the files
-    /// that were written are deleted. Only a node that runs as `root` gives files to other owners.
+    /// Writes the files of a tree into `folder`, which may contain others; nothing is synced. After an error,
+    /// the files that were written are deleted. Only a node that runs as `root` gives files to other owners.
     ///
     /// # Errors
     ///
@@ -21,53 +36,94 @@ impl ContentStore {
     /// errors, also if a file or link exists.
     pub fn restore(&self, id: ContentId, folder: &Path) -> Result<(), ContentError> {
         let _guard = self.guard();
-        let tree = self.complete(id)?;
-        folder::create_private(folder)?;
-        for (written, entry) in tree.entries.iter().enumerate() {
-            // The tree has no path through a link (O4).
-            let path = folder.join(&entry.path);
-            if let Err(error) = self.restore_entry(entry, &path) {
-                for entry in tree.entries.iter().take(written).rev() {
-                    remove(entry, &folder.join(&entry.path));
-                }
-                // The cause may be a damaged object, which is missing now.
-                drop(self.complete(id)?);
-                return Err(file::at(&path, &error).into());
-            }
-        }
-        // From the innermost outwards: a folder may forbid changes to its files.
-        let folders = tree.entries.iter().filter(|entry| entry.kind == EntryKind::Folder);
-        for entry in folders.rev() {
-            file::set_attributes(&folder.join(&entry.path), entry.mode, entry.modified)?;
-        }
-        Ok(file::set_owner(folder, tree.owner)?)
+        let root = self.complete(id)?;
+        self.write_tree(id, folder, OnDamage::Fail).map_err(|error| self.explain(id, error))?;
+        root.folder.map_or(Ok(()), |attributes| Ok(set_attributes(folder, &attributes)?))
     }
 
-    fn restore_entry(&self, entry: &TreeEntry, path: &Path) -> io::Result<()> {
-        match &entry.kind {
-            EntryKind::Folder => make_folder(path)?,
-            EntryKind::Link { target } => file::link(target, path)?,
-            EntryKind::File { chunks, .. } => {
-                let file = OpenOptions::new().write(true).create_new(true).open(path)?;
-                let written = self
-                    .write_file(chunks, file)
-                    .and_then(|()| file::set_attributes(path, entry.mode, entry.modified));
-                if written.is_err() {
-                    remove(entry, path);
-                }
-                written?;
+    /// Writes every intact file of a tree into `folder`, as [`restore`](Self::restore) does. Returns the
+    /// others.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::Missing`] if the root is not here. I/O errors, also if a file or link exists.
+    pub fn salvage(&self, id: ContentId, folder: &Path) -> Result<Vec<LeftOut>, ContentError> {
+        let _guard = self.guard();
+        self.write_tree(id, folder, OnDamage::LeaveOut)
+    }
+
+    /// Creates a file. After an error there is none, unless it has existed.
+    pub(crate) fn create_file(
+        &self,
+        content: &FileContent,
+        path: &Path,
+    ) -> Result<(), ContentError> {
+        let file = File::create_new(path)?;
+        self.write_file(content, &file, path).inspect_err(|_| drop(fs::remove_file(path)))
+    }
+
+    fn write_tree(
+        &self,
+        id: ContentId,
+        folder: &Path,
+        on_damage: OnDamage,
+    ) -> Result<Vec<LeftOut>, ContentError> {
+        folder::create_private(folder)?;
+        let mut written = BTreeMap::new();
+        let left_out = self.visit(id, &TreePath::default(), on_damage, |entry| {
+            // The tree has no path through a link (O4).
+            let path = folder.join(entry.path.to_path());
+            self.write_entry(&entry, folder, &mut written).map_err(|error| error.at(&path))
+        });
+        // From the innermost outwards: a folder may forbid changes to its files.
+        for (path, Written { kind, mode, modified }) in written.into_iter().rev() {
+            let path = || folder.join(path.to_path());
+            match (&left_out, kind == StatKind::Folder) {
+                (Ok(_), true) => disk::set_mode_and_time(&path(), mode, modified)?,
+                (Ok(_), false) => {}
+                (Err(_), true) => drop(fs::remove_dir(path())),
+                (Err(_), false) => drop(fs::remove_file(path())),
             }
         }
-        file::set_owner(path, entry.owner)
+        left_out
+    }
+
+    fn write_entry(
+        &self,
+        entry: &Entry,
+        folder: &Path,
+        written: &mut BTreeMap<TreePath, Written>,
+    ) -> Result<(), ContentError> {
+        let path = folder.join(entry.path.to_path());
+        let is_file = |first| written.get(first).is_some_and(|first| first.kind == StatKind::File);
+        let kind = match &entry.kind {
+            EntryKind::Folder => make_folder(&path).map(|()| StatKind::Folder)?,
+            EntryKind::Link { target } => disk::link(target, &path).map(|()| StatKind::Link)?,
+            EntryKind::File { same_as: Some(first), .. } if is_file(first) => {
+                fs::hard_link(folder.join(first.to_path()), &path).map(|()| StatKind::File)?
+            }
+            EntryKind::File { content, .. } => {
+                self.create_file(content, &path).map(|()| StatKind::File)?
+            }
+        };
+        let Attributes { mode, modified, .. } = entry.attributes;
+        written.insert(entry.path.clone(), Written { kind, mode, modified });
+        disk::set_owner_and_extended(&path, &entry.attributes)?;
+        match kind {
+            StatKind::File => disk::set_mode_and_time(&path, mode, modified)?,
+            StatKind::Folder if mode & 0o700 != 0o700 => {
+                disk::set_mode_and_time(&path, 0o700, None)?;
+            }
+            StatKind::Folder | StatKind::Link | StatKind::Special => {}
+        }
+        Ok(())
     }
 }
 
-/// Deletes a file, a link or an empty folder after a failed restoration.
-fn remove(entry: &TreeEntry, path: &Path) {
-    drop(match entry.kind {
-        EntryKind::Folder => fs::remove_dir(path),
-        EntryKind::Link { .. } | EntryKind::File { .. } => fs::remove_file(path),
-    });
+/// Sets all attributes of a file or folder.
+pub(crate) fn set_attributes(path: &Path, attributes: &Attributes) -> io::Result<()> {
+    disk::set_owner_and_extended(path, attributes)?;
+    disk::set_mode_and_time(path, attributes.mode, attributes.modified)
 }
 
 fn make_folder(path: &Path) -> io::Result<()> {

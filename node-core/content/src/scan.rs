@@ -2,70 +2,95 @@
 
 use std::{
     collections::BTreeMap,
-    fs::{self, File, Metadata},
-    io::{self, ErrorKind},
+    fs::{self, File},
+    io::{self, ErrorKind, Read as _},
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use covey_os::clock;
-use covey_types::{ContentId, Name, Wall, wire};
-use glob::{MatchOptions, Pattern};
-use walkdir::{DirEntry, WalkDir};
+use covey_types::{ContentId, Name, Wall};
 
-use crate::{ContentError, ContentStore, EntryKind, FileTree, TreeEntry, file};
+use crate::{
+    ContentError, ContentStore, EvictionGuard, StoredFolder,
+    builder::TreeBuilder,
+    disk::{self, FileId, Stat, StatKind},
+    index::Class,
+    page::{Attributes, Entry, EntryKind, FileContent},
+    path::{Bytes, TreePath},
+    record::{FolderRecord, RecordReader},
+    version::LARGE,
+    walk::{self, Found},
+};
 
-/// Scan of a folder in this run of the node.
+/// Maximum number of changed files that a capture holds: each takes a descriptor, or up to a chunk of memory.
+const MAX_HELD: usize = 128;
+
+/// State of a data folder at one instant, which later writes do not change.
+#[derive(Debug)]
+pub struct Capture {
+    state: CaptureState,
+    _guard: EvictionGuard,
+}
+
+#[derive(Debug)]
+enum CaptureState {
+    Stored(StoredFolder),
+    /// Scan that holds clones of the changed files.
+    Held(Box<Scan>),
+}
+
+/// Files that were listed, and are yet to be read.
 #[derive(Debug)]
 pub(crate) struct Scan {
+    store: ContentStore,
     folder: PathBuf,
-    tree: ContentId,
-    started: Wall,
+    identity: Option<FileId>,
+    /// Agent, and attributes of its data folder.
+    data: Option<(Name, Attributes)>,
+    found: Vec<Found>,
+    earlier: Arc<FolderRecord>,
+    /// Time before the files were listed.
+    pub(crate) started: Wall,
+    /// Changed files, if the folder itself is not read any more.
+    held: Option<BTreeMap<TreePath, OpenEntry>>,
 }
 
-/// Files as an earlier scan found them.
-struct Base {
-    started: Wall,
-    entries: BTreeMap<String, TreeEntry>,
+/// File, folder or link that is open for reading.
+#[derive(Debug)]
+struct OpenEntry {
+    extended: Vec<(Bytes, Bytes)>,
+    source: Source,
 }
 
-/// Remembered scans: more than a node has folders that are stored repeatedly. Files of a forgotten
-/// scan are read again.
-const SCANS: usize = 1_024;
-/// Inaccuracy of the times of files, in milliseconds: two seconds on the coarsest file systems.
-const TIME_STEP: u64 = 2_000;
-/// Minimum number of chunks of a changed file that is compared with its earlier version by several threads:
-/// smaller files are read within some milliseconds.
-const LARGE: usize = 64;
-/// In patterns, `*` stays within a folder, and `**` does not.
-const MATCHING: MatchOptions = MatchOptions {
-    case_sensitive: true,
-    require_literal_separator: true,
-    require_literal_leading_dot: false,
-};
+#[derive(Debug)]
+enum Source {
+    Folder,
+    Link(Bytes),
+    File(File),
+    Bytes(Vec<u8>),
+}
 
 impl ContentStore {
     /// Stores a folder or a file, and returns its id. Files that vanish meanwhile are left out, and
-    /// so are sockets, pipes and devices.
-    ///
-    /// `exclude` has glob patterns of paths relative to the folder, such as `cache/**`. `base` is
-    /// the tree of an earlier call for the same folder: a file is read again only if its size,
-    /// access rights or times have changed since. Writes to mapped memory change the times only
-    /// after the system has written the memory back.
+    /// so are sockets, pipes and devices. The files belong to the node that restores them.
     ///
     /// # Errors
     ///
     /// See [`ContentError`].
-    pub fn put_tree(
-        &self,
-        path: &Path,
-        exclude: &[String],
-        base: Option<ContentId>,
-    ) -> Result<ContentId, ContentError> {
-        self.scan((path, None), exclude, base, clock::wall())
+    pub fn put_tree(&self, path: &Path) -> Result<ContentId, ContentError> {
+        let _guard = self.guard();
+        Ok(Scan::new(self, path, None, &[], None)?.finish()?.content)
     }
 
     /// Stores the data folder of an agent as [`put_tree`](Self::put_tree) stores other folders. The tree
-    /// names the agent, and the owners of the files.
+    /// names the agent, and the owners of the files. It is freed unless it is [kept](Self::keep) under a
+    /// [guard](Self::guard) from before this call.
+    ///
+    /// `exclude` has glob patterns of paths relative to the folder, such as `cache/**`. Without `last`, all
+    /// files are read. With a tree that the folder has equalled, a file is read only if its size, access
+    /// rights or times have changed since this store last read or wrote the folder. Writes to mapped memory
+    /// change the times only after the system has written the memory back.
     ///
     /// # Errors
     ///
@@ -73,11 +98,35 @@ impl ContentStore {
     pub fn put_data(
         &self,
         agent: &Name,
-        path: &Path,
+        folder: &Path,
         exclude: &[String],
-        base: Option<ContentId>,
-    ) -> Result<ContentId, ContentError> {
-        self.scan((path, Some(agent)), exclude, base, clock::wall())
+        last: Option<ContentId>,
+    ) -> Result<StoredFolder, ContentError> {
+        let _guard = self.guard();
+        Scan::new(self, folder, Some(agent), exclude, last)?.finish()
+    }
+
+    /// Does the part of [`put_data`](Self::put_data) for which a program has to stand still. Where the file
+    /// system has reflinks, large files are cloned, and [`Capture::store`] reads the clones.
+    ///
+    /// # Errors
+    ///
+    /// See [`ContentError`].
+    pub fn capture_data(
+        &self,
+        agent: &Name,
+        folder: &Path,
+        exclude: &[String],
+        last: Option<ContentId>,
+    ) -> Result<Capture, ContentError> {
+        let _guard = self.guard();
+        let mut scan = Scan::new(self, folder, Some(agent), exclude, last)?;
+        scan.held = scan.hold_changes()?;
+        let state = match scan.held {
+            Some(_) => CaptureState::Held(Box::new(scan)),
+            None => CaptureState::Stored(scan.finish()?),
+        };
+        Ok(Capture { state, _guard })
     }
 
     /// Stores bytes as a tree with one file.
@@ -87,151 +136,235 @@ impl ContentStore {
     /// See [`ContentError`].
     pub fn put_bytes(&self, name: &str, bytes: &[u8]) -> Result<ContentId, ContentError> {
         let _guard = self.guard();
-        let kind = self.put_file(bytes)?;
-        let (path, mode) = (name.to_owned(), 0o644);
-        let entries = vec![TreeEntry { path, mode, modified: 0, kind, owner: None }];
-        self.put_entries(FileTree { entries, ..FileTree::default() })
+        let kind = EntryKind::File { content: self.put_file(bytes, Class::Cached)?, same_as: None };
+        let attributes = Attributes { mode: 0o644, modified: Some(0), ..Attributes::default() };
+        let mut tree = TreeBuilder::new(self, Class::Cached);
+        tree.push(Entry { path: TreePath::default().join(name.as_ref()), attributes, kind }, None)?;
+        Ok(tree.finish(None, None)?.0.content)
+    }
+}
+
+impl Capture {
+    /// Returns `true` if [`store`](Self::store) has clones to read.
+    #[must_use]
+    pub fn has_clones(&self) -> bool {
+        matches!(self.state, CaptureState::Held(_))
     }
 
-    /// Stores a folder or a file, or the data folder of `agent`; `started` is the current time.
-    pub(crate) fn scan(
-        &self,
-        (path, agent): (&Path, Option<&Name>),
+    /// Stores the files as they were.
+    ///
+    /// # Errors
+    ///
+    /// See [`ContentError`].
+    pub fn store(self) -> Result<StoredFolder, ContentError> {
+        match self.state {
+            CaptureState::Stored(stored) => Ok(stored),
+            CaptureState::Held(scan) => scan.finish(),
+        }
+    }
+}
+
+impl Scan {
+    /// Lists a folder or a file, or the data folder of `agent`.
+    pub(crate) fn new(
+        store: &ContentStore,
+        path: &Path,
+        agent: Option<&Name>,
         exclude: &[String],
-        base: Option<ContentId>,
-        started: Wall,
-    ) -> Result<ContentId, ContentError> {
-        let _guard = self.guard();
-        let exclude = patterns(exclude)?;
-        let base = base.map(|tree| self.base(path, tree)).transpose()?.flatten();
-        let metadata = fs::metadata(path).map_err(|error| file::at(path, &error))?;
-        let mut entries = Vec::new();
-        if metadata.is_dir() {
-            let is_included = |found: &DirEntry| {
-                let path = found.path().strip_prefix(path).unwrap_or(found.path());
-                !exclude.iter().any(|pattern| pattern.matches_path_with(path, MATCHING))
-            };
-            let found = WalkDir::new(path).min_depth(1).into_iter().filter_entry(is_included);
-            for found in found {
-                match self.found(path, found, base.as_ref()) {
-                    Err(ContentError::Io(error)) if error.kind() == ErrorKind::NotFound => {}
-                    entry => entries.extend(entry?),
-                }
-            }
+        last: Option<ContentId>,
+    ) -> Result<Self, ContentError> {
+        let (started, at) = (clock::wall(), |error: io::Error| ContentError::from(error).at(path));
+        let mut folder = fs::canonicalize(path).map_err(at)?;
+        let stat = Stat::at(&folder).map_err(at)?;
+        let attributes = Attributes {
+            modified: None,
+            ..attributes(&stat, disk::extended(&folder).map_err(at)?, true)
+        };
+        let mut found = if stat.kind == StatKind::Folder {
+            walk::walk(&folder, exclude)?
         } else {
-            let name = text(path.file_name().unwrap_or_default().as_ref())?;
-            entries.extend(self.entry((path, &metadata), name, base.as_ref())?);
-        }
-        let mut owner = file::owner(&metadata);
-        if agent.is_none() {
-            // Other files belong to the node that restores them.
-            owner = None;
-            entries.iter_mut().for_each(|entry| entry.owner = None);
-        }
-        let tree = self.put_entries(FileTree { entries, agent: agent.cloned(), owner })?;
-        let mut scans = self.scans();
-        scans.truncate(SCANS - 1);
-        scans.push_front(Scan { folder: path.to_owned(), tree, started });
-        Ok(tree)
+            let name = TreePath::default().join(folder.file_name().unwrap_or_default());
+            folder.pop();
+            vec![Found::new(name, stat, None)]
+        };
+        found.retain(|file| file.stat.kind != StatKind::Special);
+        let identity = Stat::at(&folder).map_err(at)?.id();
+        let earlier = match (last, store.record(identity)) {
+            (Some(_), Some(record)) => record,
+            (Some(last), None) => Arc::new(store.record_of_tree(last)?),
+            (None, _) => Arc::default(),
+        };
+        let data = agent.map(|agent| (agent.clone(), attributes));
+        Ok(Self {
+            store: store.clone(),
+            folder,
+            identity,
+            data,
+            found,
+            earlier,
+            started,
+            held: None,
+        })
     }
 
-    /// Stores a list of files.
-    pub(crate) fn put_entries(&self, mut tree: FileTree) -> Result<ContentId, ContentError> {
-        tree.entries.sort_by(|one, other| one.path.cmp(&other.path));
-        tree.check()?;
-        let list = wire::encode(&tree);
-        if list.len() > Self::MAX_LIST_LEN {
-            let text = "it has too many files: divide the folder, or exclude some files";
-            return Err(io::Error::new(ErrorKind::FileTooLarge, text).into());
-        }
-        Ok(ContentId(self.put(&list)?.0))
-    }
-
-    /// Returns the files that an earlier scan of the folder found; `None` if the scan is forgotten.
-    fn base(&self, folder: &Path, tree: ContentId) -> Result<Option<Base>, ContentError> {
-        let is_base = |scan: &&Scan| scan.tree == tree && scan.folder == folder;
-        let started = self.scans().iter().find(is_base).map(|scan| scan.started);
-        let Some((started, tree)) = started.zip(self.tree(tree)?) else { return Ok(None) };
-        let entries = tree.entries.into_iter().map(|entry| (entry.path.clone(), entry)).collect();
-        Ok(Some(Base { started, entries }))
-    }
-
-    fn found(
-        &self,
-        folder: &Path,
-        found: walkdir::Result<DirEntry>,
-        base: Option<&Base>,
-    ) -> Result<Option<TreeEntry>, ContentError> {
-        let found = found.map_err(io::Error::from)?;
-        let metadata = found.metadata().map_err(io::Error::from)?;
-        let path = text(found.path().strip_prefix(folder).unwrap_or(found.path()))?;
-        self.entry((found.path(), &metadata), path, base)
-    }
-
-    /// Stores a file, and returns its entry with the path `name`; `None` for what has no content.
-    fn entry(
-        &self,
-        (path, metadata): (&Path, &Metadata),
-        name: String,
-        base: Option<&Base>,
-    ) -> Result<Option<TreeEntry>, ContentError> {
-        let (at, owner) = (|error: io::Error| file::at(path, &error), file::owner(metadata));
-        if metadata.is_symlink() {
-            let kind = EntryKind::Link { target: text(&fs::read_link(path).map_err(at)?)? };
-            return Ok(Some(TreeEntry { path: name, mode: 0o777, modified: 0, kind, owner }));
-        }
-        let (mode, modified) = (file::mode(metadata), file::nanoseconds(metadata.modified()?));
-        let mut entry = TreeEntry { path: name, mode, modified, kind: EntryKind::Folder, owner };
-        if metadata.is_file() {
-            let earlier = base.and_then(|base| base.entries.get(&entry.path));
-            let earlier = earlier.map(|earlier| earlier.kind.chunks()).unwrap_or_default();
-            entry.kind = match self.unchanged(&entry, metadata, base)? {
-                Some(kind) => kind,
-                None if earlier.len() >= LARGE => self.put_version(path, earlier)?,
-                None => self.put_file(File::open(path).map_err(at)?)?,
+    /// Reads the changed files, and stores the tree.
+    pub(crate) fn finish(mut self) -> Result<StoredFolder, ContentError> {
+        let (store, earlier) = (self.store.clone(), Arc::clone(&self.earlier));
+        let (found, class) = (std::mem::take(&mut self.found), self.class());
+        let mut tree = TreeBuilder::new(&store, class);
+        let (mut reader, mut linked) = (RecordReader::new(&store, &earlier), BTreeMap::new());
+        let mut rest = found.as_slice();
+        while let [file, others @ ..] = rest {
+            if tree.is_between_leaves()
+                && let Some(leaf) = earlier.unchanged_leaf(rest)
+                && (leaf.is_closed || leaf.stamps.len() == rest.len())
+                && store.has_all(vec![leaf.child.reference()], class)?
+            {
+                rest = rest.get(leaf.stamps.len()..).unwrap_or_default();
+                tree.push_leaf(leaf.clone());
+                continue;
+            }
+            rest = others;
+            let before = reader.entry(file)?;
+            let is_current = before.as_ref().is_some_and(|before| before.is_current);
+            let entry = match before.map(|before| before.entry) {
+                Some(entry) if is_current && store.has_all(entry.references(), class)? => {
+                    Some(entry)
+                }
+                before => self.read(file, before.as_ref(), &mut linked)?,
             };
+            let stamp = file.stamp.filter(|_| is_current || file.is_older_than(self.started));
+            entry.map_or(Ok(()), |entry| tree.push(entry, stamp))?;
         }
-        Ok(Some(entry).filter(|_| metadata.is_file() || metadata.is_dir()))
+        // All files seem to vanish from a folder that is renamed.
+        if self.held.is_none() && Stat::at(&self.folder)?.id() != self.identity {
+            return Err(ContentError::from(io::Error::from(ErrorKind::NotFound)).at(&self.folder));
+        }
+        let (agent, attributes) = self.data.unzip();
+        let (stored, leaves) = tree.finish(agent, attributes)?;
+        if class == Class::Data {
+            store.remember(FolderRecord { folder: self.identity, is_written: false, leaves });
+        }
+        Ok(stored)
     }
 
-    /// Returns the content of a file that has not changed since the scan `base`.
-    fn unchanged(
-        &self,
-        entry: &TreeEntry,
-        metadata: &Metadata,
-        base: Option<&Base>,
-    ) -> Result<Option<EntryKind>, ContentError> {
-        let earlier = base.and_then(|base| Some((base.started, base.entries.get(&entry.path)?)));
-        let Some((started, earlier)) = earlier else { return Ok(None) };
-        let is_older = file::changed(metadata).is_some_and(|at| at + TIME_STEP < started.0);
-        let EntryKind::File { size, chunks } = &earlier.kind else { return Ok(None) };
-        let same = (earlier.mode, earlier.modified, *size);
-        if !is_older || same != (entry.mode, entry.modified, metadata.len()) {
+    fn class(&self) -> Class {
+        if self.data.is_some() { Class::Data } else { Class::Cached }
+    }
+
+    /// Stores a file whose earlier version is `before`; `None` if it has vanished. `linked` has the contents
+    /// of the large files with hard links that were read so far.
+    fn read(
+        &mut self,
+        file: &Found,
+        before: Option<&Entry>,
+        linked: &mut BTreeMap<FileId, FileContent>,
+    ) -> Result<Option<Entry>, ContentError> {
+        let opened = match &mut self.held {
+            Some(held) => {
+                let lost =
+                    || io::Error::other("a part of the previous snapshot was lost meanwhile");
+                Some(held.remove(&file.path).ok_or_else(lost)?)
+            }
+            None => self.open(file)?,
+        };
+        let Some(OpenEntry { extended, source }) = opened else { return Ok(None) };
+        let (store, class) = (&self.store, self.class());
+        let id = file.stat.id().filter(|_| file.stat.has_hard_links());
+        let stored = |content: Result<FileContent, ContentError>| {
+            let content =
+                content.map_err(|error| error.at(&self.folder.join(file.path.to_path())))?;
+            Ok::<_, ContentError>(EntryKind::File { content, same_as: file.same_as.clone() })
+        };
+        let kind =
+            match (source, id.and_then(|id| linked.get(&id)), before.and_then(Entry::content)) {
+                (Source::Folder, ..) => EntryKind::Folder,
+                (Source::Link(target), ..) => EntryKind::Link { target },
+                (Source::File(_) | Source::Bytes(_), Some(content), _) => {
+                    stored(Ok(content.clone()))?
+                }
+                (Source::File(source), None, Some(FileContent::Parts(parts)))
+                    if parts.size() >= LARGE =>
+                {
+                    stored(store.put_version(&source, parts, class))?
+                }
+                (Source::File(source), None, _) => stored(store.put_file(source, class))?,
+                (Source::Bytes(source), None, _) => stored(store.put_file(&*source, class))?,
+            };
+        if let (Some(id), EntryKind::File { content: content @ FileContent::Parts(_), .. }) =
+            (id, &kind)
+        {
+            linked.insert(id, content.clone());
+        }
+        let attributes = attributes(&file.stat, extended, self.data.is_some());
+        Ok(Some(Entry { path: file.path.clone(), attributes, kind }))
+    }
+
+    /// Opens a file; `None` if it has vanished. A folder stays: a new one with its name may have files.
+    fn open(&self, file: &Found) -> Result<Option<OpenEntry>, ContentError> {
+        let (path, kind) = (self.folder.join(file.path.to_path()), file.stat.kind);
+        let open = || {
+            if kind == StatKind::Link {
+                let target = Bytes(fs::read_link(&path)?.into_os_string().into_encoded_bytes());
+                return Ok(OpenEntry { extended: Vec::new(), source: Source::Link(target) });
+            }
+            let is_folder = kind == StatKind::Folder;
+            let source =
+                if is_folder { Source::Folder } else { Source::File(disk::open_file(&path)?) };
+            Ok::<_, io::Error>(OpenEntry { extended: disk::extended(&path)?, source })
+        };
+        match open() {
+            Err(error) if walk::has_vanished(&error) => {
+                let folder = OpenEntry { extended: Vec::new(), source: Source::Folder };
+                Ok(Some(folder).filter(|_| kind == StatKind::Folder))
+            }
+            // The link is a file by now.
+            Err(error) if kind == StatKind::Link && error.kind() == ErrorKind::InvalidInput => {
+                Ok(None)
+            }
+            opened => opened.map(Some).map_err(|error| ContentError::from(error).at(&path)),
+        }
+    }
+
+    /// Opens all changed files: large ones as clones, and the others as bytes. Returns `None` if that is
+    /// impossible, or saves no time.
+    fn hold_changes(&self) -> Result<Option<BTreeMap<TreePath, OpenEntry>>, ContentError> {
+        if self.found.iter().all(|file| file.stat.size < LARGE) {
             return Ok(None);
         }
-        for chunk in chunks {
-            if !self.contains(chunk)? {
-                return Ok(None);
-            }
+        let changed = self.found.iter().filter(|file| !self.earlier.is_current(file));
+        let mut changed: Vec<&Found> = changed.take(MAX_HELD + 1).collect();
+        // The first clone shows whether there are any.
+        changed.sort_by_key(|file| std::cmp::Reverse(file.stat.size));
+        if changed.len() > MAX_HELD || changed.first().is_none_or(|file| file.stat.size < LARGE) {
+            return Ok(None);
         }
-        Ok(Some(earlier.kind.clone()))
+        let mut held = BTreeMap::new();
+        for file in changed {
+            let Some(mut opened) = self.open(file)? else { return Ok(None) };
+            if let Source::File(source) = &mut opened.source {
+                opened.source = if file.stat.size <= ContentStore::MAX_OBJECT_LEN as u64 {
+                    let mut bytes = Vec::new();
+                    source.read_to_end(&mut bytes)?;
+                    Source::Bytes(bytes)
+                } else if let Some(clone) = disk::clone_file(source, &self.store.0.folder) {
+                    Source::File(clone)
+                } else {
+                    return Ok(None);
+                };
+            }
+            held.insert(file.path.clone(), opened);
+        }
+        let leaves = self.earlier.leaves.iter().map(|leaf| leaf.child.reference()).collect();
+        Ok(self.store.has_all(leaves, Class::Data)?.then_some(held))
     }
 }
 
-fn patterns(texts: &[String]) -> Result<Vec<Pattern>, ContentError> {
-    let parse = |text: &String| {
-        let invalid = |error: glob::PatternError| ContentError::Pattern {
-            pattern: text.clone(),
-            reason: error.msg,
-        };
-        Pattern::new(text).map_err(invalid)
-    };
-    texts.iter().map(parse).collect()
-}
-
-/// Returns a path as text with `/`.
-pub(crate) fn text(path: &Path) -> Result<String, ContentError> {
-    let refusal = || ContentError::Path { path: path.display().to_string() };
-    let text = path.to_str().ok_or_else(refusal)?;
-    Ok(if cfg!(windows) { text.replace('\\', "/") } else { text.to_owned() })
+/// Returns the attributes of an entry.
+fn attributes(stat: &Stat, extended: Vec<(Bytes, Bytes)>, has_owner: bool) -> Attributes {
+    let owner = stat.inode.filter(|_| has_owner).map(|inode| inode.owner);
+    if stat.kind == StatKind::Link {
+        return Attributes { mode: 0o777, modified: None, owner, extended };
+    }
+    Attributes { mode: stat.mode, modified: Some(stat.modified), owner, extended }
 }

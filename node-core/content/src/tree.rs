@@ -1,118 +1,252 @@
-//! Lists of stored files.
+//! Reads trees: their summaries, their missing objects, and their entries in order.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fmt, path::PathBuf};
 
-use covey_types::{Name, content::ObjectId, wire};
-use serde::{Deserialize, Serialize};
+use covey_types::{ContentId, Name, content::ObjectId};
 
-use crate::ContentError;
+use crate::{
+    ContentError, ContentStore,
+    index::Class,
+    page::{Child, Entry, EntryKind, Page, Reference, ReferenceKind, Root},
+    path::{PathCheck, TreePath},
+};
 
-/// Files of a folder, or a single file.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FileTree {
-    /// Entries in the order of their paths. The folder of each entry is an entry as well.
-    pub entries: Vec<TreeEntry>,
-    /// Agent whose data folder this is; `None` for files that every member may have.
-    #[serde(default)]
-    pub agent: Option<Name>,
-    /// Owner of the folder itself, if this is a data folder.
-    #[serde(default)]
-    pub owner: Option<FileOwner>,
+/// Summary of a stored folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct StoredFolder {
+    pub content: ContentId,
+    /// Hash of the names, kinds, bytes and link targets. Times, owners and other attributes do not count.
+    pub digest: ContentId,
+    /// Size of all files, in bytes.
+    pub size: u64,
+    /// Number of files and links.
+    pub files: u64,
 }
 
-/// File, folder or link.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TreeEntry {
-    /// Path relative to the root, with `/`.
-    pub path: String,
-    /// Access rights as on Unix.
-    pub mode: u32,
-    /// Time of the last modification in nanoseconds since 1970; 0 for links.
-    pub modified: i64,
-    pub kind: EntryKind,
-    /// Owner, in a data folder.
-    #[serde(default)]
-    pub owner: Option<FileOwner>,
+/// Files that a damaged tree no longer has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LeftOut {
+    /// File with a damaged part.
+    File(PathBuf),
+    /// Files whose names are lost as well: those from the path `first` on, in the order of the paths, and
+    /// before the path `next`, unless they were the last.
+    Range { first: PathBuf, next: Option<PathBuf> },
 }
 
-/// Owner of a file on Unix.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FileOwner {
-    /// Number of the user.
-    pub user: u32,
-    /// Number of the group.
-    pub group: u32,
+impl fmt::Display for LeftOut {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::File(path) => write!(f, "{}", path.display()),
+            Self::Range { first, next: None } => {
+                write!(f, "{} and all files after it", first.display())
+            }
+            Self::Range { first, next: Some(next) } => {
+                write!(f, "{} and all files between it and {}", first.display(), next.display())
+            }
+        }
+    }
 }
 
-/// Kind of an entry, with its content.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum EntryKind {
-    Folder,
-    /// Symbolic link.
-    Link {
-        target: String,
-    },
-    File {
-        /// Size in bytes.
-        size: u64,
-        chunks: Vec<ObjectId>,
-    },
+/// Treatment of the damaged parts of a tree.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OnDamage {
+    Fail,
+    LeaveOut,
 }
 
-impl FileTree {
-    /// Returns the size of all files, in bytes.
-    #[must_use]
-    pub fn size(&self) -> u64 {
-        let size = |entry: &TreeEntry| match entry.kind {
-            EntryKind::File { size, .. } => size,
-            EntryKind::Folder | EntryKind::Link { .. } => 0,
-        };
-        self.entries.iter().map(size).sum()
+impl ContentStore {
+    /// Returns the summary of a tree, which its root contains.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::Missing`] if the root is not here, [`ContentError::Corrupt`] if the object is no
+    /// root, and I/O errors.
+    pub fn summary(&self, content: ContentId) -> Result<StoredFolder, ContentError> {
+        let Root { digest, size, files, .. } = self.root(content)?;
+        Ok(StoredFolder { content, digest, size, files })
     }
 
-    /// Returns the agent whose data folder an object lists; `None` for any other object.
+    /// Returns the agent whose data folder has this object as its root; `None` for any other object.
     #[must_use]
     pub fn agent_of(object: &[u8]) -> Option<Name> {
-        wire::decode::<Self>(object).ok()?.agent
+        let Page::Root(root) = Page::decode(object)? else { return None };
+        root.agent
     }
 
-    /// Returns the chunks of all files, each once.
-    pub(crate) fn chunks(&self) -> BTreeSet<ObjectId> {
-        self.entries.iter().flat_map(|entry| entry.kind.chunks()).copied().collect()
+    /// Returns a tree with the same files as the data folder of `agent`: only members with access to the
+    /// agent's data get it, and its chunks are freed with its last owner.
+    ///
+    /// # Errors
+    ///
+    /// See [`summary`](Self::summary), and [`ContentError::is_full`].
+    pub fn put_as_data(&self, agent: &Name, id: ContentId) -> Result<StoredFolder, ContentError> {
+        self.put_root(Root { agent: Some(agent.clone()), ..self.root(id)? }, Class::Data)
     }
 
-    /// Checks that each path is unique and leads through folders of the tree alone (O4).
-    pub(crate) fn check(&self) -> Result<(), ContentError> {
-        let mut folders = BTreeSet::from([""]);
-        let mut previous = "";
-        for entry in &self.entries {
-            let path = entry.path.as_str();
-            let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
-            let is_inside = !path.starts_with('/') && folders.contains(folder);
-            if !is_name(name) || !is_inside || path <= previous {
-                return Err(ContentError::Path { path: path.to_owned() });
+    /// Returns the objects of a tree that are missing here, as far as the pages that are here name them.
+    /// Parts that the tree shares with kept trees are not read.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::Corrupt`] if an object is no page, and I/O errors.
+    pub fn missing(&self, id: ContentId) -> Result<Vec<ObjectId>, ContentError> {
+        self.missing_in(id, |_| true)
+    }
+
+    /// Returns the missing objects as [`missing`](Self::missing) does, but no chunks: the others suffice
+    /// to list and to compare trees.
+    ///
+    /// # Errors
+    ///
+    /// See [`missing`](Self::missing).
+    pub fn missing_pages(&self, id: ContentId) -> Result<Vec<ObjectId>, ContentError> {
+        self.missing_in(id, |reference| reference.kind != ReferenceKind::Chunk)
+    }
+
+    fn missing_in(
+        &self,
+        id: ContentId,
+        is_wanted: fn(&Reference) -> bool,
+    ) -> Result<Vec<ObjectId>, ContentError> {
+        let class = match self.root(id) {
+            Ok(root) if root.agent.is_some() => Class::Unknown,
+            Ok(_) => Class::Cached,
+            Err(ContentError::Missing(_)) => return Ok(vec![id.into()]),
+            Err(error) => return Err(error),
+        };
+        self.missing_below(vec![Reference::root(id)], class, is_wanted)
+    }
+
+    /// Returns `true` if objects are here with all that they refer to, which counts as a use.
+    pub(crate) fn has_all(
+        &self,
+        objects: Vec<Reference>,
+        class: Class,
+    ) -> Result<bool, ContentError> {
+        Ok(self.missing_below(objects, class, |_| true)?.is_empty())
+    }
+
+    fn missing_below(
+        &self,
+        mut open: Vec<Reference>,
+        class: Class,
+        is_wanted: fn(&Reference) -> bool,
+    ) -> Result<Vec<ObjectId>, ContentError> {
+        let (mut seen, mut missing) = (BTreeSet::new(), BTreeSet::new());
+        while let Some(reference) = open.pop() {
+            let Reference { id, kind } = reference;
+            let is_inner = kind == ReferenceKind::Inner;
+            if !is_wanted(&reference) || is_inner && !seen.insert(id) {
+                continue;
             }
-            if entry.kind == EntryKind::Folder {
-                folders.insert(path);
+            if !self.contains(&id, class)? {
+                missing.insert(id);
+            } else if is_inner {
+                let known = self.index()?.unchecked_references(&id);
+                match known {
+                    Some(references) => open.extend(references),
+                    None => match self.page(&id)? {
+                        Some(page) => open.extend(page.references()),
+                        None => drop(missing.insert(id)),
+                    },
+                }
             }
-            previous = path;
         }
-        Ok(())
+        Ok(missing.into_iter().collect())
     }
-}
 
-impl EntryKind {
-    /// Returns the chunks of a file in their order.
-    pub(crate) fn chunks(&self) -> &[ObjectId] {
-        match self {
-            Self::File { chunks, .. } => chunks,
-            Self::Folder | Self::Link { .. } => &[],
+    /// Returns the root of a tree, all objects of which are here.
+    pub(crate) fn complete(&self, id: ContentId) -> Result<Root, ContentError> {
+        if self.missing(id)?.is_empty() { self.root(id) } else { Err(ContentError::Missing(id)) }
+    }
+
+    /// Returns [`ContentError::Missing`] in place of an error whose cause is a damaged object of a tree.
+    pub(crate) fn explain(&self, id: ContentId, error: ContentError) -> ContentError {
+        let is_damaged = self.missing(id).is_ok_and(|missing| !missing.is_empty());
+        if is_damaged { ContentError::Missing(id) } else { error }
+    }
+
+    /// Returns the root of a tree.
+    pub(crate) fn root(&self, id: ContentId) -> Result<Root, ContentError> {
+        let page = self.page(&id.into())?.ok_or(ContentError::Missing(id))?;
+        let Page::Root(root) = page else { return Err(ContentError::Corrupt(id.into())) };
+        Ok(root)
+    }
+
+    /// Returns a page; `None` if it is missing here.
+    pub(crate) fn page(&self, id: &ObjectId) -> Result<Option<Page>, ContentError> {
+        let decode = |bytes: Vec<u8>| Page::decode(&bytes).ok_or(ContentError::Corrupt(*id));
+        self.object(id)?.map(decode).transpose()
+    }
+
+    /// Returns the leaves of a tree in order. A missing branch stands in place of its leaves.
+    pub(crate) fn leaves(&self, root: &Root) -> Result<Vec<Child>, ContentError> {
+        let mut level = root.children.clone();
+        for _ in 0..root.depth {
+            let mut below = Vec::new();
+            for child in level {
+                if let Some(Page::Branch(children)) = self.page(&child.id)? {
+                    below.extend(children);
+                } else {
+                    below.push(child);
+                }
+            }
+            level = below;
         }
+        Ok(level)
     }
-}
 
-/// Returns `true` for a name that this system reads as one part of a path.
-fn is_name(name: &str) -> bool {
-    let separators: &[char] = if cfg!(windows) { &['\0', '\\', ':'] } else { &['\0'] };
-    !matches!(name, "" | "." | "..") && !name.contains(separators)
+    /// Returns the entries of a leaf; `None` if it is missing here.
+    pub(crate) fn entries(&self, leaf: &Child) -> Result<Option<Vec<Entry>>, ContentError> {
+        let Some(Page::Leaf(entries)) = self.page(&leaf.id)? else { return Ok(None) };
+        Ok(Some(entries))
+    }
+
+    /// Passes the entries at and below the path `scope` to `each`, in order and with checked paths (O4).
+    /// Returns the files that were left out.
+    pub(crate) fn visit(
+        &self,
+        id: ContentId,
+        scope: &TreePath,
+        on_damage: OnDamage,
+        mut each: impl FnMut(Entry) -> Result<(), ContentError>,
+    ) -> Result<Vec<LeftOut>, ContentError> {
+        let leaves = self.leaves(&self.root(id)?)?;
+        let (mut check, mut left_out) = (PathCheck::default(), Vec::new());
+        let (mut has_gaps, mut is_found) = (!scope.is_root(), scope.is_root());
+        for (place, leaf) in leaves.iter().enumerate() {
+            let next = leaves.get(place + 1).map(|next| &next.first);
+            let is_after = leaf.first > *scope && !scope.contains(&leaf.first);
+            if is_after || next.is_some_and(|next| next <= scope) {
+                continue;
+            }
+            let Some(entries) = self.entries(leaf)? else {
+                if on_damage == OnDamage::Fail {
+                    return Err(ContentError::Missing(id));
+                }
+                let (first, next) = (leaf.first.to_path(), next.map(TreePath::to_path));
+                left_out.push(LeftOut::Range { first, next });
+                (has_gaps, is_found) = (true, true);
+                continue;
+            };
+            for entry in entries.into_iter().filter(|entry| scope.contains(&entry.path)) {
+                let folders = if has_gaps { check.missing_folders(&entry.path) } else { vec![] };
+                for entry in folders.into_iter().map(Entry::folder).chain([entry]) {
+                    check.admit(&entry.path, entry.kind == EntryKind::Folder)?;
+                    if on_damage == OnDamage::LeaveOut
+                        && !self.damaged_below(entry.references())?.is_empty()
+                    {
+                        left_out.push(LeftOut::File(entry.path.to_path()));
+                    } else if scope.contains(&entry.path) {
+                        each(entry)?;
+                    }
+                }
+                is_found = true;
+            }
+        }
+        if !is_found {
+            return Err(ContentError::NoFile { path: scope.to_path().display().to_string() });
+        }
+        Ok(left_out)
+    }
 }

@@ -6,100 +6,116 @@
 use std::{
     collections::BTreeMap,
     fs::File,
-    io::{self, ErrorKind, Read as _, Seek as _, SeekFrom},
-    path::Path,
+    io::{self, ErrorKind, Seek as _, SeekFrom},
     thread,
 };
 
-use covey_types::content::ObjectId;
 use fastcdc::v2020::StreamCDC;
 
 use crate::{
-    ContentError, ContentStore, EntryKind,
-    file::{self, CHUNK_SIZE},
+    ContentError, ContentStore, disk,
+    file::{CHUNK_SIZE, PlacedChunk},
+    index::Class,
+    page::{FileContent, Part, PartList},
     store,
 };
 
-/// Chunk at its place in a file.
-#[derive(Clone, Copy, Debug)]
-struct PlacedChunk {
-    offset: u64,
-    length: u64,
-    id: ObjectId,
-}
+/// Minimum size of a file that is compared with its earlier version by several threads, in bytes: smaller
+/// files are read within some milliseconds.
+pub(crate) const LARGE: u64 = 4 << 20;
 
 impl ContentStore {
-    /// Stores the content of a file, an earlier version of which had the chunks `earlier`. The result is that
+    /// Stores the content of a file, an earlier version of which had the parts `earlier`. The result is that
     /// of [`put_file`](Self::put_file).
     pub(crate) fn put_version(
         &self,
-        path: &Path,
-        earlier: &[ObjectId],
-    ) -> Result<EntryKind, ContentError> {
-        let mut file = File::open(path).map_err(|error| file::at(path, &error))?;
-        let unchanged = self.unchanged_chunks(path, earlier)?;
+        mut file: &File,
+        earlier: &PartList,
+        class: Class,
+    ) -> Result<FileContent, ContentError> {
+        let unchanged = self.unchanged_chunks(file, earlier, class)?;
+        if unchanged.is_empty() {
+            file.rewind()?;
+            return self.put_file(file, class);
+        }
         let (min, average, max) = CHUNK_SIZE;
-        let (mut size, mut chunks) = (0_u64, Vec::new());
+        let (mut size, mut parts) = (0_u64, Vec::new());
         loop {
-            while let Some(chunk) = unchanged.get(&size) {
-                size += chunk.length;
-                chunks.push(chunk.id);
+            while let Some(part) = unchanged.get(&size) {
+                size += part.length;
+                parts.push(*part);
             }
             file.seek(SeekFrom::Start(size))?;
-            for chunk in StreamCDC::new(&file, min, average, max) {
+            for chunk in StreamCDC::new(file, min, average, max) {
                 let bytes = chunk.map_err(io::Error::from)?.data;
                 size += bytes.len() as u64;
-                chunks.push(self.put(&bytes)?);
+                parts.push(Part { id: self.put(&bytes, class)?, length: bytes.len() as u64 });
                 if unchanged.contains_key(&size) {
                     break;
                 }
             }
             if !unchanged.contains_key(&size) {
-                return Ok(EntryKind::File { size, chunks });
+                return self.put_parts(parts, class);
             }
         }
     }
 
-    /// Returns those of the chunks `earlier` that a file still has at the same places, by offset.
+    /// Returns those of the chunks `earlier` that a new cut of a file would find at the same places, by
+    /// offset.
     fn unchanged_chunks(
         &self,
-        path: &Path,
-        earlier: &[ObjectId],
-    ) -> Result<BTreeMap<u64, PlacedChunk>, ContentError> {
-        let (mut placed, mut end) = (Vec::new(), 0_u64);
-        for id in earlier {
-            // Without its length, the places of the following ones are unknown.
-            let Some(length) = self.length(id)? else { break };
-            placed.push(PlacedChunk { offset: end, length, id: *id });
-            end += length;
-        }
-        if path.metadata()?.len() != end {
+        file: &File,
+        earlier: &PartList,
+        class: Class,
+    ) -> Result<BTreeMap<u64, Part>, ContentError> {
+        let mut placed = match self.chunks(earlier) {
+            Err(ContentError::Corrupt(_)) => Vec::new(),
+            placed => placed?,
+        };
+        let size = file.metadata()?.len();
+        if size != earlier.size() {
             // The end of the file has cut the last chunk, and not its content.
             placed.pop();
         }
-        let processors = thread::available_parallelism().map_or(1, usize::from);
-        let share = placed.len().div_ceil(processors).max(1);
-        let found: io::Result<Vec<_>> = thread::scope(|scope| {
-            let search = |chunks| scope.spawn(move || still_there(path, chunks));
-            let searches: Vec<_> = placed.chunks(share).map(search).collect();
-            let panicked = |_panic| Err(io::Error::other("the comparison of a file panicked"));
-            searches.into_iter().map(|search| search.join().unwrap_or_else(panicked)).collect()
-        });
-        Ok(found?.into_iter().flatten().map(|chunk| (chunk.offset, chunk)).collect())
+        let found = still_there(file, &placed)?;
+        let mut unchanged = BTreeMap::new();
+        for (place, PlacedChunk { offset, length, id }) in found.iter().copied().enumerate() {
+            // The first byte of the next chunk takes part in the cut.
+            let end = found.get(place + 1).map_or(size, |next| next.offset);
+            if offset + length == end && self.contains(&id, class)? {
+                unchanged.insert(offset, Part { id, length });
+            }
+        }
+        Ok(unchanged)
     }
 }
 
-/// Returns those of consecutive chunks that a file has at their places.
-fn still_there(path: &Path, chunks: &[PlacedChunk]) -> io::Result<Vec<PlacedChunk>> {
-    let (mut file, mut bytes, mut found) = (File::open(path)?, Vec::new(), Vec::new());
-    file.seek(SeekFrom::Start(chunks.first().map_or(0, |chunk| chunk.offset)))?;
+/// Returns those of the chunks that a file has at their places, in their order.
+pub(crate) fn still_there(file: &File, chunks: &[PlacedChunk]) -> io::Result<Vec<PlacedChunk>> {
+    if chunks.iter().map(|chunk| chunk.length).sum::<u64>() < LARGE {
+        return compare(file, chunks);
+    }
+    let processors = thread::available_parallelism().map_or(1, usize::from);
+    let found: io::Result<Vec<_>> = thread::scope(|scope| {
+        let search = |chunks| scope.spawn(move || compare(file, chunks));
+        let searches: Vec<_> =
+            chunks.chunks(chunks.len().div_ceil(processors)).map(search).collect();
+        let panicked = |_panic| Err(io::Error::other("the comparison of a file panicked"));
+        searches.into_iter().map(|search| search.join().unwrap_or_else(panicked)).collect()
+    });
+    Ok(found?.concat())
+}
+
+fn compare(file: &File, chunks: &[PlacedChunk]) -> io::Result<Vec<PlacedChunk>> {
+    let (mut buffer, mut found) = (vec![0; ContentStore::MAX_OBJECT_LEN], Vec::new());
     for chunk in chunks {
-        bytes.resize(usize::try_from(chunk.length).map_err(io::Error::other)?, 0);
-        match file.read_exact(&mut bytes) {
+        let length = usize::try_from(chunk.length).map_err(io::Error::other)?;
+        let Some(bytes) = buffer.get_mut(..length) else { continue };
+        match disk::read_at(file, bytes, chunk.offset) {
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => break,
             read => read?,
         }
-        if store::hash(&bytes) == chunk.id {
+        if store::hash(bytes) == chunk.id {
             found.push(*chunk);
         }
     }

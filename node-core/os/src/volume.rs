@@ -125,6 +125,24 @@ pub fn room(_: &Path) -> Option<(u64, u64)> {
     None
 }
 
+/// Returns the free bytes and the capacity of the volume of `folder`, as `df` counts its percentage: without
+/// the blocks that the file system reserves. `None` if the system does not report them.
+#[cfg(unix)]
+#[must_use]
+pub fn usable_room(folder: &Path) -> Option<(u64, u64)> {
+    let found = rustix::fs::statvfs(folder).ok().filter(|found| found.f_blocks > 0)?;
+    let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
+    let used = found.f_blocks.saturating_sub(found.f_bfree);
+    Some((bytes(found.f_bavail), bytes(used.saturating_add(found.f_bavail))))
+}
+
+/// Returns `None`: a write detects a full volume.
+#[cfg(not(unix))]
+#[must_use]
+pub fn usable_room(_: &Path) -> Option<(u64, u64)> {
+    None
+}
+
 fn free_space(folder: &Path) -> Option<u64> {
     room(folder).map(|(free, _)| free)
 }

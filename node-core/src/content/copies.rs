@@ -26,18 +26,14 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const OWNER: &str = "agent/";
 
 /// Keeps the files of the agents for which this node is selected, until the node stops.
-pub(crate) async fn keep_copies(
-    parts: NodeParts,
-    requests: RequestQueue,
-    inputs: mpsc::Sender<Input>,
+pub(super) async fn keep_copies(
+    parts: &NodeParts,
+    requests: &RequestQueue,
+    inputs: &mpsc::Sender<Input>,
 ) {
     let (me, membership) = (parts.net.node(), parts.consensus.membership());
-    let mut ticks = Ticks::new(INTERVAL, &inputs);
+    let mut ticks = Ticks::new(INTERVAL, inputs);
     while ticks.next().await {
-        // Content that was in use when the quota was lowered may be free now.
-        if let Err(error) = parts.content.run(ContentStore::trim).await {
-            tracing::warn!(%error, "unused content is not deleted");
-        }
         let Ok(mut files) = requests.read(files_of_agents).await else { return };
         let able = membership
             .borrow()
@@ -77,6 +73,7 @@ async fn keep(content: &Content, files: BTreeMap<String, ContentId>) -> Result<(
         if owners.remove(&owner) == Some(vec![id]) {
             continue;
         }
+        let _guard = content.store().guard();
         match content.fetch(id, &[]).await {
             Ok(()) => content.run(move |store| store.keep(&owner, &[id])).await?,
             Err(error) => tracing::debug!(owner, %error, "files are not here yet"),

@@ -1,5 +1,6 @@
 //! Download of a tree from all of its holders at once.
 //!
+//! A round fetches one level of the tree, from the root to the chunks, and only below pages that are new here.
 //! Each holder sends batches of missing objects over a tunnel. An object that did not arrive is
 //! requested from another holder. A further round asks again, also the members that have announced
 //! themselves meanwhile, until the tree is complete or rounds bring nothing. Receivers thus load from each
@@ -18,20 +19,22 @@ use futures::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use tokio::{
     io::AsyncReadExt as _,
-    time::{Instant, interval_at, sleep, timeout},
+    time::{Instant, interval_at, sleep, sleep_until, timeout},
 };
 
 use super::{Content, ContentFetchError, ContentRequest, run};
 use crate::tunnel::{self, TunnelRequest};
 
-/// Objects that a holder sends for one request: a megabyte on average, so that the round trip
+/// Objects that a holder sends for one request: one to four megabytes on average, so that the round trip
 /// between two requests costs little.
-const BATCH: usize = 16;
-/// Time limit for each part of an object: before the first, the holder reads and checks a list of up to
-/// 512 MiB.
-const PART_TIMEOUT: Duration = Duration::from_secs(10);
-/// Length of a part in bytes: a chunk is one part, and the list of a million files has 400.
-const PART_LEN: usize = ContentStore::MAX_CHUNK_LEN;
+const BATCH: usize = 64;
+/// Number of missing objects up to which a download involves no further members, unless its holders fail: a
+/// megabyte on average.
+const FEW: usize = 16;
+/// Time for which known holders are asked for few objects before a search begins: some round trips.
+const HEAD_START: Duration = Duration::from_millis(500);
+/// Time limit for each object.
+const OBJECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval between searches for members that have begun to fetch the tree as well: a search takes three
 /// seconds.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
@@ -47,8 +50,7 @@ struct Missing {
     order: Vec<ObjectId>,
     /// Objects that have neither arrived, nor are requested.
     open: Mutex<BTreeSet<ObjectId>>,
-    /// Maximum length of an object in bytes.
-    max_len: usize,
+    begun: Instant,
 }
 
 /// Member that may hold the tree.
@@ -64,14 +66,14 @@ impl Missing {
     /// Orders the objects by their distance to the id of this node. Nodes that fetch a tree at the
     /// same time thus begin with different parts, and can continue among themselves if the source
     /// is lost.
-    fn new(mut objects: Vec<ObjectId>, max_len: usize, node: NodeId) -> Self {
+    fn new(mut objects: Vec<ObjectId>, node: NodeId) -> Self {
         let open = Mutex::new(objects.iter().copied().collect());
         objects.sort_by_cached_key(|object| {
             let mut distance = object.0;
             distance.iter_mut().zip(node.0).for_each(|(byte, own)| *byte ^= own);
             distance
         });
-        Self { order: objects, open, max_len }
+        Self { order: objects, open, begun: Instant::now() }
     }
 
     /// Takes the next objects for a holder; `next` is its position in the order.
@@ -116,16 +118,12 @@ impl Content {
             if objects.is_empty() {
                 return Ok(());
             }
-            if objects.len() > BATCH && !is_announced {
+            if objects.len() > FEW && !is_announced {
                 // Others can fetch the parts that are here already. For less, it is not worthwhile.
                 self.provide(id);
                 is_announced = true;
             }
-            // The list of the files is fetched before the chunks that it names.
-            let is_list = objects == [ObjectId::from(id)];
-            let max_len =
-                if is_list { ContentStore::MAX_LIST_LEN } else { ContentStore::MAX_CHUNK_LEN };
-            let round = Missing::new(objects, max_len, self.net.node());
+            let round = Missing::new(objects, self.net.node());
             self.fetch_round(id, &round, &mut holders).await?;
             if round.open.lock().len() < round.order.len() {
                 idle_rounds = 0;
@@ -148,7 +146,7 @@ impl Content {
         missing: &Missing,
         holders: &mut BTreeMap<NodeId, ContentHolder>,
     ) -> Result<(), ContentFetchError> {
-        let mut found = self.net.providers(id).await;
+        let mut found = None;
         let mut searches = interval_at(Instant::now() + SEARCH_INTERVAL, SEARCH_INTERVAL);
         let mut transfers = FuturesUnordered::new();
         let mut known = BTreeSet::from([self.net.node()]);
@@ -160,8 +158,17 @@ impl Content {
             }
         }
         while !transfers.is_empty() || !missing.open.lock().is_empty() {
+            if found.is_none()
+                && (transfers.is_empty()
+                    || missing.order.len() > FEW
+                    || missing.begun.elapsed() >= HEAD_START)
+            {
+                found = Some(self.net.providers(id).await);
+            }
+            let is_searching = found.is_some();
             tokio::select! {
-                Some(node) = found.recv() => if known.insert(node) {
+                () = sleep_until(missing.begun + HEAD_START), if !is_searching => {}
+                Some(node) = async { found.as_mut()?.recv().await } => if known.insert(node) {
                     transfers.push(self.fetch_from(node, ContentHolder::default(), missing));
                 },
                 Some(ended) = transfers.next() => {
@@ -169,7 +176,7 @@ impl Content {
                     holders.insert(node, holder);
                 }
                 _ = searches.tick(), if !transfers.is_empty() => {
-                    found = self.net.providers(id).await;
+                    found = Some(self.net.providers(id).await);
                     // Receivers have more of the tree by now.
                     for (node, holder) in holders.extract_if(.., |_, holder| !holder.is_faulty) {
                         let holder = ContentHolder { lacking: BTreeSet::new(), ..holder };
@@ -197,8 +204,7 @@ impl Content {
             if batch.is_empty() {
                 break;
             }
-            let received =
-                receive((&self.store, missing.max_len), &mut tunnel, &mut batch, &mut holder).await;
+            let received = receive(&self.store, &mut tunnel, &mut batch, &mut holder).await;
             missing.open.lock().extend(batch);
             is_open = received?;
         }
@@ -212,53 +218,61 @@ impl Content {
 /// Receives a batch of objects, and removes from `batch` those that have arrived. Returns `false`
 /// if the connection broke.
 async fn receive(
-    (store, max_len): (&ContentStore, usize),
+    store: &ContentStore,
     tunnel: &mut Tunnel,
     batch: &mut BTreeSet<ObjectId>,
     holder: &mut ContentHolder,
 ) -> Result<bool, ContentError> {
-    if tunnel::write(tunnel, batch).await.is_err() {
-        return Ok(false);
-    }
-    for id in batch.clone() {
-        let Ok(bytes) = read_object(tunnel, max_len).await else { return Ok(false) };
-        let Some(bytes) = bytes else {
-            holder.is_faulty = true;
-            return Ok(true);
-        };
-        if bytes.is_empty() {
-            holder.lacking.insert(id);
-            continue;
-        }
-        match run(store, move |store| store.put_object(&id, &bytes)).await {
-            Err(ContentError::Corrupt(_)) => {
-                holder.is_faulty = true;
-                return Ok(true);
+    let mut is_open = tunnel::write(tunnel, batch).await.is_ok();
+    let mut requested = batch.clone().into_iter().peekable();
+    while is_open && !holder.is_faulty && requested.peek().is_some() {
+        // Small objects share the change to a thread that may block.
+        let (mut arrived, mut size) = (Vec::new(), 0);
+        while size < ContentStore::MAX_OBJECT_LEN
+            && is_open
+            && !holder.is_faulty
+            && let Some(id) = requested.next()
+        {
+            match read_object(tunnel).await {
+                Ok(Some(bytes)) if bytes.is_empty() => drop(holder.lacking.insert(id)),
+                Ok(Some(bytes)) => {
+                    size += bytes.len();
+                    arrived.push((id, bytes));
+                }
+                Ok(None) => holder.is_faulty = true,
+                Err(_) => is_open = false,
             }
-            stored => stored?,
         }
-        batch.remove(&id);
+        let put = move |store: &ContentStore| {
+            Ok(arrived.iter().map(|(id, bytes)| (*id, store.put_object(id, bytes))).collect())
+        };
+        let results: Vec<(ObjectId, Result<(), ContentError>)> = run(store, put).await?;
+        for (id, result) in results {
+            match result {
+                Ok(()) => drop(batch.remove(&id)),
+                Err(ContentError::Corrupt(_)) => holder.is_faulty = true,
+                Err(error) => return Err(error),
+            }
+        }
     }
-    Ok(true)
+    Ok(is_open)
 }
 
-/// Reads an object; `None` if it has more than `max_len` bytes.
-async fn read_object(tunnel: &mut Tunnel, max_len: usize) -> io::Result<Option<Vec<u8>>> {
-    let length = timeout(PART_TIMEOUT, tunnel.read_u32()).await??;
+/// Reads an object; `None` if it is too long.
+async fn read_object(tunnel: &mut Tunnel) -> io::Result<Option<Vec<u8>>> {
+    let length = timeout(OBJECT_TIMEOUT, tunnel.read_u32()).await??;
     let length = usize::try_from(length).map_err(io::Error::other)?;
-    if length > max_len {
+    if length > ContentStore::MAX_OBJECT_LEN {
         return Ok(None);
     }
     let mut bytes = vec![0; length];
-    for part in bytes.chunks_mut(PART_LEN) {
-        timeout(PART_TIMEOUT, tunnel.read_exact(part)).await??;
-    }
+    timeout(OBJECT_TIMEOUT, tunnel.read_exact(&mut bytes)).await??;
     Ok(Some(bytes))
 }
 
 #[cfg(test)]
 mod tests {
-    use covey_content::EntryKind;
+    use covey_content::FileChunk;
     use tokio::io::AsyncWriteExt as _;
 
     use super::*;
@@ -269,10 +283,10 @@ mod tests {
         let [source, target] = folders
             .each_ref()
             .map(|folder| ContentStore::open(folder.path().to_owned(), 1 << 20).unwrap());
-        let id = source.put_bytes("a", &[7; 100]).unwrap();
-        let tree = source.tree(id).unwrap().unwrap();
-        let EntryKind::File { chunks, .. } = &tree.entries[0].kind else { panic!("{tree:?}") };
-        let requested = BTreeSet::from([id.into(), chunks[0]]);
+        let id = source.put_bytes("a", &[7; 10_000]).unwrap();
+        let chunks = source.file_chunks(id, "a".as_ref()).unwrap();
+        let [FileChunk::Object(chunk)] = chunks[..] else { panic!("{chunks:?}") };
+        let requested = BTreeSet::from([id.into(), chunk]);
         let (near, mut far) = tokio::io::duplex(1 << 10);
         let (mut near, mut batch, mut holder): (Tunnel, _, _) =
             (Box::new(near), requested.clone(), ContentHolder::default());
@@ -288,9 +302,8 @@ mod tests {
             }
         };
 
-        let store = (&target, ContentStore::MAX_CHUNK_LEN);
         let (received, ()) =
-            tokio::join!(receive(store, &mut near, &mut batch, &mut holder), sending);
+            tokio::join!(receive(&target, &mut near, &mut batch, &mut holder), sending);
 
         assert!(received.unwrap() && holder.is_faulty);
         assert_eq!(batch.iter().collect::<Vec<_>>(), [requested.last().unwrap()]);
@@ -306,27 +319,9 @@ mod tests {
             (Box::new(near), BTreeSet::from([ObjectId([1; 32])]), ContentHolder::default());
         far.write_u32(u32::MAX).await.unwrap();
 
-        let store = (&target, ContentStore::MAX_CHUNK_LEN);
-        let received = receive(store, &mut near, &mut batch, &mut holder).await;
+        let received = receive(&target, &mut near, &mut batch, &mut holder).await;
 
         assert!(received.unwrap() && holder.is_faulty);
         assert_eq!(batch.len(), 1);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn long_object_arrives_over_a_slow_connection() {
-        let (near, mut far) = tokio::io::duplex(1 << 10);
-        let mut near: Tunnel = Box::new(near);
-        let sending = async {
-            far.write_u32(u32::try_from(2 * PART_LEN).unwrap()).await.unwrap();
-            for _ in 0..2 {
-                sleep(PART_TIMEOUT * 3 / 4).await;
-                far.write_all(&vec![7; PART_LEN]).await.unwrap();
-            }
-        };
-
-        let (read, ()) = tokio::join!(read_object(&mut near, 2 * PART_LEN), sending);
-
-        assert_eq!(read.unwrap().unwrap().len(), 2 * PART_LEN);
     }
 }

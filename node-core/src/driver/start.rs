@@ -333,7 +333,7 @@ fn follow(
     drop(tokio::spawn(log_copies::run(LogCopier::new(parts), queue.clone(), inputs.clone())));
     let folders = (parts.host.clone(), FolderCopies::new(parts.content.clone()));
     drop(tokio::spawn(data::recover_folders(folders, queue.clone(), inputs.clone())));
-    drop(tokio::spawn(content::keep_copies(parts.clone(), queue.clone(), inputs.clone())));
+    drop(tokio::spawn(content::keep_up(parts.clone(), queue.clone(), inputs.clone())));
     drop(tokio::spawn(models::follow(parts.clone(), queue.clone(), inputs.clone())));
     let traces = parts.monitor.traces().clone();
     drop(tokio::spawn(traces::export(traces, settings.changes(), (queue, inputs.clone()))));

@@ -276,7 +276,7 @@ impl JobExecution {
 
     async fn store(&self, folder: PathBuf) -> Result<ContentId, ExecutionError> {
         let content = self.jobs.content();
-        let stored = content.run(move |store| store.put_tree(&folder, &[], None)).await;
+        let stored = content.run(move |store| store.put_tree(&folder)).await;
         let id = stored.map_err(unstored)?;
         content.provide(id);
         Ok(id)
@@ -468,7 +468,7 @@ mod tests {
         fs::create_dir_all(from.join("pages")).unwrap();
         fs::write(from.join("pages/index.html"), "").unwrap();
         let store = ContentStore::open(root.path().join("store"), 1 << 20).unwrap();
-        let files = store.put_tree(&from, &[], None).unwrap();
+        let files = store.put_tree(&from).unwrap();
         store.restore(files, &work).unwrap();
 
         let error = store.restore(files, &work).unwrap_err();

@@ -25,9 +25,12 @@ pub(crate) async fn keep_inputs(
     while ticks.next().await {
         // Without a Raft group, the open jobs are unknown.
         let Some(group) = consensus.group() else { continue };
-        let needed = group.read_local(|state| state.job_inputs(jobs.node())).0;
+        let mut needed = group.read_local(|state| state.job_inputs(jobs.node())).0;
         let kept = jobs.content().run(move |store| {
             let kept = store.owners()?.remove(OWNER).unwrap_or_default();
+            // The files of a step may be on the node that ran the previous one.
+            let is_here = |id| store.missing(id).is_ok_and(|missing| missing.is_empty());
+            needed.retain(|id| kept.contains(id) || is_here(*id));
             if kept == needed {
                 Ok(())
             } else if needed.is_empty() {

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
-use covey_content::{ContentError, ContentStore, EntryKind, FileTree, ObjectId};
+use covey_content::{ContentError, ContentStore, FileChunk, ObjectId};
 use covey_host::{JobSpool, JobStream, OutputFrame};
 use covey_net::{Net, Tunnel};
 use covey_raft::{ConsensusHandle, ProposeError};
@@ -248,16 +248,14 @@ impl Jobs {
         (stream, mut read): (JobStream, usize),
         to: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
-        let tree = self.content.run(move |store| store.tree(out)).await;
-        let FileTree { entries, .. } = tree.map_err(ContentFetchError::from)?.unwrap_or_default();
-        let file = entries.into_iter().find(|entry| entry.path == stream.name());
-        let Some(EntryKind::File { chunks, .. }) = file.map(|file| file.kind) else {
-            return Ok(());
-        };
+        let chunks = self.content.run(move |store| store.file_chunks(out, stream.name().as_ref()));
+        let chunks = chunks.await.map_err(ContentFetchError::from)?;
         let chunks = if part == OutputPart::End { last_chunks(&chunks) } else { &chunks };
-        for chunk in chunks {
-            let chunk = *chunk;
-            let bytes = self.content.run(move |store| store.object(&chunk)).await;
+        for chunk in chunks.iter().cloned() {
+            let bytes = match chunk {
+                FileChunk::Inline(bytes) => Ok(Some(bytes)),
+                FileChunk::Object(id) => self.content.run(move |store| store.object(&id)).await,
+            };
             let bytes = bytes.map_err(ContentFetchError::from)?;
             let bytes = bytes.ok_or(ContentFetchError::NoHolder(out))?;
             let rest = bytes.get(read..).unwrap_or_default().to_vec();
@@ -272,20 +270,23 @@ impl Jobs {
 
 /// Returns the missing objects at the ends of stored files.
 fn missing_end(store: &ContentStore, files: ContentId) -> Result<Vec<ObjectId>, ContentError> {
-    let Some(tree) = store.tree(files)? else { return Ok(vec![files.into()]) };
-    let mut missing = Vec::new();
-    for entry in &tree.entries {
-        let EntryKind::File { chunks, .. } = &entry.kind else { continue };
-        for chunk in last_chunks(chunks) {
-            if store.object(chunk)?.is_none() {
-                missing.push(*chunk);
+    let mut missing = store.missing_pages(files)?;
+    if !missing.is_empty() {
+        return Ok(missing);
+    }
+    for stream in [JobStream::Stdout, JobStream::Stderr] {
+        for chunk in last_chunks(&store.file_chunks(files, stream.name().as_ref())?) {
+            if let FileChunk::Object(id) = chunk
+                && store.object(id)?.is_none()
+            {
+                missing.push(*id);
             }
         }
     }
     Ok(missing)
 }
 
-fn last_chunks(chunks: &[ObjectId]) -> &[ObjectId] {
+fn last_chunks(chunks: &[FileChunk]) -> &[FileChunk] {
     chunks.get(chunks.len().saturating_sub(END_CHUNKS)..).unwrap_or_default()
 }
 

@@ -35,7 +35,7 @@ async fn agent_continues_with_the_newest_folder() {
     let [EventKind::DataRecovered { content: recovered, size: 12, .. }] = after_loss[..] else {
         panic!("{after_loss:?}")
     };
-    assert_eq!(content.tree(recovered).unwrap().unwrap().entries[0].path, "notes");
+    assert_eq!(content.list(recovered, "".as_ref()).unwrap()[0].path.as_os_str(), "notes");
     let others = [after_move, after_restart].concat();
     assert!(others.is_empty(), "{others:?}");
 }

@@ -122,9 +122,7 @@ impl DataFolders {
                 let restored = open.place.join(RESTORED);
                 remove(&restored)?;
                 create_private(&restored)?;
-                self.content.restore(copy.content, &restored).map_err(failure)?;
-                // The program syncs only its own writes.
-                rustix::fs::sync();
+                self.content.update_folder(copy.content, &restored).map_err(failure)?;
                 if copy.base.is_some() && copy.base == open.record.last {
                     discard(open.place)?;
                 } else {
@@ -288,7 +286,7 @@ impl DataFolders {
             match self.content.put_data(name, &files, exclude, *open.last) {
                 Err(error) if error.is_full() && release().map_err(failure)? => {}
                 stored => {
-                    let content = stored.map_err(failure)?;
+                    let content = stored.map_err(failure)?.content;
                     *open.last = Some(content);
                     return Ok(content);
                 }
@@ -297,8 +295,7 @@ impl DataFolders {
     }
 
     fn size(&self, content: ContentId) -> io::Result<u64> {
-        let tree = self.content.tree(content).map_err(failure)?;
-        Ok(tree.map_or(0, |tree| tree.size()))
+        Ok(self.content.summary(content).map_err(failure)?.size)
     }
 
     /// Runs one operation on the folder of an agent, and writes the changed record.

@@ -80,7 +80,7 @@ pub(super) async fn put(State(shared): HttpContext, body: Body) -> ApiResult<Jso
             drop(io::copy(&mut archive, &mut io::sink()));
         }
         let id = stored?;
-        Ok(StoredTree { id, size: store.tree(id)?.map_or(0, |tree| tree.size()) })
+        Ok(StoredTree { id, size: store.summary(id)?.size })
     });
     let stored = stored.await?;
     content.provide(stored.id);
@@ -106,10 +106,11 @@ pub(super) async fn get(
     let holder: Option<NodeId> =
         address.and_then(|address| address.query()?.strip_prefix("from=")?.parse().ok());
     let content = &shared.control.node.parts.content;
+    let guard = content.store().guard();
     content.fetch(id, holder.as_slice()).await?;
     let (store, runtime) = (content.store().clone(), Handle::current());
     let body = streamed(move |pipe| {
-        let pipe = ClientPipe { pipe: pipe.into_inner(), runtime };
+        let (pipe, _guard) = (ClientPipe { pipe: pipe.into_inner(), runtime }, guard);
         store.write_archive(id, pipe).map_err(io::Error::other)
     });
     Ok(([(header::CONTENT_TYPE, "application/x-tar")], body).into_response())
@@ -161,9 +162,11 @@ impl From<ContentError> for ApiError {
     fn from(error: ContentError) -> Self {
         let reason = error.to_string();
         match error {
-            ContentError::Corrupt(_) | ContentError::Path { .. } | ContentError::Pattern { .. } => {
-                ErrorCode::BadArguments { reason }
-            }
+            ContentError::Corrupt(_)
+            | ContentError::Path { .. }
+            | ContentError::NoFile { .. }
+            | ContentError::Pattern { .. } => ErrorCode::BadArguments { reason },
+            ContentError::Reserve { .. } => ErrorCode::ReadOnly { reason },
             ContentError::Io(error) if error.kind() == io::ErrorKind::StorageFull => {
                 ErrorCode::ReadOnly { reason }
             }

@@ -137,9 +137,9 @@ schema! {
     call_timeout: Duration = Duration::from_secs(30), "calls.timeout" Node
         Duration { min: Duration::from_millis(100), max: Duration::from_mins(10) }
         "Default timeout for calls of agents by users.";
-    content_mib: u32 = 10_240, "content.quota" Node
-        Count { min: 1, max: u32::MAX, unit: "MiB" }
-        "Maximum size of stored files on the node's disk; unused files are deleted first.";
+    content_mib: u32 = 0, "content.quota" Node
+        Count { min: 0, max: u32::MAX, unit: "MiB" }
+        "Maximum size of snapshots and other stored files on the node; 0: half of its disk.";
     drain_deadline: Duration = Duration::from_mins(10), "drains.deadline" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(24) }
         "Default deadline of a drain; remaining agents are then stopped.";

@@ -1,0 +1,233 @@
+//! Cuts sorted entries, and the chunks of large files, into pages.
+//!
+//! The hash of an item decides on a cut after it, so that a change leaves all other pages as they are: a
+//! probabilistic B-tree, as in Noms and Dolt.
+
+use std::{io, mem};
+
+use covey_types::{ContentId, Name, content::ObjectId};
+
+use crate::{
+    ContentError, ContentStore, StoredFolder,
+    index::Class,
+    page::{Attributes, Child, Entry, EntryKind, FileContent, Page, Part, PartList, Root},
+    record::KnownLeaf,
+    walk::Stamp,
+};
+
+/// Average size of a leaf in bytes. A changed file costs its leaf, and each leaf costs a file on the disk.
+const LEAF_SIZE: usize = 16 << 10;
+/// Size in bytes at which a leaf ends in any case: a change that moves a cut costs two or three leaves.
+const MAX_LEAF_SIZE: usize = 32 << 10;
+/// Minimum and maximum number of items in a higher page, and the average number above the minimum: about
+/// 4 kB, and three levels for a terabyte.
+const FAN_OUT: (usize, usize, u8) = (16, 256, 64);
+/// Bytes of first paths at which a branch ends: paths may have 4 kB each.
+const MAX_BRANCH_SIZE: usize = 32 << 10;
+/// Maximum number of items that a root or an entry lists itself.
+const MAX_TOP: usize = 16;
+
+/// Sums over entries.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Totals {
+    /// Sum of the digests of the entries, in two halves: unlike a hash over them, it does not depend on
+    /// the cuts between leaves, which attributes may move.
+    digest: [u128; 2],
+    size: u64,
+    files: u64,
+}
+
+/// Tree in the making.
+#[derive(Debug)]
+pub(crate) struct TreeBuilder<'a> {
+    store: &'a ContentStore,
+    class: Class,
+    leaves: Vec<KnownLeaf>,
+    /// Entries of the open leaf, their stamps, and their size in bytes.
+    entries: Vec<Entry>,
+    stamps: Vec<Option<Stamp>>,
+    size: usize,
+}
+
+impl Totals {
+    /// Returns the sums over `entries`.
+    pub(crate) fn of(entries: &[Entry]) -> Self {
+        let one = |entry: &Entry| {
+            let digest = entry.digest();
+            let halves = [digest.first_chunk(), digest.last_chunk()];
+            let digest = halves.map(|half| half.map_or(0, |half| u128::from_le_bytes(*half)));
+            Self { digest, size: entry.size(), files: u64::from(entry.kind != EntryKind::Folder) }
+        };
+        entries.iter().map(one).fold(Self::default(), Self::add)
+    }
+
+    fn add(self, other: Self) -> Self {
+        let ([low, high], [other_low, other_high]) = (self.digest, other.digest);
+        Self {
+            digest: [low.wrapping_add(other_low), high.wrapping_add(other_high)],
+            size: self.size.saturating_add(other.size),
+            files: self.files + other.files,
+        }
+    }
+}
+
+impl<'a> TreeBuilder<'a> {
+    /// Begins a tree without entries.
+    pub(crate) fn new(store: &'a ContentStore, class: Class) -> Self {
+        Self { store, class, leaves: Vec::new(), entries: Vec::new(), stamps: Vec::new(), size: 0 }
+    }
+
+    /// Returns `true` if the next entry begins a leaf.
+    pub(crate) fn is_between_leaves(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Adds a leaf of an earlier tree, between two leaves.
+    pub(crate) fn push_leaf(&mut self, leaf: KnownLeaf) {
+        self.leaves.push(leaf);
+    }
+
+    /// Adds the entry with the next path.
+    pub(crate) fn push(&mut self, entry: Entry, stamp: Option<Stamp>) -> Result<(), ContentError> {
+        if size(&entry) > ContentStore::MAX_OBJECT_LEN / 2 {
+            let error = io::Error::other("its extended attributes have more than 128 KiB");
+            return Err(ContentError::from(error).at(&entry.path.to_path()));
+        }
+        self.size += size(&entry);
+        let is_last = ends_leaf(&entry, self.size);
+        self.entries.push(entry);
+        self.stamps.push(stamp);
+        if is_last { self.close_leaf() } else { Ok(()) }
+    }
+
+    /// Stores the pages above the leaves. Returns the tree and its leaves.
+    pub(crate) fn finish(
+        mut self,
+        agent: Option<Name>,
+        folder: Option<Attributes>,
+    ) -> Result<(StoredFolder, Vec<KnownLeaf>), ContentError> {
+        self.close_leaf()?;
+        let totals = self.leaves.iter().fold(Totals::default(), |sum, leaf| sum.add(leaf.totals));
+        let mut children: Vec<Child> = self.leaves.iter().map(|leaf| leaf.child.clone()).collect();
+        let mut depth = 0;
+        while children.len() > MAX_TOP {
+            let key =
+                |child: &Child| (path_hash(child.first.as_bytes()), child.first.as_bytes().len());
+            let branch = |children: Vec<Child>| {
+                let first = children.first().map(|child| child.first.clone()).unwrap_or_default();
+                let id = self.store.put_page(&Page::Branch(children), self.class)?;
+                Ok(Child { id, first, has_references: true })
+            };
+            let branches = cut(children, key).into_iter().map(branch);
+            (children, depth) = (branches.collect::<Result<_, ContentError>>()?, depth + 1);
+        }
+        let Totals { digest, size, files } = totals;
+        let digest = ContentId(blake3::hash(digest.map(u128::to_le_bytes).as_flattened()).into());
+        let root = Root { agent, folder, digest, size, files, depth, children };
+        Ok((self.store.put_root(root, self.class)?, self.leaves))
+    }
+
+    fn close_leaf(&mut self) -> Result<(), ContentError> {
+        let Some(first) = self.entries.first().map(|entry| entry.path.clone()) else {
+            return Ok(());
+        };
+        let (totals, is_closed) = (Totals::of(&self.entries), is_closed(&self.entries));
+        let page = Page::Leaf(mem::take(&mut self.entries));
+        let has_references = !page.references().is_empty();
+        let child = Child { id: self.store.put_page(&page, self.class)?, first, has_references };
+        let stamps = mem::take(&mut self.stamps);
+        self.leaves.push(KnownLeaf { child, totals, is_closed, stamps });
+        self.size = 0;
+        Ok(())
+    }
+}
+
+impl ContentStore {
+    /// Stores the pages of a file with these chunks.
+    pub(crate) fn put_parts(
+        &self,
+        mut parts: Vec<Part>,
+        class: Class,
+    ) -> Result<FileContent, ContentError> {
+        let mut depth = 0;
+        while parts.len() > MAX_TOP {
+            let section = |parts: Vec<Part>| {
+                let list = PartList { depth, parts };
+                Ok(Part { length: list.size(), id: self.put_page(&Page::Parts(list), class)? })
+            };
+            let sections = cut(parts, |part| (part.id.0, 0)).into_iter().map(section);
+            (parts, depth) = (sections.collect::<Result<_, ContentError>>()?, depth + 1);
+        }
+        Ok(FileContent::Parts(PartList { depth, parts }))
+    }
+
+    /// Stores the root of a tree.
+    pub(crate) fn put_root(&self, root: Root, class: Class) -> Result<StoredFolder, ContentError> {
+        let Root { digest, size, files, .. } = root;
+        let content = ContentId(self.put_page(&Page::Root(root), class)?.0);
+        Ok(StoredFolder { content, digest, size, files })
+    }
+
+    fn put_page(&self, page: &Page, class: Class) -> Result<ObjectId, ContentError> {
+        let bytes = page.encode();
+        if bytes.len() > Self::MAX_OBJECT_LEN {
+            return Err(io::Error::other("the attributes of a folder are too large").into());
+        }
+        self.put(&bytes, class)
+    }
+}
+
+/// Returns `true` if a leaf with these entries ends although further entries follow.
+pub(crate) fn is_closed(entries: &[Entry]) -> bool {
+    entries.last().is_some_and(|last| ends_leaf(last, entries.iter().map(size).sum()))
+}
+
+/// Returns `true` if a leaf of `leaf_size` bytes ends with its entry `last`: the more likely, the larger the
+/// entry is.
+fn ends_leaf(last: &Entry, leaf_size: usize) -> bool {
+    // The first byte decides on cuts between branches.
+    let [_, low, high, ..] = path_hash(last.path.as_bytes());
+    leaf_size >= MAX_LEAF_SIZE
+        || usize::from(u16::from_le_bytes([low, high])) % LEAF_SIZE < size(last)
+}
+
+fn path_hash(path: &[u8]) -> [u8; 32] {
+    blake3::hash(path).into()
+}
+
+/// Estimates the encoded size of an entry, in bytes.
+fn size(entry: &Entry) -> usize {
+    /// Bytes of a part, and of the fixed fields of an entry.
+    const ITEM: usize = 36;
+    let content = match &entry.kind {
+        EntryKind::Folder => 0,
+        EntryKind::Link { target } => target.0.len(),
+        EntryKind::File { content: FileContent::Inline(bytes), .. } => bytes.0.len(),
+        EntryKind::File { content: FileContent::Parts(list), .. } => ITEM * list.parts.len(),
+    };
+    let link = match &entry.kind {
+        EntryKind::File { same_as: Some(first), .. } => first.as_bytes().len(),
+        EntryKind::File { .. } | EntryKind::Folder | EntryKind::Link { .. } => 0,
+    };
+    let extended = entry.attributes.extended.iter();
+    let extended: usize = extended.map(|(name, value)| name.0.len() + value.0.len() + 4).sum();
+    ITEM + entry.path.as_bytes().len() + content + link + extended
+}
+
+/// Cuts items into pages. `key` returns the hash of an item, and the length of its path.
+fn cut<T>(items: Vec<T>, key: impl Fn(&T) -> ([u8; 32], usize)) -> Vec<Vec<T>> {
+    let (min, max, average) = FAN_OUT;
+    let (mut pages, mut page, mut size) = (Vec::new(), Vec::new(), 0);
+    for item in items {
+        let ([byte, ..], length) = key(&item);
+        page.push(item);
+        size += length;
+        let is_full = page.len() >= max || size >= MAX_BRANCH_SIZE && page.len() > 1;
+        if is_full || page.len() >= min && byte % average == 0 {
+            pages.push(mem::take(&mut page));
+            size = 0;
+        }
+    }
+    pages.extend(Some(page).filter(|page| !page.is_empty()));
+    pages
+}

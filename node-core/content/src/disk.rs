@@ -1,0 +1,176 @@
+//! Files as the system has them: attributes, holes, clones and syncs.
+
+#[cfg(not(unix))]
+mod other;
+#[cfg(unix)]
+mod unix;
+
+use std::{
+    fs::{self, File, Metadata},
+    io::{self, ErrorKind},
+    path::{Path, PathBuf},
+    time::{SystemTime, UNIX_EPOCH},
+};
+
+#[cfg(not(unix))]
+pub(crate) use other::*;
+#[cfg(unix)]
+pub(crate) use unix::*;
+
+use crate::page::FileOwner;
+
+/// Maximum number of files that are synced one by one, at some milliseconds each. A sync of the volume costs
+/// less for more, but also waits for the writes of other programs.
+const MAX_SINGLE_SYNCS: usize = 32;
+
+/// State of a file, folder or link.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Stat {
+    pub(crate) kind: StatKind,
+    pub(crate) size: u64,
+    pub(crate) mode: u32,
+    /// Time of the last modification in nanoseconds since 1970.
+    pub(crate) modified: i64,
+    /// `None` on systems other than Unix.
+    pub(crate) inode: Option<Inode>,
+}
+
+/// Kind of a [`Stat`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StatKind {
+    Folder,
+    File,
+    Link,
+    /// Socket, pipe or device.
+    Special,
+}
+
+/// State of a file on Unix.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Inode {
+    pub(crate) id: FileId,
+    /// Time of the last change to the file or its attributes, in nanoseconds since 1970.
+    pub(crate) changed: i64,
+    /// Number of hard links.
+    pub(crate) links: u64,
+    pub(crate) owner: FileOwner,
+}
+
+/// Identity of a file, which its hard links share.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct FileId {
+    pub(crate) device: u64,
+    pub(crate) number: u64,
+}
+
+impl Stat {
+    /// Converts the metadata of a file.
+    pub(crate) fn of(metadata: &Metadata) -> io::Result<Self> {
+        let kind = match metadata.file_type() {
+            kind if kind.is_dir() => StatKind::Folder,
+            kind if kind.is_file() => StatKind::File,
+            kind if kind.is_symlink() => StatKind::Link,
+            _ => StatKind::Special,
+        };
+        let (size, modified) = (metadata.len(), nanoseconds(metadata.modified()?));
+        Ok(Self { kind, size, mode: mode(metadata), modified, inode: inode(metadata) })
+    }
+
+    /// Reads the state of a path, without following a link.
+    pub(crate) fn at(path: &Path) -> io::Result<Self> {
+        Self::of(&fs::symlink_metadata(path)?)
+    }
+
+    /// Returns the identity of the file, if the system has one.
+    pub(crate) fn id(&self) -> Option<FileId> {
+        self.inode.map(|inode| inode.id)
+    }
+
+    /// Returns `true` for a file with further names.
+    pub(crate) fn has_hard_links(&self) -> bool {
+        self.kind == StatKind::File && self.inode.is_some_and(|inode| inode.links > 1)
+    }
+}
+
+/// Makes `folder` itself durable, and files and folders on its volume.
+pub(crate) fn sync_paths(folder: &Path, paths: &[PathBuf]) -> io::Result<()> {
+    if paths.len() > MAX_SINGLE_SYNCS && cfg!(target_os = "linux") {
+        return sync_volume(folder);
+    }
+    for path in paths.iter().map(PathBuf::as_path).chain([folder]) {
+        match File::options().read(true).write(cfg!(windows)).open(path) {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => sync_volume(folder)?,
+            file => file?.sync_all()?,
+        }
+    }
+    Ok(())
+}
+
+/// Returns a time in nanoseconds since 1970.
+fn nanoseconds(time: SystemTime) -> i64 {
+    match time.duration_since(UNIX_EPOCH) {
+        Ok(since) => i64::try_from(since.as_nanos()).unwrap_or(i64::MAX),
+        Err(error) => i64::try_from(error.duration().as_nanos()).map_or(i64::MIN, |before| -before),
+    }
+}
+
+#[cfg(target_os = "linux")]
+pub(crate) use linux::*;
+
+#[cfg(target_os = "linux")]
+mod linux {
+    use std::{fs::File, io, path::Path};
+
+    use rustix::fs::{Advice, FallocateFlags};
+
+    /// Makes all writes to the volume of `folder` durable.
+    pub(crate) fn sync_volume(folder: &Path) -> io::Result<()> {
+        Ok(rustix::fs::syncfs(File::open(folder)?)?)
+    }
+
+    /// Turns bytes of a file into a hole. Returns `false` if the file system cannot.
+    pub(crate) fn punch_hole(file: &File, offset: u64, length: u64) -> bool {
+        let flags = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
+        rustix::fs::fallocate(file, flags, offset, length).is_ok()
+    }
+
+    /// Returns a nameless file in `folder` that shares the present blocks of `file` (a reflink); `None` if
+    /// the file system has no such clones.
+    pub(crate) fn clone_file(file: &File, folder: &Path) -> Option<File> {
+        let clone = tempfile::tempfile_in(folder).ok()?;
+        rustix::fs::ioctl_ficlone(&clone, file).is_ok().then_some(clone)
+    }
+
+    /// Removes a file from the cache of the system, if possible.
+    pub(crate) fn drop_cache(path: &Path) {
+        if let Ok(file) = File::open(path) {
+            let _only_advice = rustix::fs::fadvise(file, 0, None, Advice::DontNeed);
+        }
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(crate) use elsewhere::*;
+
+#[cfg(not(target_os = "linux"))]
+mod elsewhere {
+    use std::{fs::File, io, path::Path};
+
+    /// Does nothing: files are synced one by one on these systems.
+    pub(crate) fn sync_volume(_: &Path) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// Returns `false`: the caller writes zeros.
+    pub(crate) fn punch_hole(_: &File, _: u64, _: u64) -> bool {
+        false
+    }
+
+    /// Returns `None`: the caller reads the file itself.
+    pub(crate) fn clone_file(_: &File, _: &Path) -> Option<File> {
+        None
+    }
+
+    /// Does nothing.
+    pub(crate) fn drop_cache(_: &Path) {}
+}

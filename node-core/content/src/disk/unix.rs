@@ -1,0 +1,152 @@
+//! Files on Unix.
+
+use std::{
+    ffi::OsStr,
+    fs::{self, File, Metadata, Permissions},
+    io::{self, ErrorKind},
+    os::unix::{
+        ffi::OsStrExt as _,
+        fs::{FileExt as _, MetadataExt as _, PermissionsExt as _, lchown, symlink},
+    },
+    path::{Path, PathBuf},
+};
+
+use rustix::{
+    fs::{AtFlags, CWD, Mode, OFlags, Timespec, Timestamps, UTIME_OMIT, XattrFlags},
+    io::Errno,
+};
+
+use super::{FileId, Inode, Stat, StatKind};
+use crate::{
+    page::{Attributes, FileOwner},
+    path::Bytes,
+};
+
+/// Nanoseconds per second.
+const SECOND: i64 = 1_000_000_000;
+/// Maximum length of an extended attribute, and of the list of their names, in bytes: that of Linux.
+const MAX_ATTRIBUTE_LEN: usize = 64 << 10;
+/// Extended attribute that the policy of each computer assigns.
+const LABEL: &[u8] = b"security.selinux";
+
+/// Returns a name or a path with these bytes.
+pub(crate) fn name(bytes: &[u8]) -> PathBuf {
+    OsStr::from_bytes(bytes).into()
+}
+
+/// Returns the access rights of a file.
+pub(super) fn mode(metadata: &Metadata) -> u32 {
+    metadata.mode() & 0o7777
+}
+
+/// Returns the identity, the time of change and the owner of a file.
+pub(super) fn inode(metadata: &Metadata) -> Option<Inode> {
+    Some(Inode {
+        id: FileId { device: metadata.dev(), number: metadata.ino() },
+        changed: metadata.ctime().saturating_mul(SECOND).saturating_add(metadata.ctime_nsec()),
+        links: metadata.nlink(),
+        owner: FileOwner { user: metadata.uid(), group: metadata.gid() },
+    })
+}
+
+/// Returns `true` if the disk or the file system reports damage.
+pub(crate) fn is_media_error(error: &io::Error) -> bool {
+    matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::BADMSG))
+}
+
+/// Opens a regular file for reading. Fails with `NotFound` if a link, a pipe or a folder has taken its place.
+pub(crate) fn open_file(path: &Path) -> io::Result<File> {
+    let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
+    let file = match rustix::fs::open(path, flags, Mode::empty()) {
+        Err(Errno::LOOP | Errno::NXIO) => return Err(ErrorKind::NotFound.into()),
+        opened => File::from(opened?),
+    };
+    if file.metadata()?.is_file() { Ok(file) } else { Err(ErrorKind::NotFound.into()) }
+}
+
+/// Fills `bytes` from a place in a file.
+pub(crate) fn read_at(file: &File, bytes: &mut [u8], offset: u64) -> io::Result<()> {
+    file.read_exact_at(bytes, offset)
+}
+
+/// Creates a symbolic link.
+pub(crate) fn link(target: &Bytes, path: &Path) -> io::Result<()> {
+    symlink(name(&target.0), path)
+}
+
+/// Returns the extended attributes of a file or folder, in the order of their names.
+pub(crate) fn extended(path: &Path) -> io::Result<Vec<(Bytes, Bytes)>> {
+    if matches!(rustix::fs::llistxattr(path, &mut [0_u8; 0][..]), Ok(0) | Err(Errno::NOTSUP)) {
+        return Ok(Vec::new());
+    }
+    let (mut names, mut value) = (vec![0_u8; MAX_ATTRIBUTE_LEN], vec![0_u8; MAX_ATTRIBUTE_LEN]);
+    let length = rustix::fs::llistxattr(path, &mut names[..])?;
+    names.truncate(length);
+    let mut found = Vec::new();
+    for name in names.split(|byte| *byte == 0).filter(|name| !name.is_empty() && *name != LABEL) {
+        let length = match rustix::fs::lgetxattr(path, name, &mut value[..]) {
+            Err(Errno::NODATA) => continue,
+            length => length?,
+        };
+        found.push((Bytes(name.to_vec()), Bytes(value.get(..length).unwrap_or_default().to_vec())));
+    }
+    found.sort_unstable();
+    Ok(found)
+}
+
+/// Sets the owner and the extended attributes, where they differ; [`set_mode_and_time`] has to follow.
+/// Only a node that runs as `root` gives files to other owners.
+pub(crate) fn set_owner_and_extended(path: &Path, attributes: &Attributes) -> io::Result<()> {
+    use ErrorKind::{InvalidInput, PermissionDenied};
+
+    let stat = Stat::at(path)?;
+    let is_other = |owner: &FileOwner| stat.inode.is_some_and(|inode| inode.owner != *owner);
+    // A new owner clears the capabilities of a file, which are an extended attribute.
+    if let Some(FileOwner { user, group }) = attributes.owner.filter(is_other) {
+        match lchown(path, Some(user), Some(group)) {
+            Err(error) if matches!(error.kind(), InvalidInput | PermissionDenied) => {}
+            changed => changed?,
+        }
+    }
+    if stat.kind == StatKind::Link { Ok(()) } else { set_extended(path, &attributes.extended) }
+}
+
+fn set_extended(path: &Path, wanted: &[(Bytes, Bytes)]) -> io::Result<()> {
+    let present = extended(path)?;
+    if present == wanted {
+        return Ok(());
+    }
+    // Attributes of users need write access, which an access control list may take away: it comes last.
+    fs::set_permissions(path, Permissions::from_mode(0o700))?;
+    let surplus = present.iter().filter(|(name, _)| wanted.iter().all(|(other, _)| other != name));
+    let removals = surplus.map(|(name, _)| (name, rustix::fs::lremovexattr(path, &*name.0)));
+    let changes = wanted.iter().rev().map(|(name, value)| {
+        (name, rustix::fs::lsetxattr(path, &*name.0, &value.0, XattrFlags::empty()))
+    });
+    for (name, result) in removals.chain(changes) {
+        match result {
+            Err(error @ (Errno::NOTSUP | Errno::PERM | Errno::ACCESS | Errno::INVAL)) => {
+                let name = String::from_utf8_lossy(&name.0);
+                tracing::warn!(%name, %error, "extended attribute of a file cannot be set");
+            }
+            result => result?,
+        }
+    }
+    Ok(())
+}
+
+/// Sets the access rights and the time of a file or folder, where they differ.
+pub(crate) fn set_mode_and_time(path: &Path, mode: u32, modified: Option<i64>) -> io::Result<()> {
+    let stat = Stat::at(path)?;
+    if stat.mode != mode {
+        fs::set_permissions(path, Permissions::from_mode(mode & 0o7777))?;
+    }
+    if let Some(time) = modified.filter(|time| *time != stat.modified) {
+        let last_modification =
+            Timespec { tv_sec: time.div_euclid(SECOND), tv_nsec: time.rem_euclid(SECOND) };
+        let last_access = Timespec { tv_sec: 0, tv_nsec: UTIME_OMIT };
+        let times = Timestamps { last_access, last_modification };
+        rustix::fs::utimensat(CWD, path, &times, AtFlags::SYMLINK_NOFOLLOW)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,124 @@
+//! Lists the files of a tree, and the differences between two trees.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+};
+
+use covey_types::{ContentId, Wall, content::ObjectId};
+
+use crate::{
+    ContentError, ContentStore,
+    page::{Child, Entry, EntryKind},
+    path::TreePath,
+    tree::OnDamage,
+};
+
+/// File, folder or link in a tree.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FileInfo {
+    /// Path relative to the root; any bytes.
+    pub path: PathBuf,
+    pub kind: FileKind,
+    /// Size of a file in bytes; 0 for folders and links.
+    pub size: u64,
+    /// Time of the last modification; `None` for links, and before 1970.
+    pub modified: Option<Wall>,
+}
+
+/// Kind of a [`FileInfo`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileKind {
+    Folder,
+    File,
+    /// Symbolic link.
+    Link,
+}
+
+/// Difference between two trees at one path.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FileChange {
+    Added(FileInfo),
+    Removed(FileInfo),
+    /// The kind, the bytes or the target differ.
+    Changed {
+        before: FileInfo,
+        after: FileInfo,
+    },
+}
+
+impl FileInfo {
+    fn of(entry: &Entry) -> Self {
+        let kind = match entry.kind {
+            EntryKind::Folder => FileKind::Folder,
+            EntryKind::Link { .. } => FileKind::Link,
+            EntryKind::File { .. } => FileKind::File,
+        };
+        let wall = |nanoseconds: i64| u64::try_from(nanoseconds / 1_000_000).ok().map(Wall);
+        let modified = entry.attributes.modified.and_then(wall);
+        Self { path: entry.path.to_path(), kind, size: entry.size(), modified }
+    }
+}
+
+impl ContentStore {
+    /// Lists `path` and everything below it, each folder before its files; an empty path lists the whole
+    /// tree. Needs no chunks: see [`missing_pages`](Self::missing_pages).
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::NoFile`], [`ContentError::Missing`] if a page is not here, and I/O errors.
+    pub fn list(&self, id: ContentId, path: &Path) -> Result<Vec<FileInfo>, ContentError> {
+        let (_guard, mut files) = (self.guard(), Vec::new());
+        self.visit(id, &TreePath::of(path)?, OnDamage::Fail, |entry| {
+            files.push(FileInfo::of(&entry));
+            Ok(())
+        })?;
+        Ok(files)
+    }
+
+    /// Returns the changes from the tree `before` to the tree `after`, in the order of their paths. As in
+    /// the digest, attributes do not count. Reads only leaves that differ, and no chunks.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::Missing`] if a page is not here, and I/O errors.
+    pub fn diff(
+        &self,
+        before: ContentId,
+        after: ContentId,
+    ) -> Result<Vec<FileChange>, ContentError> {
+        let _guard = self.guard();
+        let (old, new) = (self.leaves(&self.root(before)?)?, self.leaves(&self.root(after)?)?);
+        let mut removed = self.unshared_files(before, &old, &new)?;
+        let mut changes = BTreeMap::new();
+        for (path, (digest, after)) in self.unshared_files(after, &new, &old)? {
+            let change = match removed.remove(&path) {
+                Some((earlier, _)) if earlier == digest => continue,
+                Some((_, before)) => FileChange::Changed { before, after },
+                None => FileChange::Added(after),
+            };
+            changes.insert(path, change);
+        }
+        let removal = |(path, (_, file))| (path, FileChange::Removed(file));
+        changes.extend(removed.into_iter().map(removal));
+        Ok(changes.into_values().collect())
+    }
+
+    /// Returns the files, with their digests, in those `leaves` of a tree that are not among `others`.
+    fn unshared_files(
+        &self,
+        id: ContentId,
+        leaves: &[Child],
+        others: &[Child],
+    ) -> Result<BTreeMap<TreePath, ([u8; 32], FileInfo)>, ContentError> {
+        let shared: BTreeSet<ObjectId> = others.iter().map(|leaf| leaf.id).collect();
+        let mut files = BTreeMap::new();
+        for leaf in leaves.iter().filter(|leaf| !shared.contains(&leaf.id)) {
+            for entry in self.entries(leaf)?.ok_or(ContentError::Missing(id))? {
+                let file = (entry.digest(), FileInfo::of(&entry));
+                files.insert(entry.path, file);
+            }
+        }
+        Ok(files)
+    }
+}

@@ -1,0 +1,194 @@
+//! Owners of trees: durable lists of the trees that the store keeps.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    io::{self, ErrorKind},
+    path::PathBuf,
+};
+
+use covey_os::{folder, volume};
+use covey_types::{ContentId, content::ObjectId, wire};
+
+use crate::{
+    ContentError, ContentStore, disk,
+    index::{Class, Index},
+    page::{Page, Reference},
+    store::{hash, remove},
+};
+
+/// Name of the folder with a file for each owner of trees.
+const OWNERS: &str = "owners";
+
+impl ContentStore {
+    /// Keeps trees while `owner` names them; the list replaces that of an earlier call. On return, the
+    /// trees and the list survive a power failure (O5). Reads and syncs only objects that no kept tree has.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::Missing`] if a tree is incomplete, and has had no owner; I/O errors. The earlier
+    /// list remains.
+    pub fn keep(&self, owner: &str, trees: &[ContentId]) -> Result<(), ContentError> {
+        let (_turn, _guard) = (self.0.owner_change.lock(), self.guard());
+        let owners = self.owners()?;
+        if owners.get(owner).is_some_and(|kept| kept == trees) {
+            return Ok(());
+        }
+        let kept: BTreeSet<ContentId> = owners.into_values().flatten().collect();
+        let new: Vec<ContentId> = trees.iter().copied().filter(|id| !kept.contains(id)).collect();
+        for id in &new {
+            self.complete(*id)?;
+        }
+        let unsynced = self.retain(&mut *self.index()?, trees);
+        let written = self.sync_objects(&unsynced).and_then(|()| {
+            let damaged = self.index()?.damaged(&new).pop();
+            damaged.map_or(Ok(()), |id| Err(ContentError::Missing(id)))?;
+            Ok(self.write_owner(owner, trees)?)
+        });
+        let mut index = self.index()?;
+        let released = match written {
+            Ok(()) => index.owners.insert(owner.to_owned(), trees.to_vec()).unwrap_or_default(),
+            Err(_) => trees.to_vec(),
+        };
+        index.release(&released);
+        written
+    }
+
+    /// Ends the effect of [`keep`](Self::keep).
+    ///
+    /// # Errors
+    ///
+    /// I/O errors; the trees remain.
+    pub fn release(&self, owner: &str) -> Result<(), ContentError> {
+        let _turn = self.0.owner_change.lock();
+        if !self.index()?.owners.contains_key(owner) {
+            return Ok(());
+        }
+        remove(&self.owner_path(owner))?;
+        // A list that a power failure brings back would name deleted objects.
+        disk::sync_paths(&self.0.folder.join(OWNERS), &[])?;
+        let mut index = self.index()?;
+        let released = index.owners.remove(owner).unwrap_or_default();
+        index.release(&released);
+        Ok(())
+    }
+
+    /// Releases the first owner, in the order of the names, that begins with `prefix`: an operation
+    /// that found the store full may then have room for `size` bytes. Returns `false` if there is no
+    /// such owner, and if the quota is below `size`.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors; the owner remains.
+    pub fn release_first(&self, prefix: &str, size: u64) -> Result<bool, ContentError> {
+        let owners = self.owners()?;
+        let first = owners.into_keys().find(|owner| owner.starts_with(prefix));
+        match first.filter(|_| size <= self.quota()) {
+            Some(owner) => self.release(&owner).map(|()| true),
+            None => Ok(false),
+        }
+    }
+
+    /// Returns the kept trees of each owner.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn owners(&self) -> Result<BTreeMap<String, Vec<ContentId>>, ContentError> {
+        Ok(self.index()?.owners.clone())
+    }
+
+    /// Syncs the volume of the store. [`keep`](Self::keep) does not need this.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn sync(&self) -> Result<(), ContentError> {
+        Ok(disk::sync_volume(&self.0.folder)?)
+    }
+
+    /// Reads the owners, and counts the references of their trees.
+    pub(crate) fn load_owners(&self, index: &mut Index) -> io::Result<()> {
+        let files = match fs::read_dir(self.0.folder.join(OWNERS)) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+            files => files?,
+        };
+        for file in files {
+            let path = file?.path();
+            // Drafts have an extension.
+            if path.extension().is_some() {
+                continue;
+            }
+            match wire::decode::<(String, Vec<ContentId>)>(&fs::read(&path)?) {
+                Ok((owner, trees)) => {
+                    // A power failure has not damaged these (O5).
+                    for id in self.retain(index, &trees) {
+                        index.mark_synced(&id);
+                        index.mark_verified(&id);
+                    }
+                    index.owners.insert(owner, trees);
+                }
+                Err(error) => {
+                    let path = path.display();
+                    tracing::warn!(%path, %error, "list of kept content is damaged, and ignored");
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the references of a page; `None` if it is unreadable.
+    pub(crate) fn references(&self, id: &ObjectId) -> Option<Vec<Reference>> {
+        let bytes = self.read(id).ok()??;
+        Some(Page::decode(&bytes).map(|page| page.references()).unwrap_or_default())
+    }
+
+    /// Counts a reference to each tree. Returns the newly kept objects that are not synced.
+    fn retain(&self, index: &mut Index, trees: &[ContentId]) -> Vec<ObjectId> {
+        let mut unsynced = Vec::new();
+        for id in trees {
+            let is_new = index.unchecked_references(&(*id).into()).is_none();
+            let root = is_new.then(|| self.read(&(*id).into()).ok().flatten()).flatten();
+            let agent = root.and_then(|root| Self::agent_of(&root));
+            let class = if agent.is_some() { Class::Data } else { Class::Unknown };
+            unsynced
+                .extend(index.retain(vec![Reference::root(*id)], class, |id| self.references(id)));
+        }
+        unsynced
+    }
+
+    fn sync_objects(&self, objects: &[ObjectId]) -> Result<(), ContentError> {
+        if objects.is_empty() {
+            return Ok(());
+        }
+        let mut paths: Vec<PathBuf> = objects.iter().map(|id| self.path(id)).collect();
+        let shards: BTreeSet<PathBuf> =
+            paths.iter().filter_map(|path| Some(path.parent()?.to_owned())).collect();
+        paths.extend(shards);
+        let synced = disk::sync_paths(&self.0.folder, &paths);
+        let mut index = self.index()?;
+        for id in objects {
+            match &synced {
+                Ok(()) => index.mark_synced(id),
+                // The system reports a failed write once: a second sync would succeed without the bytes.
+                Err(_) => index.remove(id),
+            }
+        }
+        Ok(synced?)
+    }
+
+    fn write_owner(&self, owner: &str, trees: &[ContentId]) -> io::Result<()> {
+        let owners = self.0.folder.join(OWNERS);
+        if !owners.is_dir() {
+            folder::create_private(&owners)?;
+            let parent = self.0.folder.parent().filter(|parent| parent.is_dir());
+            disk::sync_paths(&self.0.folder, parent.map(PathBuf::from).as_slice())?;
+        }
+        volume::replace(&self.owner_path(owner), &wire::encode(&(owner, trees)))
+    }
+
+    /// Returns the path of an owner's list: owners have characters that file names do not allow.
+    fn owner_path(&self, owner: &str) -> PathBuf {
+        self.0.folder.join(OWNERS).join(hash(owner.as_bytes()).to_string())
+    }
+}

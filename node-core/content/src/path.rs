@@ -1,0 +1,162 @@
+//! Paths in a tree: bytes, in the order of a walk through the folders.
+
+use std::{
+    ffi::OsStr,
+    fmt,
+    path::{Component, Path, PathBuf},
+};
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Visitor};
+
+use crate::{ContentError, disk};
+
+/// Separator of names: it sorts before all bytes of a name, so that a folder's files follow the folder.
+const SEPARATOR: u8 = 0;
+
+/// Bytes that are encoded as a whole.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Bytes(pub(crate) Vec<u8>);
+
+/// Path relative to the root of a tree; empty for the root itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct TreePath(Bytes);
+
+/// Check of the paths of a tree: each is unique, and leads through folders of the tree alone (O4).
+#[derive(Debug, Default)]
+pub(crate) struct PathCheck {
+    /// Folders that lead to the previous path, the outermost first.
+    folders: Vec<TreePath>,
+    previous: TreePath,
+}
+
+impl TreePath {
+    /// Converts a relative path without `..`.
+    pub(crate) fn of(path: &Path) -> Result<Self, ContentError> {
+        path.components().try_fold(Self::default(), |inside, part| match part {
+            Component::Normal(name) => Ok(inside.join(name)),
+            Component::CurDir => Ok(inside),
+            Component::ParentDir | Component::RootDir | Component::Prefix(_) => {
+                Err(ContentError::Path { path: path.display().to_string() })
+            }
+        })
+    }
+
+    /// Returns the path of a file in this folder.
+    pub(crate) fn join(&self, name: &OsStr) -> Self {
+        let separator: &[u8] = if self.is_root() { &[] } else { &[SEPARATOR] };
+        Self(Bytes([self.as_bytes(), separator, name.as_encoded_bytes()].concat()))
+    }
+
+    /// Returns the path of the folder with this file; the root for the root itself.
+    pub(crate) fn parent(&self) -> Self {
+        Self(Bytes(self.split().0.to_vec()))
+    }
+
+    /// Returns `true` for the empty path.
+    pub(crate) fn is_root(&self) -> bool {
+        self.as_bytes().is_empty()
+    }
+
+    /// Returns `true` if `other` is this path, or lies below it.
+    pub(crate) fn contains(&self, other: &Self) -> bool {
+        let rest = other.as_bytes().strip_prefix(self.as_bytes());
+        self.is_root() || matches!(rest, Some([] | [SEPARATOR, ..]))
+    }
+
+    /// Returns the path in the form of the system.
+    pub(crate) fn to_path(&self) -> PathBuf {
+        self.names().map(disk::name).collect()
+    }
+
+    /// Returns the encoding.
+    pub(crate) fn as_bytes(&self) -> &[u8] {
+        &self.0.0
+    }
+
+    /// Returns `true` if the system reads each name as one part of a path.
+    pub(crate) fn is_valid(&self) -> bool {
+        self.names().all(is_name)
+    }
+
+    /// Returns the error for this path.
+    pub(crate) fn refusal(&self) -> ContentError {
+        ContentError::Path { path: self.to_path().display().to_string() }
+    }
+
+    fn names(&self) -> impl Iterator<Item = &[u8]> {
+        self.as_bytes().split(|byte| *byte == SEPARATOR)
+    }
+
+    /// Returns the encodings of the parent and of the name.
+    fn split(&self) -> (&[u8], &[u8]) {
+        let mut parts = self.as_bytes().rsplitn(2, |byte| *byte == SEPARATOR);
+        let name = parts.next().unwrap_or_default();
+        (parts.next().unwrap_or_default(), name)
+    }
+}
+
+impl PathCheck {
+    /// Checks the next path of a tree.
+    pub(crate) fn admit(&mut self, path: &TreePath, is_folder: bool) -> Result<(), ContentError> {
+        self.leave_folders(path);
+        let (parent, name) = path.split();
+        let is_inside = self.folders.last().map_or(&[][..], TreePath::as_bytes) == parent;
+        let is_relative = path.as_bytes().first() != Some(&SEPARATOR);
+        if !is_name(name) || !is_inside || !is_relative || *path <= self.previous {
+            return Err(path.refusal());
+        }
+        if is_folder {
+            self.folders.push(path.clone());
+        }
+        self.previous.clone_from(path);
+        Ok(())
+    }
+
+    /// Returns the folders that lead to the next path and were not admitted, the outermost first.
+    pub(crate) fn missing_folders(&mut self, path: &TreePath) -> Vec<TreePath> {
+        self.leave_folders(path);
+        let (mut missing, mut folder) = (Vec::new(), path.parent());
+        while !folder.is_root() && self.folders.last() != Some(&folder) {
+            let parent = folder.parent();
+            missing.push(folder);
+            folder = parent;
+        }
+        missing.reverse();
+        missing
+    }
+
+    fn leave_folders(&mut self, path: &TreePath) {
+        while self.folders.pop_if(|folder| !folder.contains(path)).is_some() {}
+    }
+}
+
+fn is_name(name: &[u8]) -> bool {
+    let separators: &[u8] = if cfg!(windows) { b"/\\:" } else { b"/" };
+    !matches!(name, b"" | b"." | b"..") && !separators.iter().any(|byte| name.contains(byte))
+}
+
+impl Serialize for Bytes {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(&self.0)
+    }
+}
+
+impl<'de> Deserialize<'de> for Bytes {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_bytes(BytesVisitor)
+    }
+}
+
+struct BytesVisitor;
+
+impl Visitor<'_> for BytesVisitor {
+    type Value = Bytes;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("bytes")
+    }
+
+    fn visit_bytes<E>(self, bytes: &[u8]) -> Result<Bytes, E> {
+        Ok(Bytes(bytes.to_vec()))
+    }
+}

@@ -1,0 +1,129 @@
+//! Memory of the trees that folders equal: files with unchanged stamps are neither read nor written.
+
+use std::sync::Arc;
+
+use covey_types::{ContentId, content::ObjectId};
+
+use crate::{
+    ContentError, ContentStore,
+    builder::Totals,
+    disk::FileId,
+    page::{Child, Entry},
+    path::TreePath,
+    walk::{Found, Stamp},
+};
+
+/// Remembered folders: more than a node has data folders. Files of a forgotten folder are read again.
+const RECORDS: usize = 1_024;
+
+/// Folder as the last scan or update in this run of the node left it.
+#[derive(Debug, Default)]
+pub(crate) struct FolderRecord {
+    /// Identity of the folder, which outlasts a change of its name.
+    pub(crate) folder: Option<FileId>,
+    /// `true` after an update: all files were synced, so that even a write to mapped memory changes a stamp.
+    pub(crate) is_written: bool,
+    pub(crate) leaves: Vec<KnownLeaf>,
+}
+
+/// Leaf with the stamps of its files.
+#[derive(Clone, Debug)]
+pub(crate) struct KnownLeaf {
+    pub(crate) child: Child,
+    pub(crate) totals: Totals,
+    /// `true` if the leaf ends although further entries follow.
+    pub(crate) is_closed: bool,
+    /// Stamp of each entry; `None` if the file may change without a trace.
+    pub(crate) stamps: Vec<Option<Stamp>>,
+}
+
+/// Reader of the entries of a record, for paths in ascending order.
+#[derive(Debug)]
+pub(crate) struct RecordReader<'a> {
+    store: &'a ContentStore,
+    record: &'a FolderRecord,
+    /// Leaf that was read last, and its entries.
+    leaf: Option<ObjectId>,
+    entries: Vec<Entry>,
+}
+
+/// Entry that a record has for the path of a file.
+#[derive(Debug)]
+pub(crate) struct EarlierEntry {
+    pub(crate) entry: Entry,
+    /// `true` if the file still equals the entry.
+    pub(crate) is_current: bool,
+}
+
+impl FolderRecord {
+    /// Returns the leaf whose entries are the first of `found`, all unchanged.
+    pub(crate) fn unchanged_leaf(&self, found: &[Found]) -> Option<&KnownLeaf> {
+        let leaf = self.leaf_of(&found.first()?.path)?;
+        let files = found.get(..leaf.stamps.len()).filter(|files| !files.is_empty())?;
+        let is_same =
+            |(file, stamp): (&Found, &Option<Stamp>)| stamp.is_some() && file.stamp == *stamp;
+        files.iter().zip(&leaf.stamps).all(is_same).then_some(leaf)
+    }
+
+    /// Returns `true` if a file is as the record has it.
+    pub(crate) fn is_current(&self, file: &Found) -> bool {
+        file.stamp.is_some()
+            && self.leaf_of(&file.path).is_some_and(|leaf| leaf.stamps.contains(&file.stamp))
+    }
+
+    fn leaf_of(&self, path: &TreePath) -> Option<&KnownLeaf> {
+        let after = self.leaves.partition_point(|leaf| leaf.child.first <= *path);
+        self.leaves.get(after.checked_sub(1)?)
+    }
+}
+
+impl<'a> RecordReader<'a> {
+    /// Begins before the first entry.
+    pub(crate) fn new(store: &'a ContentStore, record: &'a FolderRecord) -> Self {
+        Self { store, record, leaf: None, entries: Vec::new() }
+    }
+
+    /// Returns the entry with the path of a file; `None` if there is none, or its leaf is deleted.
+    pub(crate) fn entry(&mut self, file: &Found) -> Result<Option<EarlierEntry>, ContentError> {
+        let Some(leaf) = self.record.leaf_of(&file.path) else { return Ok(None) };
+        if self.leaf != Some(leaf.child.id) {
+            self.entries = self.store.entries(&leaf.child)?.unwrap_or_default();
+            self.leaf = Some(leaf.child.id);
+        }
+        let place = self.entries.binary_search_by(|entry| entry.path.cmp(&file.path)).ok();
+        Ok(place.and_then(|place| {
+            let is_current = file.stamp.is_some() && leaf.stamps.get(place) == Some(&file.stamp);
+            Some(EarlierEntry { entry: self.entries.get(place)?.clone(), is_current })
+        }))
+    }
+}
+
+impl ContentStore {
+    /// Returns the record of a folder.
+    pub(crate) fn record(&self, folder: Option<FileId>) -> Option<Arc<FolderRecord>> {
+        let records = self.0.records.lock();
+        records.iter().find(|record| folder.is_some() && record.folder == folder).cloned()
+    }
+
+    /// Returns a record without stamps: its files are earlier versions, if they are here.
+    pub(crate) fn record_of_tree(&self, id: ContentId) -> Result<FolderRecord, ContentError> {
+        let leaves = match self.root(id) {
+            Err(ContentError::Missing(_) | ContentError::Corrupt(_)) => Vec::new(),
+            root => self.leaves(&root?)?,
+        };
+        let (totals, is_closed) = (Totals::default(), false);
+        let known = |child| KnownLeaf { child, totals, is_closed, stamps: Vec::new() };
+        Ok(FolderRecord {
+            leaves: leaves.into_iter().map(known).collect(),
+            ..FolderRecord::default()
+        })
+    }
+
+    /// Replaces the record of a folder.
+    pub(crate) fn remember(&self, record: FolderRecord) {
+        let mut records = self.0.records.lock();
+        records.retain(|other| other.folder != record.folder);
+        records.truncate(RECORDS - 1);
+        records.push_front(Arc::new(record));
+    }
+}

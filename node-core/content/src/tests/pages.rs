@@ -1,0 +1,136 @@
+//! Costs that follow the change, in large trees.
+
+use super::*;
+use crate::{
+    builder::TreeBuilder,
+    index::Class,
+    page::{Entry, EntryKind, FileContent, Part},
+    path::{Bytes, TreePath},
+};
+
+/// Stores one folder of `count` files without a disk; `content` returns the bytes of each, if it exists.
+pub(super) fn many_files(
+    store: &ContentStore,
+    count: u32,
+    content: impl Fn(u32) -> Option<Vec<u8>>,
+) -> ContentId {
+    let mut tree = TreeBuilder::new(store, Class::Data);
+    let folder = TreePath::default().join("mail".as_ref());
+    tree.push(Entry::folder(folder.clone()), None).unwrap();
+    for (number, bytes) in (0..count).filter_map(|number| Some((number, content(number)?))) {
+        let kind = EntryKind::File { content: FileContent::Inline(Bytes(bytes)), same_as: None };
+        let path = folder.join(format!("{number:05}").as_ref());
+        tree.push(Entry { kind, ..Entry::folder(path) }, None).unwrap();
+    }
+    tree.finish(Some(agent()), None).unwrap().0.content
+}
+
+#[test]
+fn changed_line_among_50_000_files_sends_less_than_100_kb() {
+    let ((_one, holder), (_other, standby)) = (store(AMPLE), store(AMPLE));
+    let first = many_files(&holder, 50_000, |number| Some(bytes(number, 200)));
+    transfer(first, &holder, &standby);
+    let longer = |number| Some(bytes(number, if number == 25_000 { 280 } else { 200 }));
+
+    let second = many_files(&holder, 50_000, longer);
+
+    let (count, size) = transfer(second, &holder, &standby);
+    println!("{count} objects, {size} bytes");
+    assert!(count <= 6 && size <= 100_000, "{count} objects, {size} bytes");
+}
+
+#[test]
+fn small_files_share_objects() {
+    let (folder, store) = store(AMPLE);
+
+    many_files(&store, 2_000, |number| Some(bytes(number, 2_000)));
+
+    assert!(objects(&folder).len() < 400, "{}", objects(&folder).len());
+}
+
+/// The file has 6 GiB, and its chunks are invented.
+#[test]
+fn changed_chunk_of_a_huge_file_changes_few_pages() {
+    let (folder, store) = store(AMPLE);
+    let part = |seed: u32| Part { id: store::hash(&seed.to_le_bytes()), length: 64 << 10 };
+    let mut parts: Vec<Part> = (0..100_000).map(part).collect();
+    store.put_parts(parts.clone(), Class::Data).unwrap();
+    let before = objects(&folder);
+    parts.insert(50_000, part(u32::MAX));
+
+    let FileContent::Parts(list) = store.put_parts(parts.clone(), Class::Data).unwrap() else {
+        panic!("the file is inline")
+    };
+
+    let size = |path| fs::metadata(path).unwrap().len();
+    let added: u64 = objects(&folder).difference(&before).map(size).sum();
+    assert!(added < 30_000, "{added}");
+    assert!(
+        store
+            .chunks(&list)
+            .unwrap()
+            .iter()
+            .map(|chunk| chunk.id)
+            .eq(parts.iter().map(|part| part.id))
+    );
+}
+
+#[test]
+fn versions_of_a_file_share_most_chunks() {
+    let ((_one, holder), (_other, standby)) = (store(AMPLE), store(AMPLE));
+    let content = bytes(1, 4 << 20);
+    transfer(holder.put_bytes("a", &content).unwrap(), &holder, &standby);
+    let content = [&content[..1_000_000], b"an insertion", &content[1_000_000..]].concat();
+
+    let second = holder.put_bytes("a", &content).unwrap();
+
+    assert!(transfer(second, &holder, &standby).1 < 400_000);
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn keeping_a_further_snapshot_reads_only_its_new_pages() {
+    let (_folder, store) = store(AMPLE);
+    let version = |version: u32| {
+        many_files(&store, 2_000, |number| {
+            Some(bytes(number + u32::from(number == version), 1_000))
+        })
+    };
+    let history: Vec<ContentId> = (0..4).map(|number| version(number * 400)).collect();
+    store.keep("data/db", &history[..3]).unwrap();
+
+    let (_, read, _) = traffic(|| {
+        store.keep("data/db", &history[1..]).unwrap();
+        store.collect().unwrap();
+    });
+
+    assert!(read < 50_000, "{read}");
+    assert!(history[1..].iter().all(|id| store.verify(*id).unwrap().is_empty()));
+}
+
+#[test]
+fn diff_lists_added_removed_and_changed_files() {
+    let (_folder, store) = store(AMPLE);
+    let before = many_files(&store, 3_000, |number| Some(bytes(number, 200)));
+    let after = many_files(&store, 3_001, |number| match number {
+        7 => None,
+        1_500 => Some(bytes(number, 300)),
+        _ => Some(bytes(number, 200)),
+    });
+
+    let changes = store.diff(before, after).unwrap();
+
+    let file = |path: &str, size| FileInfo {
+        path: path.into(),
+        kind: FileKind::File,
+        size,
+        modified: None,
+    };
+    let expected = [
+        FileChange::Removed(file("mail/00007", 200)),
+        FileChange::Changed { before: file("mail/01500", 200), after: file("mail/01500", 300) },
+        FileChange::Added(file("mail/03000", 200)),
+    ];
+    assert_eq!(changes, expected);
+    assert_eq!(store.list(after, "mail/01500".as_ref()).unwrap(), [file("mail/01500", 300)]);
+}

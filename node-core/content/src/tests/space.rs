@@ -1,0 +1,132 @@
+//! Owners, the quota, and the deletion of unused objects.
+
+use super::*;
+
+#[test]
+fn eviction_spares_kept_and_recently_used_content() {
+    let (folder, store) = store(1 << 20);
+    let put = |seed| store.put_bytes("a", &bytes(seed, 300 << 10));
+    let [kept, old, recent] = [1, 2, 3].map(|seed| put(seed).unwrap());
+    store.keep("job/1", &[kept]).unwrap();
+
+    let new = put(4).unwrap();
+
+    assert!(!is_complete(&store, old));
+    assert!([kept, recent, new].into_iter().all(|id| is_complete(&store, id)));
+    store.keep("job/2", &[recent, new]).unwrap();
+    let restarted = reopen(&folder, 1 << 20);
+    let full = restarted.put_bytes("a", &bytes(5, 300 << 10));
+    assert!(matches!(full, Err(ContentError::NoSpace { .. })), "{full:?}");
+    assert!([kept, recent, new].into_iter().all(|id| is_complete(&restarted, id)));
+    restarted.release("job/1").unwrap();
+    restarted.put_bytes("a", &bytes(5, 300 << 10)).unwrap();
+    assert!(!is_complete(&restarted, kept));
+}
+
+#[test]
+fn content_in_use_is_evicted_once_it_is_free() {
+    let (_folder, store) = store(AMPLE);
+    let guard = store.guard();
+    let id = store.put_bytes("a", &bytes(1, 500_000)).unwrap();
+
+    store.set_quota(100_000).unwrap();
+    assert!(is_complete(&store, id));
+    drop(guard);
+    store.trim().unwrap();
+
+    assert!(!is_complete(&store, id));
+}
+
+#[test]
+fn chunks_of_old_snapshots_are_freed_and_the_cache_stays() {
+    let ((one, holder), (other, standby)) = (store(AMPLE), store(AMPLE));
+    let source = tempdir().unwrap();
+    let input = holder.put_bytes("input", &bytes(0, 300_000)).unwrap();
+    transfer(input, &holder, &standby);
+
+    for version in 0..6 {
+        write(&source, "db", bytes(version, 300_000));
+        let id = snapshot(&holder, source.path()).content;
+        transfer(id, &holder, &standby);
+        for store in [&holder, &standby] {
+            store.keep("data/db", &[id]).unwrap();
+            store.trim().unwrap();
+        }
+    }
+
+    for (folder, store) in [(one, holder), (other, standby)] {
+        store.trim().unwrap();
+        let size: u64 = objects(&folder).iter().map(|path| fs::metadata(path).unwrap().len()).sum();
+        assert!((600_000..620_000).contains(&size), "{size}");
+        assert!(is_complete(&store, input));
+    }
+}
+
+#[test]
+fn guard_protects_what_a_new_tree_shares_with_a_released_one() {
+    let (_folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
+    write(&source, "db", bytes(1, 2 << 20));
+    let old = snapshot(&store, source.path()).content;
+    store.keep("data/db", &[old]).unwrap();
+    let _guard = store.guard();
+    let new = store.put_as_data(&Name::new("other").unwrap(), old).unwrap().content;
+    assert!(is_complete(&store, new));
+
+    store.release("data/db").unwrap();
+    store.collect().unwrap();
+
+    assert_eq!(store.verify(new).unwrap(), []);
+}
+
+#[test]
+fn released_history_makes_room_under_a_guard() {
+    let ((_folder, store), source) = (store(1 << 20), tempdir().unwrap());
+    let put = |seed| {
+        write(&source, "db", bytes(seed, 400_000));
+        store.put_data(&agent(), source.path(), &[], None).map(|stored| stored.content)
+    };
+    let history = [put(1).unwrap(), put(2).unwrap()];
+    store.keep("data/db", &history).unwrap();
+    let _guard = store.guard();
+    assert!(put(3).unwrap_err().is_full());
+
+    store.keep("data/db", &history[1..]).unwrap();
+
+    put(3).unwrap();
+    assert!(is_complete(&store, history[1]));
+}
+
+#[test]
+fn default_quota_is_half_of_the_disk() {
+    let (folder, store) = store(0);
+
+    let (_, capacity) = covey_os::volume::usable_room(folder.path()).unwrap();
+
+    // Other programs write meanwhile.
+    assert!(store.quota().abs_diff(capacity / 2) < capacity / 100);
+}
+
+#[test]
+fn last_tenth_of_the_disk_stays_free() {
+    let (folder, store) = store(u64::MAX);
+    let (free, capacity) = covey_os::volume::usable_room(folder.path()).unwrap();
+
+    let made = store.make_room(&mut store.index().unwrap(), free - capacity / 20);
+
+    assert!(matches!(made, Err(ContentError::Reserve { .. })), "{made:?}");
+}
+
+#[test]
+fn incomplete_tree_gets_no_owner() {
+    let ((_one, holder), (_other, standby)) = (store(AMPLE), store(AMPLE));
+    let [first, second] = [1, 2].map(|seed| holder.put_bytes("a", &bytes(seed, 10_000)).unwrap());
+    transfer(first, &holder, &standby);
+    standby.keep("data/db", &[first]).unwrap();
+    standby.put_object(&second.into(), &holder.object(&second.into()).unwrap().unwrap()).unwrap();
+
+    let kept = standby.keep("data/db", &[second]);
+
+    assert!(matches!(kept, Err(ContentError::Missing(id)) if id == second), "{kept:?}");
+    assert_eq!(standby.owners().unwrap()["data/db"], [first]);
+}

@@ -1,0 +1,147 @@
+//! Lists the files of a folder in the order of a tree, without reading them.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::{self, ErrorKind},
+    path::Path,
+};
+
+use covey_types::Wall;
+use glob::{MatchOptions, Pattern};
+
+use crate::{
+    ContentError,
+    disk::{FileId, Stat, StatKind},
+    path::TreePath,
+};
+
+/// Inaccuracy of the times of files, in milliseconds: two seconds on the coarsest file systems. It also
+/// covers a write in progress, which sets the times first.
+const TIME_STEP: u64 = 2_000;
+/// In patterns, `*` stays within a folder, and `**` does not.
+const MATCHING: MatchOptions = MatchOptions {
+    case_sensitive: true,
+    require_literal_separator: true,
+    require_literal_leading_dot: false,
+};
+
+/// File, folder or link on the disk.
+#[derive(Clone, Debug)]
+pub(crate) struct Found {
+    pub(crate) path: TreePath,
+    pub(crate) stat: Stat,
+    /// First path of the same file, if this is a further hard link.
+    pub(crate) same_as: Option<TreePath>,
+    /// `None` if the system does not report changes.
+    pub(crate) stamp: Option<Stamp>,
+}
+
+/// Hash of the path and the state of a file: each change to the file changes it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Stamp([u8; 16]);
+
+struct Walk<'a> {
+    exclude: &'a [Pattern],
+    found: Vec<Found>,
+    /// First paths of the files with hard links.
+    linked: BTreeMap<FileId, TreePath>,
+}
+
+impl Found {
+    /// Describes a file with this state.
+    pub(crate) fn new(path: TreePath, stat: Stat, same_as: Option<TreePath>) -> Self {
+        let stamp = stat.inode.and_then(|inode| {
+            let numbers = [
+                inode.id.number,
+                inode.changed.cast_unsigned(),
+                stat.modified.cast_unsigned(),
+                stat.size,
+                u64::from(stat.mode),
+                path.as_bytes().len() as u64,
+            ];
+            let first = same_as.as_ref().map_or(&[][..], TreePath::as_bytes);
+            let numbers = numbers.map(u64::to_le_bytes);
+            let hash = blake3::hash(&[numbers.as_flattened(), path.as_bytes(), first].concat());
+            hash.as_bytes().first_chunk().copied().map(Stamp)
+        });
+        Self { path, stat, same_as, stamp }
+    }
+
+    /// Returns `true` if each change after the time `started` leaves another stamp.
+    pub(crate) fn is_older_than(&self, started: Wall) -> bool {
+        let changed =
+            self.stat.inode.and_then(|inode| u64::try_from(inode.changed / 1_000_000).ok());
+        changed.is_some_and(|changed| changed + TIME_STEP < started.0)
+    }
+}
+
+impl Walk<'_> {
+    fn descend(&mut self, on_disk: &Path, folder: &TreePath) -> Result<(), ContentError> {
+        let files = match files(on_disk, folder) {
+            Err(error) if has_vanished(&error) && !folder.is_root() => return Ok(()),
+            files => files.map_err(|error| ContentError::from(error).at(on_disk))?,
+        };
+        for (path, stat) in files {
+            if self.is_excluded(&path) {
+                continue;
+            }
+            let linked = stat.id().filter(|_| stat.has_hard_links());
+            let first = linked.map(|id| self.linked.entry(id).or_insert_with(|| path.clone()));
+            let same_as = first.filter(|first| **first != path).cloned();
+            let inner = (stat.kind == StatKind::Folder).then(|| path.clone());
+            self.found.push(Found::new(path, stat, same_as));
+            if let Some(inner) = inner {
+                let name = inner.to_path();
+                self.descend(&on_disk.join(name.file_name().unwrap_or_default()), &inner)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn is_excluded(&self, path: &TreePath) -> bool {
+        if self.exclude.is_empty() {
+            return false;
+        }
+        let path = path.to_path();
+        let text = path.to_string_lossy();
+        self.exclude.iter().any(|pattern| pattern.matches_with(&text, MATCHING))
+    }
+}
+
+/// Lists everything below `folder` that matches none of the glob patterns `exclude`. Files that vanish
+/// meanwhile are left out.
+pub(crate) fn walk(folder: &Path, exclude: &[String]) -> Result<Vec<Found>, ContentError> {
+    let parse = |text: &String| {
+        let invalid = |error: glob::PatternError| ContentError::Pattern {
+            pattern: text.clone(),
+            reason: error.msg,
+        };
+        Pattern::new(text).map_err(invalid)
+    };
+    let exclude: Vec<Pattern> = exclude.iter().map(parse).collect::<Result<_, _>>()?;
+    let mut walk = Walk { exclude: &exclude, found: Vec::new(), linked: BTreeMap::new() };
+    walk.descend(folder, &TreePath::default())?;
+    Ok(walk.found)
+}
+
+/// Returns `true` if a file, or a folder that led to it, is gone.
+pub(crate) fn has_vanished(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory)
+}
+
+/// Lists the files of one folder, in the order of their names.
+fn files(on_disk: &Path, folder: &TreePath) -> io::Result<Vec<(TreePath, Stat)>> {
+    let mut files = Vec::new();
+    for file in fs::read_dir(on_disk)? {
+        let file = file?;
+        match file.metadata() {
+            Err(error) if has_vanished(&error) => {}
+            metadata => files.push((folder.join(&file.file_name()), Stat::of(&metadata?)?)),
+        }
+    }
+    files.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+    // A file that is replaced meanwhile may be listed twice.
+    files.dedup_by(|(one, _), (other, _)| one == other);
+    Ok(files)
+}
