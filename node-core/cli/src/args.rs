@@ -3,8 +3,9 @@
 use std::{env, path::PathBuf};
 
 use clap::{Args, Parser, Subcommand};
+use covey_host::HostConfig;
 use covey_node::{StartOptions, options::OptionsError};
-use covey_types::{Name, agent::DataFolder, certificate::Role};
+use covey_types::{Name, certificate::Role};
 
 use self::choices::{ROLES, choice};
 use super::{CliResult, client::Client};
@@ -81,14 +82,14 @@ pub(super) struct NodeSelector {
     /// folder; also as the variable `COVEY_PROFILE`
     #[arg(long, global = true, value_name = "NAME")]
     profile: Option<String>,
-    /// Data folder, instead of the profile's; also as the variable `COVEY_DATA`
+    /// Data folder, instead of the profile's; also as the variable `COVEY_HOME`
     #[arg(long, global = true, value_name = "DIR")]
     data: Option<PathBuf>,
 }
 
 impl NodeSelector {
     pub(super) fn options(&self) -> Result<StartOptions, OptionsError> {
-        if let Some(folder) = self.folder(stated_folder()) {
+        if let Some(folder) = self.folder(env::var_os(HostConfig::HOME_VARIABLE).map(PathBuf::from)) {
             return StartOptions::in_folder(folder);
         }
         let profile = self.profile.clone().or_else(|| env::var("COVEY_PROFILE").ok());
@@ -109,13 +110,6 @@ impl NodeSelector {
     pub(super) fn client(&self) -> CliResult<Client> {
         Client::find(&self.data_folder()?)
     }
-}
-
-/// Returns the data folder of the node that the environment names. For agents, the variable has the data
-/// folder of the agent.
-fn stated_folder() -> Option<PathBuf> {
-    let is_agent = env::var_os("COVEY_AGENT").is_some();
-    env::var_os(DataFolder::VARIABLE).filter(|_| !is_agent).map(PathBuf::from)
 }
 
 #[derive(Debug, Subcommand)]

@@ -95,6 +95,28 @@ fn broadcast_prints_an_answer_and_the_reason_for_the_missing_one() {
 }
 
 #[test]
+fn data_variable_of_a_job_is_its_own_folder() {
+    let node = Node::start("UTC");
+    let script = r#"touch own; ls "$COVEY_DATA"; covey agent ls"#;
+
+    let printed = node.read(&["run", "--", "sh", "-c", script]);
+
+    assert!(printed.starts_with("own\nNo agents"), "{printed}");
+}
+
+#[test]
+fn command_line_works_in_an_agent_with_data() {
+    let node = Node::start("UTC");
+    let script = "covey agent ls; exec sleep 1000";
+
+    node.read(&["start", "probe", "--wait", "0s", "--keep-data", "--", "sh", "-c", script]);
+
+    eventually("the agent lists itself", || {
+        String::from_utf8_lossy(&node.run(&["logs", "probe"]).stdout).contains("RESTARTS")
+    });
+}
+
+#[test]
 fn program_runs_in_the_time_zone_of_its_node() {
     let node = Node::start("XYZ-9");
     let script = r#"date +%Z%z >&2; read line; echo '{"id":0,"result":1}'; read line"#;

@@ -42,6 +42,8 @@ use super::{
 /// Configuration of a host.
 #[derive(Clone, Debug)]
 pub struct HostConfig {
+    /// Data folder of the node; see [`Self::HOME_VARIABLE`].
+    pub home: PathBuf,
     /// Parent folder of the agents' working folders; holds nothing else.
     pub work_dir: PathBuf,
     /// Folder of the agents' logs; holds nothing else.
@@ -57,6 +59,11 @@ pub struct HostConfig {
     pub agent_api: Arc<dyn NodeApi>,
     /// Reads the wall clock, for timestamps of log lines.
     pub wall: fn() -> Wall,
+}
+
+impl HostConfig {
+    /// Variable with the data folder of the node, by which `covey` in a program finds the node.
+    pub const HOME_VARIABLE: &str = "COVEY_HOME";
 }
 
 /// Event in the life cycle of an instance.

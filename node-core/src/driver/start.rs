@@ -254,6 +254,7 @@ fn host_config(
 ) -> HostConfig {
     let desk: Arc<dyn NodeApi> = Arc::clone(desk) as _;
     HostConfig {
+        home: options.data_dir.clone(),
         work_dir: options.path("agents"),
         log_dir: options.path("logs"),
         data_dir: options.path("data"),

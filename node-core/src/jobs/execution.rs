@@ -186,10 +186,9 @@ impl JobExecution {
                 None => error.into(),
             })?;
         }
-        let data = self.folder.parent().unwrap_or(&self.folder);
         let program = Program {
             command: spec.command.clone(),
-            env: variables(&spec.env, (id, self.jobs.node()), data),
+            env: variables(&spec.env, (id, self.jobs.node()), &work),
             files: Vec::new(),
             stdio: Stdio::Log,
             folder: Some(work.display().to_string()),
@@ -283,8 +282,8 @@ impl JobExecution {
     }
 }
 
-/// Returns the variables of a job: those of its specification, its identity, and the data folder `data` of
-/// the node, by which `covey` in the job finds the node.
+/// Returns the variables of a job: those of its specification, its identity, and its working folder `data`
+/// as its data folder. Without that variable, `rm -r "$COVEY_DATA"/*` would begin at the root.
 fn variables(
     stated: &BTreeMap<String, String>,
     (job, node): (u64, NodeId),
@@ -477,7 +476,7 @@ mod tests {
     }
 
     #[test]
-    fn command_line_in_a_job_finds_the_node() {
+    fn stated_variables_do_not_replace_the_identity_of_a_job() {
         let node = NodeId([1; 32]);
         let stated = |name: &str| BTreeMap::from([(name.to_owned(), "stated".to_owned())]);
 

@@ -109,6 +109,7 @@ pub(crate) fn request(method: &str, params: &str, wait: Duration) -> LocalCall {
 
 pub(crate) fn config(work_dir: PathBuf) -> HostConfig {
     HostConfig {
+        home: work_dir.parent().unwrap().to_owned(),
         log_dir: work_dir.with_file_name("logs"),
         data_dir: work_dir.with_file_name("data"),
         content: ContentStore::open(work_dir.with_file_name("content"), 1 << 30).unwrap(),

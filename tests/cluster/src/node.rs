@@ -240,7 +240,7 @@ impl Node {
         let path = format!("{}:{path}", covey.parent().unwrap_or(&covey).display());
         let mut command = Command::new("bash");
         command.args(["-c", script]).current_dir(folder).stdin(Stdio::null()).env("PATH", path);
-        command.env("COVEY_DATA", self.data()).env("XDG_RUNTIME_DIR", self.folder.path());
+        command.env("COVEY_HOME", self.data()).env("XDG_RUNTIME_DIR", self.folder.path());
         let output = self.lan.inside(self.host, || command.output());
         let output = output.unwrap_or_else(|error| panic!("bash does not run: {error}"));
         (output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned())

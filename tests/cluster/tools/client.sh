@@ -6,7 +6,7 @@
 set -eu
 case $1 in
 http*) server=(--transport http --server-url "$1" --header "Authorization: $2") ;;
-*) server=(-e "COVEY_DATA=$COVEY_DATA" -e "XDG_RUNTIME_DIR=$XDG_RUNTIME_DIR" "$@") ;;
+*) server=(-e "COVEY_HOME=$COVEY_HOME" -e "XDG_RUNTIME_DIR=$XDG_RUNTIME_DIR" "$@") ;;
 esac
 inspect() { mcp-inspector --cli "${server[@]}" --method "$@"; }
 

@@ -44,6 +44,7 @@ use crate::{
 /// Shared state of all programs and containers of a node.
 #[derive(Debug)]
 pub(crate) struct Programs {
+    pub(super) home: PathBuf,
     pub(super) work_dir: PathBuf,
     pub(super) node: NodeId,
     pub(super) guard: GuardProgram,
@@ -127,6 +128,7 @@ impl Programs {
         let folders = DataFolders::new(clock, &config.data_dir, config.content);
         Self {
             folders: Arc::new(folders),
+            home: config.home,
             work_dir: config.work_dir,
             node: config.node,
             spawner: Spawner::start(config.guard.clone()),

@@ -33,7 +33,7 @@ use super::{
     supervisor::{Supervisor, Verdict, classify_early_exit, killed},
     tree,
 };
-use crate::{builtin::ended_by, instance::TerminateOrder};
+use crate::{HostConfig, builtin::ended_by, instance::TerminateOrder};
 
 /// Time between `SIGTERM` and `SIGKILL`.
 pub(super) const TERM_GRACE: Duration = Duration::from_secs(1);
@@ -217,13 +217,14 @@ fn command(
 }
 
 /// Creates the command that runs a program in its folder and in a process group of its own, with
-/// the inherited variables alone.
+/// the inherited variables and the folder of the node alone.
 pub(super) fn isolated(programs: &Programs, prepared: &PreparedProgram) -> Command {
     let mut command: Command = programs.guard.run(&prepared.program).into();
     command
         .env_clear()
         .envs(env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_inherited)))
         .envs(search_path().map(|folders| ("PATH", folders)))
+        .env(HostConfig::HOME_VARIABLE, &programs.home)
         .current_dir(&prepared.folder)
         .process_group(0)
         .stdout(Stdio::piped())
