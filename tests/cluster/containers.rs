@@ -30,7 +30,7 @@ fn container_is_opened_on_every_node_and_ends_with_its_own() {
             "volumes": ["notes:/notes"],
         },
         "ports": [{ "number": 80 }],
-        "limits": { "memory_mib": 1 << 20, "start_ms": 60_000 },
+        "limits": { "memory_mib": 1 << 20, "start_ms": 60_000, "stop_ms": 5_000 },
     });
     cluster.nodes[1].get("agent.start", &json!({ "spec": spec }));
     opens(&cluster.nodes[1]);

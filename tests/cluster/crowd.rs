@@ -79,7 +79,9 @@ fn short_outages_and_a_crash_loop_restart_and_move_none_of_hundreds() {
             assert_eq!(after, before, "after {outages_ms:?} ms in round {round}");
         }
         let name = format!("stillborn-{round}");
-        let spec = pupil(&name, &["stillborn"]);
+        let mut spec = pupil(&name, &["stillborn"]);
+        // Further attempts would appear in the census.
+        spec["restart"]["policy"] = json!("transient");
         drop(cluster.nodes[0].get("agent.start", &json!({ "spec": spec, "pin": null })));
 
         for node in &cluster.nodes {

@@ -51,7 +51,7 @@ function specOf(name, runtime, restart = {}) {
       ...restart,
     },
     placement: { os: [], arch: [], labels: {} },
-    limits: { memory_mib: 256, handle_ms: 1_000, mailbox: 16 },
+    limits: { memory_mib: 256, handle_ms: 1_000, stop_ms: 1_000, mailbox: 16 },
   };
 }
 

@@ -64,6 +64,24 @@ fn larger_side_takes_over_and_smaller_side_says_why_not() {
     });
 }
 
+#[test]
+fn failed_agent_gets_no_further_attempt_in_a_minority() {
+    let mut world = World::cluster(setup(1, 3));
+    let agent = name("ledger");
+    let mut spec = majority_only(&agent);
+    spec.restart.max_restarts = 0;
+    want(&mut world, 0, spec);
+    assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
+    let holder = place(&world, &agent);
+    world.crash_agent(holder, &agent);
+    world.run_for(Duration::from_secs(1));
+
+    world.isolate(&[holder]);
+    let runs_there = |world: &World| world.copies(&agent).iter().any(|copy| copy.0 == holder);
+
+    assert!(!world.run_until(Duration::from_secs(60), |world| runs_there(world)));
+}
+
 /// After healing, the agent runs again.
 #[test]
 fn two_members_that_are_split_both_stop() {

@@ -105,7 +105,7 @@ fn flapping_agent_is_parked_alone() {
 
     assert_eq!(world.agent(1, &flapping).unwrap().phase, Some(AgentPhase::Failed));
     let said = waiting(&world, &flapping).unwrap();
-    assert_eq!(said, ["keeps crashing: restart it manually"]);
+    assert_eq!(said, ["keeps crashing: starts again about twice a minute"]);
     assert!(others.iter().all(|it| starts(&world, it) == 1 && world.copies(it).len() == 1));
 }
 

@@ -37,6 +37,10 @@ const START_MARGIN: Duration = Duration::from_secs(20);
 /// Margin per further copy: copies that start together share the processors.
 const COPY_MARGIN: Duration = Duration::from_secs(1);
 
+/// Time for which a program without a sign of its readiness has to run before its start counts as
+/// a success: `startsecs` of supervisord.
+const TRIAL_TIME: Duration = Duration::from_secs(1);
+
 pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResult<()> {
     match verb {
         AgentVerb::Ls => list(client, out).await,
@@ -182,10 +186,13 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
 /// Starts an agent and waits until it runs.
 pub(super) async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let mut spec = spec::of(args)?;
+    spec::describe_files(&spec).iter().for_each(|line| out.note(line));
     spec::store_large_files(client, &mut spec).await?;
+    let is_unchecked = spec.ports.is_empty()
+        && !spec.reads_input()
+        && matches!(spec.runtime, Runtime::Program(_) | Runtime::Container(_));
     let (wanted, is_on_lan) = (spec.name.clone(), Port::is_any_on_lan(&spec.ports));
     let own = Duration::from_millis(spec.limits.start_ms) + COPY_MARGIN * (spec.copies() - 1);
-    let wait = args.wait.unwrap_or(START_MARGIN + own);
     let pin = match &args.on {
         Some(text) => Some(member(client, text).await?),
         None => None,
@@ -198,6 +205,9 @@ pub(super) async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliRe
     // An instance that already runs under one of these names does not satisfy the wait.
     let names: Vec<Name> = spec.instances().collect();
     let before = |name: &Name| agents.iter().find(|agent| agent.id == *name);
+    let stop_ms = names.iter().filter_map(before).map(|agent| agent.stop_ms).max();
+    let stop = Duration::from_millis(stop_ms.unwrap_or(0));
+    let wait = args.wait.unwrap_or(START_MARGIN + own + stop);
     let replace = Some(args.replace);
     let wait_for_quorum_ms = Some(words::millis(args.wait_for_quorum));
     let order = StartAgent { spec, pin, replace, wait_for_quorum_ms };
@@ -211,6 +221,10 @@ pub(super) async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliRe
         let left = end.saturating_duration_since(Instant::now());
         let runs = |agent: &AgentView| agent.phase == Some(AgentPhase::Running);
         let agent = wait_for(client, out, (name, before(name)), left, runs).await?;
+        // The replicas run the same program.
+        if is_unchecked && names.first() == Some(name) {
+            check_trial(client, &agent).await?;
+        }
         let node = agent.node.unwrap_or(agent.owner);
         let titles = node::names(client).await?;
         let addresses = addresses_at(client, &wanted, &agent.ports)?;
@@ -229,6 +243,26 @@ pub(super) async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliRe
         out.note(&format!("everybody on the network of its computer can open {wanted}"));
     }
     Ok(())
+}
+
+/// Fails if an agent that has begun to run crashes within [`TRIAL_TIME`].
+async fn check_trial(client: &Client, begun: &AgentView) -> CliResult<()> {
+    tokio::time::sleep(TRIAL_TIME).await;
+    let agents = client.request(&ListAgents {}).await?;
+    match agents.iter().find(|agent| agent.id == begun.id) {
+        Some(agent) if has_crashed(begun, agent) => {
+            let text = describe_exit(&agent.id, "crashing", agent.last_exit.as_ref());
+            Err(CliError::Failed(text))
+        }
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Returns `true` if an agent has ended unexpectedly between two of its views.
+fn has_crashed(before: &AgentView, after: &AgentView) -> bool {
+    let has_ended = matches!(after.phase, Some(AgentPhase::Failed | AgentPhase::Finished));
+    let is_clean = after.last_exit.as_ref().is_none_or(|exit| exit.reason.is_clean());
+    after.restarts > before.restarts || (has_ended && !is_clean)
 }
 
 /// Waits until a new instance of the agent, other than `before`, satisfies `is_done`.
@@ -413,6 +447,26 @@ pub(super) async fn member(client: &Client, text: &str) -> CliResult<NodeId> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn start_fails_if_the_program_crashes_during_its_trial() {
+        let view = |phase: &str, restarts: u32, code: i32| -> AgentView {
+            let reason = ExitReason::Exited { code };
+            let view = serde_json::json!({
+                "id": "a", "runtime": { "kind": "builtin", "agent": "echo" }, "ports": [],
+                "capabilities": [], "restart": {}, "should_run": true, "owner": NodeId([1; 32]),
+                "waiting": [], "phase": phase, "restarts": restarts,
+                "last_exit": AgentExit { reason, tail: Vec::new(), handling: false },
+            });
+            serde_json::from_value(view).unwrap()
+        };
+        let begun = view("running", 1, 1);
+
+        assert!(has_crashed(&begun, &view("running", 2, 1)));
+        assert!(has_crashed(&begun, &view("finished", 1, 1)));
+        assert!(!has_crashed(&begun, &view("finished", 1, 0)));
+        assert!(!has_crashed(&begun, &begun));
+    }
 
     #[test]
     fn log_names_a_node_where_its_lines_begin_among_others() {

@@ -89,7 +89,8 @@ pub(super) struct NodeSelector {
 
 impl NodeSelector {
     pub(super) fn options(&self) -> Result<StartOptions, OptionsError> {
-        if let Some(folder) = self.folder(env::var_os(HostConfig::HOME_VARIABLE).map(PathBuf::from)) {
+        if let Some(folder) = self.folder(env::var_os(HostConfig::HOME_VARIABLE).map(PathBuf::from))
+        {
             return StartOptions::in_folder(folder);
         }
         let profile = self.profile.clone().or_else(|| env::var("COVEY_PROFILE").ok());

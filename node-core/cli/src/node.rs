@@ -24,7 +24,7 @@ use super::{
     words::{self, NodeNameTable},
 };
 
-/// Timeout for the graceful leave of a node, including the stop of its agents.
+/// Timeout for the graceful leave of a node, in addition to the stop timeouts of its agents.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Polling interval of [`stop`].
 const STOP_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -205,6 +205,9 @@ async fn wake(client: &Client, out: &Out, text: &str) -> CliResult<()> {
 
 /// Stops the node and waits for its exit.
 async fn stop(client: &Client, out: &Out, data: &Path) -> CliResult<()> {
+    // A node in any state can be stopped.
+    let agents = client.request(&covey_node::control::ListAgents {}).await.unwrap_or_default();
+    let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
     client.request(&StopNode {}).await?;
     let gone = async {
         let mut told = false;
@@ -220,7 +223,9 @@ async fn stop(client: &Client, out: &Out, data: &Path) -> CliResult<()> {
         }
     };
     let late = |_| CliError::TimedOut("the node did not stop in time".to_owned());
-    tokio::time::timeout(STOP_TIMEOUT, gone).await.map_err(late)?;
+    tokio::time::timeout(STOP_TIMEOUT + Duration::from_millis(stop_ms), gone)
+        .await
+        .map_err(late)?;
     out.done("the node has stopped");
     Ok(())
 }

@@ -35,6 +35,9 @@ pub(super) fn of(args: &StartArgs) -> CliResult<AgentSpec> {
     if let Some(limit) = args.start_timeout {
         spec.limits.start_ms = words::millis(limit);
     }
+    if let Some(limit) = args.stop_timeout {
+        spec.limits.stop_ms = Some(words::millis(limit));
+    }
     if let Some(memory) = args.memory {
         spec.limits.memory_mib = memory;
     }
@@ -114,7 +117,8 @@ fn of_program(args: &StartArgs) -> CliResult<AgentSpec> {
     }
     let stated = |number: u16| Some(number).filter(|number| *number > 0);
     if let Some(number) = args.port {
-        let health = HealthCheck { path: args.health.clone(), ..HealthCheck::default() };
+        let (path, timeout_ms) = (args.health.clone(), args.health_timeout.map(words::millis));
+        let health = HealthCheck { path, timeout_ms, ..HealthCheck::default() };
         let reach = if args.reach.lan { PortReach::Lan } else { PortReach::Cluster };
         let speaks = match (args.reach.mcp, args.reach.models) {
             (true, _) => PortProtocol::Mcp,
@@ -145,13 +149,16 @@ fn add_command_files(
     command: &mut [String],
     files: &mut Vec<SpecFile>,
 ) -> CliResult<()> {
-    for (place, word) in command.iter_mut().enumerate() {
+    for (place, whole) in command.iter_mut().enumerate() {
+        // The value of an option such as `--config=Caddyfile`.
+        let is_option = place > 0 && whole.starts_with('-');
+        let start = if is_option { whole.find('=').map_or(whole.len(), |at| at + 1) } else { 0 };
+        let (option, word) = whole.split_at(start);
         let named = relative_program(word);
-        let is_path =
-            named.is_some() || (place > 0 && word.contains('.') && !word.starts_with('/'));
+        let is_path = named.is_some() || (place > 0 && !word.starts_with('/'));
         let path = named.unwrap_or(word).to_owned();
-        let from = folder.join(&*word);
-        if !is_path || word.starts_with('-') || files.iter().any(|file| file.path == path) {
+        let from = folder.join(word);
+        if !is_path || files.iter().any(|file| file.path == path) {
             continue;
         }
         if !from.is_file() {
@@ -170,10 +177,34 @@ fn add_command_files(
             continue;
         };
         let name = name.to_string_lossy().into_owned();
-        *word = format!("./{name}");
+        *whole = format!("{option}./{name}");
         files.push(read_file(&from, name)?);
     }
     Ok(())
+}
+
+/// Describes the files that travel with an agent, and warns of those that will not work as meant.
+pub(super) fn describe_files(spec: &AgentSpec) -> Vec<String> {
+    /// Extensions of the files of SQLite, `DuckDB`, Redis, LMDB and Bolt.
+    const DATABASES: [&str; 7] = ["db", "sqlite", "sqlite3", "duckdb", "rdb", "mdb", "bolt"];
+
+    let Runtime::Program(Program { files, .. }) = &spec.runtime else { return Vec::new() };
+    let paths: Vec<&str> = files.iter().map(|file| &*file.path).collect();
+    let sent = (!paths.is_empty()).then(|| format!("files of {}: {}", spec.name, paths.join(", ")));
+    let warning = |SpecFile { path, contents, .. }: &SpecFile| {
+        let extension = path.rsplit_once('.').map_or("", |(_, extension)| extension);
+        if contents.starts_with(b"SQLite format 3\0") || DATABASES.contains(&extension) {
+            return Some(format!(
+                "warning: {path} looks like a database. Each start gets a fresh copy, and all \
+                 changes are lost at its end: keep it in $COVEY_DATA with `--keep-data`, or work \
+                 on the original with `--folder .`"
+            ));
+        }
+        (extension == "sh" && contents.windows(2).any(|pair| pair == b"\r\n")).then(|| {
+            format!("warning: {path} has the line ends of Windows (CRLF): `dos2unix {path}`")
+        })
+    };
+    sent.into_iter().chain(files.iter().filter_map(warning)).collect()
 }
 
 /// Reads a specification in which `runtime.files` may be paths relative to the specification.
@@ -232,4 +263,37 @@ fn executable(path: &Path) -> bool {
 #[cfg(not(unix))]
 fn executable(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "exe")
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::Name;
+
+    use super::*;
+
+    #[test]
+    fn files_of_the_command_are_sent_and_listed_with_their_hazards() {
+        let folder = tempfile::tempdir().unwrap();
+        for (name, contents) in [
+            ("Caddyfile", ""),
+            ("rules", ""),
+            ("todo", "SQLite format 3\0"),
+            ("run.sh", "exit\r\n"),
+            ("sh", ""),
+        ] {
+            fs::write(folder.path().join(name), contents).unwrap();
+        }
+        let words = ["sh", "run.sh", "--config", "Caddyfile", "--rules=rules", "todo", "missing"];
+        let mut program =
+            Program { command: words.map(str::to_owned).into(), ..Program::default() };
+
+        add_command_files(folder.path(), &mut program.command, &mut program.files).unwrap();
+
+        assert_eq!(program.command, words);
+        let spec = AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(program));
+        let [sent, script, database] = &*describe_files(&spec) else { panic!("{spec:?}") };
+        assert_eq!(sent, "files of a: run.sh, Caddyfile, rules, todo");
+        assert!(script.contains("run.sh has the line ends of Windows"), "{script}");
+        assert!(database.contains("todo looks like a database"), "{database}");
+    }
 }

@@ -18,8 +18,8 @@
 //!   has waited [`SETTLE_TIMEOUT`](covey_types::limits::SETTLE_TIMEOUT) for a member, and again
 //!   after its timers stood still.
 //! - **S4 Intensity.** An agent that exceeds its restart limit is parked as failed until a user
-//!   restarts it; exits on all nodes count. A node that cannot run the program causes no exit: the
-//!   next node is tried.
+//!   restarts it, or until its next attempt if it is permanent and in no group; exits on all nodes
+//!   count. A node that cannot run the program causes no exit: the next node is tried.
 //! - **S5 Groups rest.** A member of a supervision group restarts only for a sibling's exit that is
 //!   later than the start of the member's instance, and such a restart is no exit.
 //! - **S6 Majority.** An agent of class `majority_only` starts only where more than half of the

@@ -126,11 +126,17 @@ impl LocalPort {
                 None => Ok(None),
             }
         };
-        match timeout(self.interval(), check).await {
+        let limit = self.health.timeout_ms.map_or(self.interval(), Duration::from_millis);
+        match timeout(limit, check).await {
             Ok(Ok(None | Some(100..=399))) => Ok(()),
             Ok(Ok(Some(status))) => Err(format!("status {status}")),
             Ok(Err(error)) => Err(error.to_string()),
-            Err(_) => Err(format!("no answer within {} ms", self.health.every_ms)),
+            // Loopback refuses a connection at once unless a server listens. This one is busy, and
+            // its backlog is full, if only of earlier checks.
+            Err(_) if self.health.path.is_none() => Ok(()),
+            Err(_) => Err(format!(
+                "no answer within {limit:?}; a server that is busy for longer needs `--health-timeout`"
+            )),
         }
     }
 }
@@ -198,6 +204,35 @@ mod tests {
         assert_eq!(port.check().await, Ok(()));
         assert_eq!(port.check().await, Err("status 503".to_owned()));
         assert!(port.check().await.is_err(), "the server is gone");
+    }
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn busy_server_with_a_full_backlog_passes_the_default_check() {
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
+        let busy = socket.listen(1).unwrap();
+        let health = HealthCheck { every_ms: 100, ..HealthCheck::default() };
+        let number = busy.local_addr().unwrap().port();
+        let port = LocalPort::new(&Port { health, ..Port::default() }, number);
+
+        for _ in 0..5 {
+            assert_eq!(port.check().await, Ok(()));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn check_with_a_path_waits_for_its_timeout() {
+        let busy = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+        let (path, timeout_ms) = (Some("/".to_owned()), Some(600_000));
+        let health = HealthCheck { path, timeout_ms, ..HealthCheck::default() };
+        let number = busy.local_addr().unwrap().port();
+        let port = LocalPort::new(&Port { health, ..Port::default() }, number);
+        let begun = Instant::now();
+
+        let error = port.check().await.unwrap_err();
+
+        assert!(begun.elapsed() >= Duration::from_mins(10), "{error}");
     }
 
     /// A server that listens and refuses the path must not read that it does not listen.

@@ -42,7 +42,7 @@ impl ExitCounts {
     const MEMORY: Duration = Duration::from_mins(10);
 
     pub(super) fn note(&self, name: &Name, reason: &ExitReason) {
-        if *reason == ExitReason::Stopped {
+        if matches!(reason, ExitReason::Stopped | ExitReason::StopTimeout { .. }) {
             return;
         }
         let mut ends = self.0.lock();

@@ -125,8 +125,8 @@ impl Driver {
     const ADDRESSES_INTERVAL: Duration = Duration::from_secs(10);
     /// Interval for checking pending route requests.
     const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(50);
-    /// Time limit of a graceful leave: hand-offs, the longest grace period of an agent (5 s), and
-    /// one second for the rest.
+    /// Time limit of a graceful leave: hand-offs, and the last exchange with the members. The longest
+    /// stop timeout of the agents adds to it.
     const LEAVE_TIMEOUT: Duration = Migration::LEAVE_TIMEOUT.saturating_add(Duration::from_secs(6));
     /// Time for the last messages to reach the network.
     pub(super) const SHUTDOWN_GRACE: Duration = Duration::from_millis(100);
@@ -350,7 +350,7 @@ impl Driver {
         }
         tracing::info!(reason, "node is leaving");
         let ticket = self.ticket();
-        let until = Instant::now() + Self::LEAVE_TIMEOUT;
+        let until = Instant::now() + Self::LEAVE_TIMEOUT + self.node.longest_stop_grace();
         self.leaving = Some(LeaveProgress { reason, ticket, until });
         let actor = self.node.id();
         self.handle(Input::Command { ticket, actor, command: Command::Leave }).await;

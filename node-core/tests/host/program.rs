@@ -296,8 +296,36 @@ async fn stop_kills_after_the_grace_what_does_not_listen() {
     world.stop("greeter", Duration::from_millis(50));
     assert_eq!(world.call("greeter", "echo", "").await, Err(LocalCallError::Stopping));
 
-    assert!(clean(&world.exit().await.reason));
+    let reason = ExitReason::StopTimeout { after_ms: 50 };
+    assert_eq!(world.exit().await.reason, reason);
+    assert!(world.log("greeter").contains(&format!("ended: {reason}")));
     assert!(!is_running(pid));
+}
+
+#[tokio::test]
+async fn stop_waits_for_a_server_whose_shell_has_ended() {
+    const SERVER: &str =
+        "trap 'sleep 0.5; echo saved; exit' TERM; echo ready; while :; do sleep 0.1; done";
+    let mut world = World::new();
+    world.run(&script("wrapped", "sh server.sh; :", &[("server.sh", SERVER)])).await;
+    eventually("the server runs", || world.log("wrapped").contains(&"ready".to_owned())).await;
+
+    world.stop("wrapped", PATIENCE);
+
+    let exit = world.exit().await;
+    assert!(clean(&exit.reason) && exit.tail.contains(&"saved".to_owned()), "{exit:?}");
+}
+
+#[tokio::test]
+async fn input_of_a_program_stays_open_and_its_output_is_not_buffered() {
+    const WATCHER: &str = "import select, sys, time
+print('ended' if select.select([sys.stdin], [], [], 0)[0] else 'open')
+time.sleep(1000)";
+    let mut world = World::new();
+
+    world.run(&script("watcher", "exec python3 watcher.py", &[("watcher.py", WATCHER)])).await;
+
+    eventually("its input is open", || world.log("watcher").contains(&"open".to_owned())).await;
 }
 
 #[tokio::test]
@@ -340,7 +368,7 @@ async fn program_gets_the_port_of_one_that_is_still_stopping() {
     world.stop("first", Duration::from_secs(2));
     world.host.start_agent(Arc::new(second), Epoch(1));
 
-    assert!(clean(&world.exit().await.reason));
+    assert_eq!(world.exit().await.reason, ExitReason::StopTimeout { after_ms: 2_000 });
     let started = HostEvent::Started { name: name("second"), epoch: Epoch(1) };
     assert_eq!(world.event().await, started);
 }
@@ -373,8 +401,8 @@ async fn stop_all_ends_everything_by_its_deadline() {
     world.host.stop_all(Instant::now() + Duration::from_secs(2)).await;
 
     assert_eq!(world.host.count(), 0);
-    assert!(clean(&world.exit().await.reason));
-    assert!(clean(&world.exit().await.reason));
+    let reasons = [world.exit().await.reason, world.exit().await.reason];
+    assert!(reasons.iter().any(|reason| matches!(reason, ExitReason::StopTimeout { .. })));
 }
 
 #[tokio::test]
@@ -582,6 +610,14 @@ async fn agents_start_at_the_same_time() {
         let event = world.event().await;
         assert!(matches!(event, HostEvent::Started { .. }), "{event:?}");
     }
+}
+
+/// Shell script that accepts no messages.
+fn script(agent: &str, text: &str, files: &[(&str, &str)]) -> AgentSpec {
+    let mut spec = program(agent, &["sh", "-c", text], files);
+    let Runtime::Program(Program { stdio, .. }) = &mut spec.runtime else { panic!() };
+    *stdio = Stdio::Log;
+    spec
 }
 
 /// Servers at the same port, which end only when they are killed.

@@ -72,7 +72,7 @@ pub fn keeper(name: &str, ledger: &Path) -> Value {
         "name": name,
         "runtime": messages(&json!(["python3", "keeper.py", ledger]), &files),
         "class": "exclusive",
-        "limits": { "handle_ms": 2_000 },
+        "limits": { "handle_ms": 2_000, "stop_ms": 2_000 },
     })
 }
 

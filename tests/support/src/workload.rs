@@ -118,7 +118,7 @@ pub fn spec(name: Name) -> AgentSpec {
             max_restarts: 1_000,
             ..RestartRule::default()
         },
-        limits: AgentLimits { handle_ms: 500, ..AgentLimits::default() },
+        limits: AgentLimits { handle_ms: 500, stop_ms: Some(500), ..AgentLimits::default() },
         ..AgentSpec::new(name, Runtime::Builtin { agent: Builtin::Counter })
     }
 }

@@ -137,7 +137,7 @@ pub(crate) struct StartArgs {
     pub(crate) spec: Option<PathBuf>,
     /// Address of a hosted API for language models, such as `https://api.example.com/v1`; `--secret`
     /// names its key
-    #[arg(long, group = "what", conflicts_with_all = ["image", "file", "env", "folder", "port", "tcp", "mcp", "messages", "memory", "start_timeout"])]
+    #[arg(long, group = "what", conflicts_with_all = ["image", "file", "env", "folder", "port", "tcp", "mcp", "messages", "memory", "start_timeout", "stop_timeout"])]
     pub(crate) url: Option<String>,
     /// Program and arguments; files named by relative paths are sent with the agent
     #[arg(last = true, value_name = "PROGRAM", group = "what", required_unless_present_any = ["builtin", "spec", "url", "image"])]
@@ -172,6 +172,10 @@ pub(crate) struct StartArgs {
     /// Path that answers with a status below 400 while the program is healthy
     #[arg(long, value_name = "PATH", requires = "port")]
     pub(crate) health: Option<String>,
+    /// Time for the answer at that path; default: 5s. A server that handles one request at a time
+    /// needs the time of its longest request
+    #[arg(long, value_name = "SPAN", value_parser = parse_span, requires = "health")]
+    pub(crate) health_timeout: Option<Duration>,
     #[command(flatten)]
     pub(crate) reach: ReachArgs,
     /// The program accepts messages: JSON-RPC 2.0 on its standard input and output, one per line
@@ -206,14 +210,18 @@ pub(crate) struct StartArgs {
     /// with `--port` or `--tcp`, otherwise 10s
     #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "builtin")]
     pub(crate) start_timeout: Option<Duration>,
+    /// Time for the program to end after the request to stop, before it is killed; default: 30s, or
+    /// 5s for the classes exclusive and majority-only, whose takeover waits for this time
+    #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "builtin")]
+    pub(crate) stop_timeout: Option<Duration>,
     /// Replace an existing agent of this name
     #[arg(long)]
     pub(crate) replace: bool,
     /// For exclusive agents: time to wait for a majority of the voters if none is reachable
     #[arg(long, value_name = "SPAN", default_value = "0s", value_parser = parse_span)]
     pub(crate) wait_for_quorum: Duration,
-    /// Time to wait until the agent runs; 0s: do not wait; default: start timeout plus 20s, and one
-    /// second per further copy
+    /// Time to wait until the agent runs; 0s: do not wait; default: start timeout plus 20s, one
+    /// second per further copy, and the stop timeout of a replaced agent
     #[arg(long, value_name = "SPAN", value_parser = parse_span)]
     pub(crate) wait: Option<Duration>,
 }

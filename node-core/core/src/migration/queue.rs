@@ -127,8 +127,7 @@ impl PlannedMoves {
     /// Maximum number of concurrent planned moves of one node; the interval of the plan limits the
     /// rate.
     const MAX_CONCURRENT: usize = 4;
-    /// Maximum time for an agent to stop here and start on the other node; each may take ten
-    /// seconds.
+    /// Maximum time for an agent to start on the other node, in addition to its stop timeout.
     const RESTART_TIMEOUT: Duration = Duration::from_secs(20);
     /// Time for which a restarted agent stays pinned: a node that learned of the removed pin before it
     /// learned that the agent runs would start another instance.
@@ -199,7 +198,9 @@ impl PlannedMoves {
     ) -> Result<(), String> {
         let pinned = sight.supervision.pin((name.clone(), Some(to)), sight.tables, out);
         pinned.map_err(|error| error.to_string())?;
-        let until = now.at + Self::RESTART_TIMEOUT;
+        let wanted = desired_state(sight.tables.gossip, name);
+        let grace = wanted.map(|wanted| wanted.spec.stop_grace()).unwrap_or_default();
+        let until = now.at + grace + Self::RESTART_TIMEOUT;
         self.restarting.insert(name.clone(), PlannedRestart { to, runs: false, until });
         Ok(())
     }

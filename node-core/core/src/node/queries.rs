@@ -310,6 +310,12 @@ impl Node {
         spec_of(&self.gossip, name).or_else(of_replica)
     }
 
+    /// Returns the longest stop timeout of the agents on this node.
+    #[must_use]
+    pub fn longest_stop_grace(&self) -> std::time::Duration {
+        self.supervision.longest_stop_grace()
+    }
+
     fn agent_view(&self, wanted: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> AgentView {
         let DesiredState { name, spec, intent } = wanted;
         let holder = inputs.holder(name);
@@ -323,6 +329,7 @@ impl Node {
             ports: spec.ports.clone(),
             capabilities: spec.capabilities.clone(),
             restart: spec.restart,
+            stop_ms: u64::try_from(spec.stop_grace().as_millis()).unwrap_or(u64::MAX),
             should_run: intent.run,
             phase: status.map(|status| status.phase).or(failed_at.map(|_| AgentPhase::Failed)),
             since: status.map(|status| status.since).or(failed_at),

@@ -95,6 +95,45 @@ fn flapping_agent_is_parked_after_its_restart_intensity() {
 }
 
 #[test]
+fn permanent_agent_keeps_trying_at_a_long_interval() {
+    let mut node = Alone::start();
+    node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
+    for _ in 0..=RestartRule::default().max_restarts {
+        node.report_crash("a");
+        node.run_for_ms(2_500);
+    }
+
+    for attempt in 1..=4 {
+        node.run_for_ms(19_000);
+        assert_eq!(node.phase("a"), Some(AgentPhase::Failed));
+        node.run_for_ms(19_000);
+        assert_eq!(node.started.len(), 1 + 5 + attempt);
+        node.report_crash("a");
+    }
+}
+
+#[test]
+fn restart_limit_is_final_for_a_transient_agent_and_in_a_group() {
+    use covey_types::agent::{GroupStrategy, RestartPolicy, SupervisionGroup};
+
+    let name = Name::new("all").unwrap();
+    let group = SupervisionGroup { name, strategy: GroupStrategy::OneForAll, order: 0 };
+    for (policy, group) in
+        [(RestartPolicy::Transient, None), (RestartPolicy::Permanent, Some(group))]
+    {
+        let mut node = Alone::start();
+        let restart = RestartRule { policy, max_restarts: 0, ..RestartRule::default() };
+        let spec = AgentSpec { restart, group, ..echo("a") };
+        node.command(Command::StartAgent { spec: Box::new(spec), pin: None, replace: false });
+
+        node.report_crash("a");
+        node.run_for_ms(60_000);
+
+        assert_eq!((node.started.len(), node.phase("a")), (1, Some(AgentPhase::Failed)));
+    }
+}
+
+#[test]
 fn failed_agent_starts_again_when_a_person_asks() {
     let mut node = Alone::start();
     let restart = RestartRule { max_restarts: 0, ..RestartRule::default() };

@@ -213,6 +213,10 @@ pub struct AgentView {
     pub ports: Vec<Port>,
     pub capabilities: Vec<String>,
     pub restart: RestartRule,
+    /// Stop timeout in effect, in milliseconds.
+    #[serde(default)]
+    #[ts(optional, as = "Option<u32>")]
+    pub stop_ms: u64,
     /// `true` if the agent should run.
     pub should_run: bool,
     /// Phase on the hosting node; `None` if no live node hosts the agent.

@@ -46,6 +46,9 @@ impl DecisionInputs<'_> {
     #[must_use]
     pub fn waiting_reasons(&self, wanted: &DesiredState<'_>, settled: bool) -> Vec<HoldReason> {
         match self.holder(&wanted.name).map(|(_, status)| status.phase) {
+            Some(AgentPhase::Failed) if wanted.spec.keeps_trying() => {
+                return vec![HoldReason::Retrying];
+            }
             Some(AgentPhase::Failed) => return vec![HoldReason::Failed],
             Some(AgentPhase::BackingOff) => return vec![HoldReason::BackingOff],
             Some(
@@ -190,6 +193,7 @@ impl DecisionInputs<'_> {
                 format!("a random one of {}", titles.join(", "))
             }
             HoldReason::BackingOff => "restarting after a delay".to_owned(),
+            HoldReason::Retrying => "keeps crashing: starts again about twice a minute".to_owned(),
             HoldReason::Failed => "keeps crashing: restart it manually".to_owned(),
             HoldReason::DataAway(nodes) => {
                 let titles: Vec<String> = nodes.iter().map(title).collect();

@@ -70,6 +70,8 @@ pub enum HoldReason {
     BackingOff,
     /// The agent exceeded its restart limit.
     Failed,
+    /// The agent exceeded its restart limit, and starts again at a long interval.
+    Retrying,
     /// All nodes with the agent's data folder are away.
     DataAway(Vec<NodeId>),
 }

@@ -11,7 +11,7 @@ use std::{
 
 use covey_state::cluster_state::Voters;
 use covey_types::{
-    agent::{AgentPhase, AgentStatus},
+    agent::AgentStatus,
     event::PlacedFor,
     ids::{Epoch, Name, NodeId},
     lease::LockKey,
@@ -304,13 +304,8 @@ impl Supervision {
             && *at <= now.at
             && self.is_settled()
         {
-            if let Some((_, name)) = self.due.pop_first()
-                && self
-                    .hosted
-                    .get(&name)
-                    .is_some_and(|hosted| hosted.status.phase == AgentPhase::BackingOff)
-            {
-                self.begin(now, &name, PlacedFor::Restart, out);
+            if let Some((_, name)) = self.due.pop_first() {
+                self.on_restart_due(now, &name, out);
             }
         }
         self.reconcile(now, tables, out);

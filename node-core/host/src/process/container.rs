@@ -32,7 +32,7 @@ use super::{
     memory::GroupUsage,
     ports::{self, AssignedPort},
     programs::{ProgramParts, Programs},
-    supervisor::{Supervisor, Verdict, classify_early_exit, killed},
+    supervisor::{Supervisor, Verdict, classify_early_exit, killed, stop_reason},
 };
 use crate::{
     builtin::ended_by,
@@ -190,13 +190,11 @@ impl InstanceContainer {
             }
             Verdict::Kill(reason) => reason,
             Verdict::Stop(grace, reason) => {
-                tokio::select! {
-                    stopped = self.engine.stop(&self.name, grace) => if let Err(error) = stopped {
-                        tracing::warn!(container = %self.name, %error, "killed, not stopped");
-                    },
-                    () = killed(orders) => {}
-                }
-                reason
+                let kill = tokio::select! {
+                    in_time = self.stop(grace) => (!in_time).then(|| ExitReason::stop_timeout(grace)),
+                    kill = killed(orders) => Some(kill),
+                };
+                stop_reason(reason, kill, part.log)
             }
         };
         // Before the removal, so that the last output is read.
@@ -206,6 +204,18 @@ impl InstanceContainer {
             output.abort();
         }
         if supervisor.has_started() { reason } else { classify_early_exit(reason, part.log) }
+    }
+
+    /// Requests a graceful stop. Returns `true` if the container has ended within `grace`.
+    async fn stop(&self, grace: Duration) -> bool {
+        /// Exit code that engines report after `SIGKILL`.
+        const KILLED: i32 = 128 + Kill::KILL.as_raw();
+
+        if let Err(error) = self.engine.stop(&self.name, grace).await {
+            tracing::warn!(container = %self.name, %error, "killed, not stopped");
+            return self.engine.has_ended(&self.name).await;
+        }
+        !self.engine.state(&self.name).await.is_ok_and(|state| state.exit_code == KILLED)
     }
 
     /// Lets the container stand still. Some engines without root cannot do that.

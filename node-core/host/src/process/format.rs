@@ -19,6 +19,12 @@ pub(super) fn refusal(path: &Path, name: &str) -> Option<String> {
     let head = head(path).ok()?;
     if let Some(line) = head.strip_prefix(b"#!") {
         let line = line.split(|byte| *byte == b'\n').next().unwrap_or_default();
+        if line.ends_with(b"\r") {
+            return Some(format!(
+                "its first line ends with a carriage return (\\r), as lines do on Windows (CRLF): \
+                 convert the file, as with `dos2unix {name}`"
+            ));
+        }
         let line = String::from_utf8_lossy(line);
         let interpreter = line.split_ascii_whitespace().next().unwrap_or_default();
         let missing = !Path::new(interpreter).exists();
@@ -108,6 +114,7 @@ mod tests {
         assert_eq!(refusal(Path::new("/bin/sh"), "sh"), None);
         assert_eq!(refused(b"#! /bin/sh -e\nexit"), "");
         assert!(refused(b"#!/no/such/python\n").contains("\"/no/such/python\", which is missing"));
+        assert!(refused(b"#!/bin/sh\r\nexit\r\n").contains("carriage return"));
         assert!(refused(b"import sys\n").contains("`python3 f.py`"));
         assert!(refused(b"").contains("`python3 f.py`"));
         let foreign = [b"\x7fELF\x02\x01\x01".as_slice(), &[0; 11], &[0xf3, 0]].concat();

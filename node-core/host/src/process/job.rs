@@ -14,7 +14,7 @@ use tokio::{
 use super::{
     files::ProgramStartError,
     programs::Programs,
-    run::{TERM_GRACE, ended, group_of, isolated, prepare, watch_end},
+    run::{TERM_GRACE, UNBUFFERED, ended, group_of, isolated, prepare, watch_end},
     tree,
 };
 use crate::{
@@ -62,6 +62,7 @@ pub(super) async fn run(
     let mut command = isolated(programs, &prepared);
     command
         .args(job.program.command.iter().skip(1))
+        .envs(UNBUFFERED)
         .envs(&job.program.env)
         .envs(secrets.iter().map(|(name, value)| (name.as_str(), value.reveal())))
         .stdin(input?);

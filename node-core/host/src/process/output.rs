@@ -3,7 +3,8 @@
 use covey_types::agent::{LogLine, LogStream};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
-use crate::log::InstanceLog;
+use super::message;
+use crate::{guard::NOT_STARTED, log::InstanceLog};
 
 /// Buffer size of one read, in bytes.
 const READ_SIZE: usize = 8 << 10;
@@ -36,7 +37,10 @@ impl UnfinishedLine {
         for byte in bytes {
             match byte {
                 b'\n' => {
-                    log.write(self.stream, self.text());
+                    let text = self.text();
+                    // The guard reports in a message that it could not execute the program.
+                    let error = text.contains(NOT_STARTED).then(|| message::start_error(&text));
+                    log.write(self.stream, error.flatten().unwrap_or(text));
                     *self = Self::new(self.stream);
                 }
                 b'\r' => self.restarts = true,

@@ -3,19 +3,19 @@
 use std::{
     env,
     ffi::{OsStr, OsString},
-    io,
+    fs, io,
     os::fd::OwnedFd,
     path::{Path, PathBuf},
     process::{ExitStatus, Stdio},
-    sync::Arc,
+    sync::{Arc, LazyLock},
     time::Duration,
 };
 
 use covey_types::agent::{ExitReason, LogStream, Program, Runtime, Stdio as ProgramStdio};
-use rustix::process::{Pid, Signal as Kill, kill_process_group};
+use rustix::process::{Pid, Signal as Kill, getuid, kill_process_group};
 use tokio::{
     io::unix::AsyncFd,
-    process::{Child, Command},
+    process::{Child, ChildStdin, Command},
     sync::{mpsc, oneshot},
     task::{self, JoinHandle},
     time,
@@ -30,13 +30,15 @@ use super::{
     pipes::{self, Signal},
     ports::{self, AssignedPort},
     programs::{ProgramParts, Programs},
-    supervisor::{Supervisor, Verdict, classify_early_exit, killed},
+    supervisor::{Supervisor, Verdict, classify_early_exit, killed, stop_reason},
     tree,
 };
 use crate::{HostConfig, builtin::ended_by, instance::TerminateOrder};
 
 /// Time between `SIGTERM` and `SIGKILL`.
 pub(super) const TERM_GRACE: Duration = Duration::from_secs(1);
+/// Time between the end of an MCP server's input and `SIGTERM`: many servers ignore the former.
+const MCP_GRACE: Duration = Duration::from_secs(5);
 /// Capacity of the queue of signals: a start, and an end.
 const SIGNALS: usize = 2;
 /// Time for the remaining output to arrive once every process of the group is dead.
@@ -53,6 +55,8 @@ struct RunningProgram {
     /// Writes to the program, and checks its ports.
     tasks: Vec<JoinHandle<()>>,
     readers: [JoinHandle<()>; 2],
+    /// Input of a program that accepts no messages. Stays open: many end with their input.
+    _input: Option<ChildStdin>,
 }
 
 /// Runs a program until its end. Returns the exit reason, and whether a message was in progress.
@@ -81,8 +85,14 @@ pub(super) async fn live(
                 Verdict::Ended => None,
                 Verdict::Kill(reason) => Some(reason),
                 Verdict::Stop(grace, reason) => {
-                    running.stop(part, orders, grace).await;
-                    Some(reason)
+                    let kill = tokio::select! {
+                        biased;
+                        in_time = running.stop(part, grace) => {
+                            (!in_time).then(|| ExitReason::stop_timeout(grace))
+                        }
+                        kill = killed(orders) => Some(kill),
+                    };
+                    Some(stop_reason(reason, kill, part.log))
                 }
             };
             let has_started = running.supervisor.has_started();
@@ -129,7 +139,8 @@ async fn start(
     let (ready, is_ready) = oneshot::channel();
     let errors = output::log(stderr, LogStream::Stderr, part.log.clone());
     let mut tasks = Vec::new();
-    let reader = match child.stdin.take() {
+    let mut input = child.stdin.take();
+    let reader = match input.take_if(|_| part.spec.reads_input()) {
         Some(stdin) => {
             let lines = part.mailbox.take_lines().ok_or_else(|| missing("mailbox"))?;
             tasks.push(tokio::spawn(ports::watch(assigned.clone(), signal.clone())));
@@ -162,6 +173,7 @@ async fn start(
         supervisor: Supervisor::new(signals, ready, programs.starts(part.instance.limits.start_ms)),
         tasks,
         readers: [reader, tokio::spawn(errors)],
+        _input: input,
     })
 }
 
@@ -205,14 +217,13 @@ fn command(
     let mut command = isolated(programs, prepared);
     let mut ports = ports::variables(ports);
     ports.extend(programs.folder_variable(part.spec));
-    let input = match wanted.stdio {
-        ProgramStdio::Log => Stdio::null(),
-        ProgramStdio::JsonRpc | ProgramStdio::Mcp => Stdio::piped(),
-    };
+    if wanted.stdio == ProgramStdio::Log {
+        command.envs(UNBUFFERED);
+    }
     command
         .args(wanted.command.iter().skip(1).map(|word| ports::expand(word, &ports)))
         .envs(part.variables(programs.node, &wanted.env, &ports))
-        .stdin(input);
+        .stdin(Stdio::piped());
     command
 }
 
@@ -222,6 +233,7 @@ pub(super) fn isolated(programs: &Programs, prepared: &PreparedProgram) -> Comma
     let mut command: Command = programs.guard.run(&prepared.program).into();
     command
         .env_clear()
+        .envs(ACCOUNT.iter().cloned())
         .envs(env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_inherited)))
         .envs(search_path().map(|folders| ("PATH", folders)))
         .env(HostConfig::HOME_VARIABLE, &programs.home)
@@ -243,12 +255,33 @@ fn search_path() -> Option<OsString> {
     Some(env::join_paths(folders).unwrap_or(inherited))
 }
 
-/// Environment variables that programs inherit: search path and folders, time zone, and language.
-const INHERITED: [&str; 6] = ["PATH", "HOME", "TMPDIR", "TZ", "LANG", "LANGUAGE"];
+/// Environment variables that programs inherit: search path and folders, account, time zone, and
+/// language.
+const INHERITED: [&str; 9] =
+    ["PATH", "HOME", "TMPDIR", "USER", "LOGNAME", "SHELL", "TZ", "LANG", "LANGUAGE"];
+/// Variables of the node's account, for a node that was started without them.
+static ACCOUNT: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
+    account(&fs::read_to_string("/etc/passwd").unwrap_or_default(), getuid().as_raw())
+});
+/// Variable that makes Python write its output at once, as on a terminal.
+pub(super) const UNBUFFERED: [(&str, &str); 1] = [("PYTHONUNBUFFERED", "1")];
 /// Prefix of inherited variables with conventions of the language.
 const LOCALE_PREFIX: &str = "LC_";
 /// Suffix of inherited variables with proxies, in either case.
 const PROXY_SUFFIX: &str = "_proxy";
+
+/// Returns the variables of the account `user` in a table of the form `passwd(5)`.
+fn account(table: &str, user: u32) -> Vec<(&'static str, String)> {
+    let variables = |line: &str| {
+        let [name, _, id, _, _, _, shell] = *line.split(':').collect::<Vec<_>>() else {
+            return None;
+        };
+        let values = [("USER", name), ("LOGNAME", name), ("SHELL", shell)];
+        (id.parse() == Ok(user))
+            .then(|| values.map(|(name, value)| (name, value.to_owned())).into())
+    };
+    table.lines().find_map(variables).unwrap_or_default()
+}
 
 /// Selects the environment variables that programs inherit; `docs/agents.md` lists them.
 fn is_inherited(name: &str) -> bool {
@@ -282,29 +315,29 @@ pub(super) fn watch_end(process: Pid) -> Option<AsyncFd<OwnedFd>> {
 
 impl RunningProgram {
     /// Requests a graceful stop, by a `shutdown` message and the end of input if the program reads
-    /// messages, and then by signals.
-    async fn stop(
-        &mut self,
-        part: ProgramParts<'_>,
-        orders: &mut mpsc::Receiver<TerminateOrder>,
-        grace: Duration,
-    ) {
+    /// messages, and then by `SIGTERM`. Returns `true` if the program has ended within `grace`.
+    async fn stop(&mut self, part: ProgramParts<'_>, grace: Duration) -> bool {
         part.mailbox.close();
-        let steps = if part.spec.reads_input() {
-            [(grace, Some(Kill::TERM)), (TERM_GRACE, None)]
-        } else {
-            [(Duration::ZERO, Some(Kill::TERM)), (grace, None)]
+        let before_signal = match part.spec.runtime.stdio() {
+            ProgramStdio::Log => Duration::ZERO,
+            ProgramStdio::Mcp => grace.min(MCP_GRACE),
+            ProgramStdio::JsonRpc => grace,
         };
-        for (wait, then) in steps {
-            tokio::select! {
-                () = ended(&mut self.child, self.end.as_ref()) => return,
-                () = time::sleep(wait) => {}
-                () = killed(orders) => return,
-            }
-            if let Some(signal) = then {
-                let _gone_already = kill_process_group(self.group, signal);
-            }
+        if time::timeout(before_signal, ended(&mut self.child, self.end.as_ref())).await.is_ok() {
+            return true;
         }
+        let _gone_already = kill_process_group(self.group, Kill::TERM);
+        let left = grace.saturating_sub(before_signal);
+        let all_ended = async {
+            ended(&mut self.child, self.end.as_ref()).await;
+            // A shell ends at once, while the server that it started still saves.
+            tree::group_ended(self.group).await;
+        };
+        if left.is_zero() && part.spec.reads_input() {
+            let _late_anyway = time::timeout(TERM_GRACE, all_ended).await;
+            return false;
+        }
+        time::timeout(left, all_ended).await.is_ok()
     }
 
     /// Kills the remaining processes of the program, collects the last output, and returns the exit
@@ -372,7 +405,7 @@ fn reason_of(status: ExitStatus) -> ExitReason {
 mod tests {
     use std::{collections::BTreeSet, env};
 
-    use super::{INHERITED, LOCALE_PREFIX, PROXY_SUFFIX, is_inherited, search_path};
+    use super::{INHERITED, LOCALE_PREFIX, PROXY_SUFFIX, account, is_inherited, search_path};
 
     #[test]
     fn programs_find_the_command_line_beside_the_node() {
@@ -389,6 +422,17 @@ mod tests {
         for name in ["COVEY_JOIN_KEY", "AWS_SECRET_ACCESS_KEY", "LD_PRELOAD", "TZDIR"] {
             assert!(!is_inherited(name), "{name}");
         }
+    }
+
+    #[test]
+    fn programs_know_the_account_of_the_node() {
+        let table = "root:x:0:0::/root:/bin/sh\nada:x:1000:1000:Ada:/home/ada:/bin/zsh\n";
+
+        let variables = account(table, 1_000);
+
+        let expected = [("USER", "ada"), ("LOGNAME", "ada"), ("SHELL", "/bin/zsh")];
+        assert_eq!(variables, expected.map(|(name, value)| (name, value.to_owned())));
+        assert!(expected.iter().all(|(name, _)| is_inherited(name)));
     }
 
     #[test]

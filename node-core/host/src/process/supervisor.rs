@@ -2,13 +2,13 @@
 
 use std::{pin::pin, time::Duration};
 
-use covey_types::agent::{ExitReason, Runtime};
+use covey_types::agent::{ExitReason, LogStream, Runtime};
 use tokio::{
     sync::{mpsc, oneshot},
     time,
 };
 
-use super::{message, pipes::Signal, programs::ProgramParts, starting::ProgramStart};
+use super::{pipes::Signal, programs::ProgramParts, starting::ProgramStart};
 use crate::{instance::TerminateOrder, log::InstanceLog};
 
 /// Supervisor of one program or container, from its start until its end.
@@ -98,12 +98,34 @@ impl Supervisor {
     }
 }
 
-/// Waits for an order to kill the instance, which is being stopped.
-pub(super) async fn killed(orders: &mut mpsc::Receiver<TerminateOrder>) {
-    while let Some(order) = orders.recv().await {
-        if matches!(order, TerminateOrder::Kill(_)) {
-            return;
+/// Waits for an order to kill the instance, which is being stopped. Returns the exit reason.
+pub(super) async fn killed(orders: &mut mpsc::Receiver<TerminateOrder>) -> ExitReason {
+    let begun = time::Instant::now();
+    loop {
+        match orders.recv().await {
+            Some(TerminateOrder::Stop(_)) => {}
+            Some(TerminateOrder::Kill(ExitReason::Stopped)) | None => {
+                return ExitReason::stop_timeout(begun.elapsed());
+            }
+            Some(TerminateOrder::Kill(reason)) => return reason,
         }
+    }
+}
+
+/// Returns the exit reason of an instance that was stopped for `reason`; `kill` is the reason why it
+/// did not end by itself, if any. A fault that led to the stop remains the reason.
+pub(super) fn stop_reason(
+    reason: ExitReason,
+    kill: Option<ExitReason>,
+    log: &InstanceLog,
+) -> ExitReason {
+    match kill {
+        Some(kill) if reason == ExitReason::Stopped => kill,
+        Some(kill) => {
+            log.write(LogStream::Host, kill.to_string());
+            reason
+        }
+        None => reason,
     }
 }
 
@@ -119,7 +141,6 @@ pub(super) fn classify_early_exit(reason: ExitReason, log: &InstanceLog) -> Exit
     if !matches!(code, 126 | 127) && !is_foreign {
         return reason;
     }
-    let last = last.map(|line| message::start_error(&line).unwrap_or(line));
     let error = last.unwrap_or_else(|| "a program that it starts is missing".to_owned());
     ExitReason::CannotRun { error }
 }

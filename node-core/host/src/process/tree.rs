@@ -71,6 +71,21 @@ pub(super) async fn kill(group: Pid) {
     let _runtime_ends = task::spawn_blocking(kill).await;
 }
 
+/// Waits until the processes of a group whose leader has ended have ended as well.
+pub(super) async fn group_ended(group: Pid) {
+    /// Interval of the checks, each of which reads the table of all processes.
+    const INTERVAL: Duration = Duration::from_millis(100);
+
+    let leader = group.as_raw_pid();
+    let has_members = move || {
+        let family = family(leader).unwrap_or_default();
+        family.into_iter().any(|(id, own)| own == leader && id != leader && !is_dead(id))
+    };
+    while task::spawn_blocking(has_members).await.unwrap_or(false) {
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
 /// Continues the processes below `folder` that stood still for a copy when the node was killed.
 /// Servers then notice the loss of their parent, and end.
 #[cfg(target_os = "linux")]
@@ -220,6 +235,19 @@ fn is_stopped(process: i32) -> bool {
         .filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
     // Stopped, stopped by a debugger, or dead.
     stats.all(|stat| state_in_stat(&stat).is_none_or(|(state, ..)| "TtZX".contains(state)))
+}
+
+/// Returns `true` for a process that has ended, even if its parent has not reaped it.
+#[cfg(target_os = "linux")]
+fn is_dead(process: i32) -> bool {
+    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
+    state_in_stat(&stat).is_none_or(|(state, ..)| "ZX".contains(state))
+}
+
+/// The system reaps processes without a parent at once.
+#[cfg(not(target_os = "linux"))]
+fn is_dead(_: i32) -> bool {
+    false
 }
 
 /// `ps` reports no threads, so that the time of a signal has to suffice.

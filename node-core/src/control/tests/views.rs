@@ -53,6 +53,7 @@ pub(super) fn agent(name: &str) -> AgentView {
         ports: Vec::new(),
         capabilities: Vec::new(),
         restart: RestartRule::default(),
+        stop_ms: 30_000,
         should_run: true,
         phase: Some(AgentPhase::Running),
         since: Some(Wall(5)),

@@ -195,6 +195,12 @@ impl Sessions {
             ) => false,
             Some(SessionEnd::OverBudget { .. } | SessionEnd::Cancelled { .. }) | None => return,
         };
+        for entry in &session.journal {
+            // A spare has taken the place of this participant.
+            if let super::JournalEvent::Replaced { agent, .. } = &entry.what {
+                self.history.record(agent, session.id).asked += 1;
+            }
+        }
         for (index, place) in session.places.iter().enumerate() {
             if place.state == super::ParticipantState::Awaited {
                 continue;

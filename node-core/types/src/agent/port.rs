@@ -118,15 +118,18 @@ pub struct HealthCheck {
     /// Path of a GET request, which must be answered with a status below 400; `None`: the port has
     /// to accept connections.
     pub path: Option<String>,
-    /// Interval and time limit of a check, in milliseconds.
+    /// Interval of the checks, in milliseconds.
     pub every_ms: u64,
     /// Failed checks in a row until the agent is restarted.
     pub failures: u32,
+    /// Time limit for the answer to the request, in milliseconds; `None`: the interval.
+    #[ts(optional = nullable)]
+    pub timeout_ms: Option<u64>,
 }
 
 impl Default for HealthCheck {
     fn default() -> Self {
-        Self { path: None, every_ms: 5_000, failures: 3 }
+        Self { path: None, every_ms: 5_000, failures: 3, timeout_ms: None }
     }
 }
 

@@ -52,7 +52,7 @@ pub enum ExitConsequence {
     Restart(Duration),
     /// No restart: the agent ended as intended.
     Finish,
-    /// No restart: the restart limit is exceeded.
+    /// The restart limit is exceeded: the agent has failed.
     Park,
 }
 

@@ -85,11 +85,22 @@ pub struct AgentLimits {
     /// Tokens that the models of a server process in a day (UTC), questions included; `None`: no limit.
     #[ts(optional = nullable)]
     pub tokens_per_day: Option<u64>,
+    /// Maximum time from the request to stop until the end of the program, in milliseconds; `None`:
+    /// 30 seconds, or five for the classes `exclusive` and `majority_only`.
+    #[ts(optional = nullable)]
+    pub stop_ms: Option<u64>,
 }
 
 impl AgentLimits {
     /// Maximum of `memory_mib`, above the memory of any machine.
     pub const MAX_MEMORY_MIB: u32 = 1 << 20;
+    /// Maximum of `stop_ms`: a year is longer than any stop, and no deadline overflows.
+    pub const MAX_STOP_MS: u64 = 365 * 86_400_000;
+    /// Default stop timeout, as in Kubernetes.
+    pub const STOP_TIMEOUT: Duration = Duration::from_secs(30);
+    /// Default stop timeout of an agent that must have ended before it starts in another partition:
+    /// each takeover waits for this time.
+    pub const FENCED_STOP_TIMEOUT: Duration = Duration::from_secs(5);
 }
 
 impl Default for AgentLimits {
@@ -101,6 +112,7 @@ impl Default for AgentLimits {
             mailbox: 1_024,
             concurrency: 1,
             tokens_per_day: None,
+            stop_ms: None,
         }
     }
 }
@@ -231,6 +243,7 @@ impl AgentSpec {
             ),
             ("limits.handle_ms", self.limits.handle_ms, 1, 86_400_000),
             ("limits.start_ms", self.limits.start_ms, 1, 3_600_000),
+            ("limits.stop_ms", self.limits.stop_ms.unwrap_or(0), 0, self.max_stop_ms()),
             ("limits.mailbox", u64::from(self.limits.mailbox), 1, 65_536),
             ("limits.concurrency", u64::from(self.limits.concurrency), 1, 65_536),
             ("restart.max_restarts", u64::from(self.restart.max_restarts), 0, 1_000),
@@ -274,6 +287,16 @@ impl AgentSpec {
             .map_or(Ok(()), |(field, value, min, max)| {
                 Err(SpecError::OutOfBounds { field, value, min, max })
             })
+    }
+
+    /// Returns the maximum of `limits.stop_ms`.
+    fn max_stop_ms(&self) -> u64 {
+        // The stop timeout is part of the lease, which lasts 12 hours at most.
+        if self.class == PartitionClass::Exclusive {
+            11 * 3_600_000
+        } else {
+            AgentLimits::MAX_STOP_MS
+        }
     }
 
     fn check_program(&self) -> Result<(), SpecError> {
@@ -365,6 +388,7 @@ impl AgentSpec {
             for (field, value, min, max) in [
                 ("ports.number", port.number.map_or(1, u64::from), 1, 65_535),
                 ("ports.health.every_ms", health.every_ms, 100, 3_600_000),
+                ("ports.health.timeout_ms", health.timeout_ms.unwrap_or(100), 100, 86_400_000),
                 ("ports.health.failures", u64::from(health.failures), 1, 1_000),
             ] {
                 if !(min..=max).contains(&value) {
@@ -374,6 +398,10 @@ impl AgentSpec {
             if health.path.as_ref().is_some_and(|path| !path.starts_with('/')) {
                 let needs = "a `/` at its beginning";
                 return Err(SpecError::Needs { field: "ports.health.path", needs });
+            }
+            if health.timeout_ms.is_some() && health.path.is_none() {
+                let needs = "`ports.health.path`: a busy server passes the check without a path";
+                return Err(SpecError::Needs { field: "ports.health.timeout_ms", needs });
             }
             if health.path.is_some() && !speaks_http(port) {
                 let needs = "a port that speaks HTTP";
@@ -436,6 +464,13 @@ impl AgentSpec {
             Some(_) => is_permanent && self.class != PartitionClass::Exclusive,
             None => self.handoff.state,
         }
+    }
+
+    /// Returns `true` if the agent starts again at a long interval after it has exceeded its restart
+    /// limit. In a supervision group the limit is final: each attempt would restart the siblings.
+    #[must_use]
+    pub fn keeps_trying(&self) -> bool {
+        self.restart.policy == RestartPolicy::Permanent && self.group.is_none()
     }
 
     /// Returns `true` if each instance continues with the state of the last one.
@@ -525,11 +560,16 @@ impl AgentSpec {
             && self.class.permits_duplicates()
     }
 
-    /// Returns the grace period of a stop before the host kills the agent: the time limit of a
-    /// message, at most five seconds.
+    /// Returns the grace period of a stop before the host kills the agent: its stop timeout.
     #[must_use]
     pub fn stop_grace(&self) -> Duration {
-        Duration::from_millis(self.limits.handle_ms.min(5_000))
+        match (self.limits.stop_ms, self.class) {
+            (Some(ms), _) => Duration::from_millis(ms),
+            (None, PartitionClass::Exclusive | PartitionClass::MajorityOnly) => {
+                AgentLimits::FENCED_STOP_TIMEOUT
+            }
+            (None, _) => AgentLimits::STOP_TIMEOUT,
+        }
     }
 }
 
@@ -542,6 +582,21 @@ fn is_inside(path: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn stop_timeout_is_short_by_default_only_where_a_takeover_waits_for_it() {
+        let seconds = |class, stop_ms| {
+            let spec =
+                AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(Program::default()));
+            let limits = AgentLimits { stop_ms, ..spec.limits };
+            AgentSpec { limits, class, ..spec }.stop_grace().as_secs()
+        };
+
+        assert_eq!(seconds(PartitionClass::default(), None), 30);
+        assert_eq!(seconds(PartitionClass::Exclusive, None), 5);
+        assert_eq!(seconds(PartitionClass::MajorityOnly, None), 5);
+        assert_eq!(seconds(PartitionClass::Exclusive, Some(600_000)), 600);
+    }
 
     #[test]
     fn second_instance_may_run_beside_a_service_but_not_beside_a_bot_or_a_database() {

@@ -1,6 +1,6 @@
 //! Status of an agent instance, and its exit.
 
-use std::fmt;
+use std::{fmt, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -44,7 +44,8 @@ pub enum AgentPhase {
     Stopping,
     /// The agent ended as intended, and the restart policy requires no restart.
     Finished,
-    /// The agent exceeded its restart limit and stays parked until a user restarts it.
+    /// The agent exceeded its restart limit: it stays parked until a user restarts it, or until its
+    /// next attempt; see [`AgentSpec::keeps_trying`](crate::agent::AgentSpec::keeps_trying).
     Failed,
 }
 
@@ -94,9 +95,20 @@ pub enum ExitReason {
         /// Limit, in milliseconds.
         limit_ms: u64,
     },
+    /// Stopped on request, and killed at the end of its stop timeout: its files may be incomplete.
+    StopTimeout {
+        /// Time that the program had, in milliseconds.
+        after_ms: u64,
+    },
 }
 
 impl ExitReason {
+    /// Returns the reason for a program that was killed `after` the request to stop.
+    #[must_use]
+    pub fn stop_timeout(after: Duration) -> Self {
+        Self::StopTimeout { after_ms: u64::try_from(after.as_millis()).unwrap_or(u64::MAX) }
+    }
+
     /// Returns `true` for a clean exit.
     #[must_use]
     pub fn is_clean(&self) -> bool {
@@ -120,6 +132,10 @@ impl fmt::Display for ExitReason {
             }
             Self::OverTime { limit_ms } => {
                 write!(f, "timed out: a message took longer than {limit_ms} ms")
+            }
+            Self::StopTimeout { after_ms } => {
+                let time = Duration::from_millis(*after_ms);
+                write!(f, "killed after {time:?}: it did not stop in time (`--stop-timeout`)")
             }
         }
     }

@@ -7,7 +7,7 @@
 
   import type { Faults } from "./faults";
   import Options from "./Options.svelte";
-  import { type Draft, isBuiltin, UNLIMITED_MIB } from "./spec";
+  import { type Draft, isBuiltin, MAX_STOP_MS, stopTime, UNLIMITED_MIB } from "./spec";
 
   type Props = { draft: Draft; faults: Faults };
   let { draft = $bindable(), faults }: Props = $props();
@@ -33,8 +33,10 @@
   title="More options"
   faults={[
     faults.healthPath,
+    faults.healthTimeout,
     faults.memory,
     faults.start,
+    faults.stop,
     faults.secrets,
     faults.group,
     faults.order,
@@ -49,10 +51,23 @@
       bind:value={draft.healthPath}
       placeholder="/health"
     />
+    {#if draft.healthPath.trim() !== ""}
+      <NumberField
+        label="Health check timeout (ms)"
+        hint="A server that handles one request at a time needs the time of its longest."
+        fault={faults.healthTimeout}
+        min={100}
+        max={86_400_000}
+        bind:value={draft.healthMs}
+        placeholder="5000"
+      />
+    {/if}
   {/if}
   <SelectField
     label="Restart policy"
-    hint="Up to 5 restarts per minute, then the agent fails."
+    hint={draft.policy === "permanent" && draft.group.trim() === ""
+      ? "After 5 restarts in a minute, one every 30 seconds."
+      : "Up to 5 restarts per minute, then the agent fails."}
     options={POLICIES}
     bind:value={draft.policy}
   />
@@ -73,6 +88,15 @@
     min={1}
     max={3_600_000}
     bind:value={draft.startMs}
+  />
+  <NumberField
+    label="Stop timeout (ms)"
+    hint="Time to save and end. Then the program is killed."
+    fault={faults.stop}
+    min={0}
+    max={MAX_STOP_MS}
+    bind:value={draft.stopMs}
+    placeholder={String(stopTime(draft))}
   />
   <TextField label="Capabilities" hint="Separated by commas." bind:value={draft.capabilities} />
   {#if !isBuiltin(draft.template)}

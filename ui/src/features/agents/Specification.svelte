@@ -4,6 +4,7 @@
   import { restartSentence, runtimeWord } from "$lib/format/agent";
   import { creditsWords } from "$lib/format/market";
   import { count } from "$lib/format/number";
+  import { span } from "$lib/format/time";
   import type { AgentSpec, AgentView } from "$lib/ipc/bindings";
   import { nodeHref } from "$lib/state/route.svelte";
 
@@ -72,8 +73,12 @@
   <dt>Restarts</dt>
   <dd>
     <span class="number">{count(agent.restarts)}</span><br />
-    <span class="quiet">{restartSentence(agent.restart)}</span>
+    <span class="quiet">{restartSentence(agent)}</span>
   </dd>
+  {#if agent.stop_ms !== undefined}
+    <dt>Stop timeout</dt>
+    <dd>{span(agent.stop_ms)}</dd>
+  {/if}
   <dt>Started by</dt>
   <dd><a href={nodeHref(agent.owner)}>{nodeName(agent.owner)}</a></dd>
   {#if agent.hosting_fee !== null}

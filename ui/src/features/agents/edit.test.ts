@@ -46,6 +46,14 @@ test("edit keeps all that the form does not show, and lists what changes", () =>
   ]);
 });
 
+test("timeouts of the stop and of the health check are edited, and empty by default", () => {
+  const after = edited(base, { ...draftOf(base), stopMs: 120_000, healthMs: 600_000 });
+
+  expect(base.limits.stop_ms).toBeUndefined();
+  expect([after.limits.stop_ms, after.ports[0]?.health.timeout_ms]).toEqual([120_000, 600_000]);
+  expect(edited(after, { ...draftOf(after), stopMs: null, healthMs: null })).toEqual(base);
+});
+
 test("JSON that a person typed is kept by the form, which refuses what it cannot show", () => {
   const form = formOf(JSON.stringify({ ...base, data: undefined }))!;
 

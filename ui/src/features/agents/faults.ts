@@ -3,7 +3,7 @@
 import { nameFault } from "$lib/format/id";
 import { count } from "$lib/format/number";
 
-import { type Draft, keepsState, toSpec, UNLIMITED_MIB, words } from "./spec";
+import { type Draft, keepsState, MAX_STOP_MS, toSpec, UNLIMITED_MIB, words } from "./spec";
 
 /** What is wrong with a field beside the name. */
 export type Faults = Partial<
@@ -14,10 +14,12 @@ export type Faults = Partial<
     | "folder"
     | "port"
     | "healthPath"
+    | "healthTimeout"
     | "address"
     | "replicas"
     | "memory"
     | "start"
+    | "stop"
     | "secrets"
     | "near"
     | "apart"
@@ -65,10 +67,12 @@ export function faultsOf(draft: Draft): Faults {
     folder: isRelative(folder) ? "An absolute path, for example /srv/photos" : undefined,
     port: port?.number == null ? undefined : outOfBounds(port.number, 1, 65_535),
     healthPath: isRelative(port?.health.path ?? "") ? "A path, for example /health" : undefined,
+    healthTimeout: outOfBounds(port?.health.timeout_ms ?? 100, 100, 86_400_000),
     address: hasSlash ? "Without /: the name is part of the address" : undefined,
     replicas: outOfBounds(draft.replicas, 1, 256),
     memory: draft.memoryMib === null ? undefined : outOfBounds(draft.memoryMib, 1, UNLIMITED_MIB),
     start: outOfBounds(draft.startMs, 1, 3_600_000),
+    stop: outOfBounds(draft.stopMs ?? 0, 0, MAX_STOP_MS),
     secrets: secret && `${secret}: use letters, digits and _, as in API_TOKEN`,
     checkpoint: outOfBounds(draft.checkpointMs, 100, 3_600_000),
     pay: outOfBounds(draft.pay, 0, Number.MAX_SAFE_INTEGER),

@@ -33,6 +33,8 @@ export type Draft = {
   /** Port number; null: a free one. */
   port: number | null;
   healthPath: string;
+  /** Time for the answer at that path; null: the interval of the checks. */
+  healthMs: number | null;
   /** Keeps a folder for the program on every node. */
   data: boolean;
   secrets: string;
@@ -42,6 +44,8 @@ export type Draft = {
   memoryMib: number | null;
   /** How long it may take to start. */
   startMs: number;
+  /** Time to end after the request to stop; null: the default of its class. */
+  stopMs: number | null;
   os: string;
   labels: string;
   near: string;
@@ -105,6 +109,12 @@ export function isBuiltin(template: Template): template is Builtin {
 /** Default time to start: servers take longer to listen than agents to answer. */
 export const startTime = (speaks: Draft["speaks"]): number => (speaks === "" ? 10_000 : 60_000);
 
+/** Default stop timeout: short where each takeover waits for it. */
+export const stopTime = (draft: Pick<Draft, "class">): number =>
+  draft.class === "exclusive" || draft.class === "majority_only" ? 5_000 : 30_000;
+/** Longest stop timeout: a year. */
+export const MAX_STOP_MS = 365 * 86_400_000;
+
 export function emptyDraft(template: Template): Draft {
   const isOwn = !isBuiltin(template) && template !== "python";
   const speaks = template === "web" || template === "container" ? "http" : "";
@@ -121,12 +131,14 @@ export function emptyDraft(template: Template): Draft {
     speaks,
     port: null,
     healthPath: "",
+    healthMs: null,
     data: false,
     secrets: "",
     capabilities: template === "python" ? "greet" : "",
     policy: "permanent",
     memoryMib: isOwn ? null : 512,
     startMs: startTime(speaks),
+    stopMs: null,
     os: "",
     labels: "",
     near: "",
@@ -197,6 +209,7 @@ export function toSpec(draft: Draft): SpecDraft {
       start_ms: draft.startMs,
       mailbox: 1_024,
       concurrency: 1,
+      ...(draft.stopMs === null ? {} : { stop_ms: draft.stopMs }),
     },
     replicas: draft.replicas,
     class: draft.class,
@@ -221,9 +234,10 @@ export function keepsState({ handoff, stdio, data }: Draft): boolean {
   return handoff && stdio === "json_rpc" && !data;
 }
 
-function portOf({ port, healthPath }: Draft, speaks: PortProtocol): Port {
+function portOf({ port, healthPath, healthMs }: Draft, speaks: PortProtocol): Port {
   const path = speaks === "tcp" ? "" : healthPath.trim();
-  const health = { path: path === "" ? null : path, every_ms: 5_000, failures: 3 };
+  const limit = path === "" || healthMs === null ? {} : { timeout_ms: healthMs };
+  const health = { path: path === "" ? null : path, every_ms: 5_000, failures: 3, ...limit };
   return { name: speaks === "tcp" ? "tcp" : "web", speaks, number: port, health };
 }
 

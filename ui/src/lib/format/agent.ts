@@ -6,7 +6,6 @@ import type {
   AgentPhase,
   PlacementStrategy,
   RestartPolicy,
-  RestartRule,
   Runtime,
 } from "$lib/ipc/bindings";
 
@@ -151,6 +150,7 @@ const EXITS = {
   over_memory: ({ used_mib, limit_mib }) =>
     `used ${memory(used_mib)} of memory, above its limit of ${memory(limit_mib)}`,
   over_time: ({ limit_ms }) => `no response within ${span(limit_ms)}`,
+  stop_timeout: ({ after_ms }) => `killed after ${span(after_ms)}: it did not stop in time`,
 } satisfies { [K in ExitReason["kind"]]: (reason: Extract<ExitReason, { kind: K }>) => string };
 
 const SIGNALS: Record<number, string> = {
@@ -191,8 +191,9 @@ export const POLICIES = {
   temporary: "never",
 } as const satisfies Record<RestartPolicy, string>;
 
-export function restartSentence(rule: RestartRule): string {
+export function restartSentence({ restart: rule, group }: AgentView): string {
   if (rule.policy === "temporary") return "Never restarts";
   const times = `up to ${rule.max_restarts} times in ${span(rule.window_ms)}`;
-  return `Restarts ${POLICIES[rule.policy]}, ${times}`;
+  const then = rule.policy === "permanent" && group === undefined ? ", then every 30 s" : "";
+  return `Restarts ${POLICIES[rule.policy]}, ${times}${then}`;
 }

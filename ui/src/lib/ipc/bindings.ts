@@ -193,7 +193,12 @@ concurrency: number,
 /**
  * Tokens that the models of a server process in a day (UTC), questions included; `None`: no limit.
  */
-tokens_per_day?: number | null, };
+tokens_per_day?: number | null, 
+/**
+ * Maximum time from the request to stop until the end of the program, in milliseconds; `None`:
+ * 30 seconds, or five for the classes `exclusive` and `majority_only`.
+ */
+stop_ms?: number | null, };
 
 /**
  * Agent with past, current or possible tasks.
@@ -320,6 +325,10 @@ runtime: Runtime,
  * and `localhost:NUMBER` to a TCP port.
  */
 ports: Array<Port>, capabilities: Array<string>, restart: RestartRule, 
+/**
+ * Stop timeout in effect, in milliseconds.
+ */
+stop_ms?: number, 
 /**
  * `true` if the agent should run.
  */
@@ -2215,7 +2224,11 @@ error: string, } | { "kind": "not_started", error: string, } | { "kind": "unheal
 /**
  * Limit, in milliseconds.
  */
-limit_ms: number, };
+limit_ms: number, } | { "kind": "stop_timeout", 
+/**
+ * Time that the program had, in milliseconds.
+ */
+after_ms: number, };
 
 /**
  * Explains the placement of an agent.
@@ -2826,13 +2839,17 @@ export type HealthCheck = {
  */
 path: string | null, 
 /**
- * Interval and time limit of a check, in milliseconds.
+ * Interval of the checks, in milliseconds.
  */
 every_ms: number, 
 /**
  * Failed checks in a row until the agent is restarted.
  */
-failures: number, };
+failures: number, 
+/**
+ * Time limit for the answer to the request, in milliseconds; `None`: the interval.
+ */
+timeout_ms?: number | null, };
 
 /**
  * Values of a member.

@@ -20,9 +20,7 @@ pub(super) fn reason(key: &str) -> &'static str {
         "logging" => "`covey logs NAME` shows the output",
         "attach" | "stdin_open" | "tty" => "agents have no terminal",
         "pull_policy" => "only missing images are pulled",
-        "stop_grace_period" | "stop_signal" => {
-            "a stop is the signal of the image, and ends after five seconds"
-        }
+        "stop_signal" => "a stop is the signal of the image",
         "configs" => "mount the file as a volume",
         "volumes_from" => "state the volumes",
         "develop" => "agents do not follow changes of the source",

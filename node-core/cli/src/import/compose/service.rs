@@ -14,7 +14,7 @@ use super::{
     health::{self, ServiceHealth},
     hosts, keys,
     ports::{self, ServicePort},
-    values::{mebibytes, parsed, quoted, text, texts, words},
+    values::{mebibytes, milliseconds, parsed, quoted, text, texts, words},
 };
 use crate::import::{
     plan::{ImportNoteKind, ImportNotes, agent_name},
@@ -156,6 +156,7 @@ impl ServiceReader<'_> {
             "user" => container.user = stated(value)?,
             "working_dir" => container.folder = stated(value)?,
             "restart" => restart(&mut spec.restart, text(value)?)?,
+            "stop_grace_period" => spec.limits.stop_ms = Some(milliseconds(value)?),
             "scale" => spec.replicas = parsed(value)?,
             "mem_limit" => spec.limits.memory_mib = memory_limit(value)?,
             "mem_reservation" => spec.placement.free_memory_mib = mebibytes(value)?,

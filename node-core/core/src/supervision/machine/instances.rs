@@ -67,6 +67,10 @@ impl Supervision {
         }
         out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
         if hosted.migration != MigrationStage::None {
+            if let reason @ ExitReason::StopTimeout { .. } = exit.reason {
+                let (name, next) = (name.clone(), AgentPhase::Stopping);
+                out.fact(EventKind::AgentExited { name, reason, next });
+            }
             self.forget(name, out);
             return self.report_all_stopped(out);
         }
@@ -95,27 +99,52 @@ impl Supervision {
         }
         let AgentStatus { ends, .. } = &mut hosted.status;
         let verdict = ExitConsequence::of(ends, now.wall, &hosted.spec.restart, &exit);
-        let next = match verdict {
+        let (next, wait) = match verdict {
             ExitConsequence::Restart(wait) => {
-                // Jitter of a quarter, so that agents that failed together do not restart together.
-                let micros = u64::try_from(wait.as_micros()).unwrap_or(u64::MAX);
-                let jitter = out.random_below(micros / 2 + 1);
-                let wait = Duration::from_micros((micros - micros / 4).saturating_add(jitter));
-                // After a manual restart, the timer of an earlier exit may remain.
-                self.due.retain(|(_, other)| other != name);
-                self.due.insert((now.at + wait, name.clone()));
                 hosted.status.restarts += 1;
-                AgentPhase::BackingOff
+                (AgentPhase::BackingOff, Some(wait))
             }
-            ExitConsequence::Finish => AgentPhase::Finished,
-            ExitConsequence::Park => AgentPhase::Failed,
+            ExitConsequence::Finish => (AgentPhase::Finished, None),
+            ExitConsequence::Park => {
+                let wait = hosted.spec.keeps_trying().then_some(ExitConsequence::MAX_BACKOFF);
+                (AgentPhase::Failed, wait)
+            }
         };
+        // After a manual restart, the timer of an earlier exit may remain.
+        self.due.retain(|(_, other)| other != name);
+        if let Some(wait) = wait {
+            self.due.insert((now.at + with_jitter(wait, out), name.clone()));
+        }
         out.fact(EventKind::AgentExited { name: name.clone(), reason: exit.reason.clone(), next });
         if verdict != ExitConsequence::Finish {
             hosted.status.fell = out.epoch(now);
         }
         hosted.status.last_exit = Some(exit);
         set_phase(now, hosted, next, out);
+    }
+
+    /// Handles the end of the delay after an exit.
+    pub(super) fn on_restart_due(&mut self, now: Now, name: &Name, out: &mut Outbox) {
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        if hosted.status.phase == AgentPhase::BackingOff {
+            self.begin(now, name, PlacedFor::Restart, out);
+        } else if hosted.status.phase == AgentPhase::Failed {
+            // This is a single attempt, unless it lasts for a window of the restart rule.
+            hosted.status.ends.fill(now.wall);
+            hosted.status.restarts = hosted.status.restarts.saturating_add(1);
+            // The conditions for running, such as a majority, do not apply to a parked agent: the
+            // reconciliation of this step applies them before the start.
+            set_phase(now, hosted, AgentPhase::BackingOff, out);
+            let wait = Duration::from_millis(hosted.spec.restart.backoff_ms);
+            self.due.insert((now.at + wait, name.clone()));
+            self.dirty.insert(name.clone());
+        }
+    }
+
+    /// Returns the longest stop timeout of the agents on this node.
+    #[must_use]
+    pub fn longest_stop_grace(&self) -> Duration {
+        self.hosted.values().map(|hosted| hosted.spec.stop_grace()).max().unwrap_or_default()
     }
 
     pub(super) fn on_claim_lost(&mut self, now: Now, name: &Name, epoch: Epoch, out: &mut Outbox) {
@@ -414,6 +443,13 @@ impl Supervision {
             out.internal_event(InternalEvent::AllStopped);
         }
     }
+}
+
+/// Varies a delay by a quarter, so that agents that failed together do not restart together.
+fn with_jitter(wait: Duration, out: &mut Outbox) -> Duration {
+    let micros = u64::try_from(wait.as_micros()).unwrap_or(u64::MAX);
+    let jitter = out.random_below(micros / 2 + 1);
+    Duration::from_micros((micros - micros / 4).saturating_add(jitter))
 }
 
 fn set_phase(now: Now, hosted: &mut HostedAgent, phase: AgentPhase, out: &mut Outbox) {

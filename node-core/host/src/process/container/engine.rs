@@ -112,7 +112,8 @@ impl Engine {
     pub(super) async fn stop(&self, name: &str, grace: Duration) -> Result<(), EngineError> {
         let seconds = grace.as_secs() + u64::from(grace.subsec_nanos() > 0);
         let path = format!("/containers/{name}/stop?t={seconds}");
-        self.ask(Method::POST, &path, None).await.map(drop)
+        let stopped = timeout(grace + REQUEST_TIMEOUT, self.request(Method::POST, &path, None));
+        stopped.await.map_err(silent)?.map(drop)
     }
 
     /// Freezes all processes of a container.

@@ -34,6 +34,8 @@ fn lost_participant_is_left_out_replaced_or_the_end() {
     let journal = &log.session(replaced).journal;
     let by = JournalEvent::Replaced { agent: name("a"), by: name("x") };
     assert!(journal.iter().any(|note| note.what == by), "{journal:?}");
+    let record = log.value.history().of(&name("a"));
+    assert_eq!((record.asked, record.answered), (3, 0), "it failed in each session");
 }
 
 #[test]
