@@ -1,12 +1,15 @@
 //! Implements `covey run`, `covey map` and `covey job`.
 
+mod download;
+mod expansion;
 pub(super) mod files;
 mod map;
 mod replacement;
+mod script;
 mod socket;
 mod workflow;
 
-use std::{env, pin::pin, time::Duration};
+use std::{env, path::Path, pin::pin, time::Duration};
 
 use covey_node::control::{CancelTasks, GetJob, ListJobs, ListNodes, RunJobs};
 use covey_state::balancer::{JobView, TaskPhase};
@@ -18,10 +21,11 @@ use super::{
     args::{JobArgs, JobVerb, RunArgs},
     client::Client,
     find, node,
-    out::{Out, table},
+    out::{Out, failure, table},
     schedule, task,
     words::{self, NodeNameTable},
 };
+use download::{Downloads, FetchPattern};
 use socket::{JobMessage, JobSocket};
 
 pub(super) use map::run as map;
@@ -37,10 +41,15 @@ const SILENCE: Duration = Duration::from_secs(2);
 
 /// Runs one command.
 pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<()> {
-    let RunArgs { send, fetch, detach, job, command } = args;
+    let RunArgs { send, fetch, no_input, detach, job, command } = args;
     let common = spec(client, job).await?;
-    let (send, stdin) = (files::send(client, send).await?, files::send_input(client, out).await?);
-    let jobs = vec![JobSpec { command, send, stdin, fetch, ..common }];
+    let patterns = fetch.iter().map(|pattern| FetchPattern::new(pattern, Path::new(".")));
+    let patterns = patterns.collect::<CliResult<Vec<_>>>()?;
+    let send = files::send(client, send).await?;
+    let stdin = if no_input { None } else { files::send_input(client, out).await? };
+    let downloads = Downloads::begin();
+    let common = JobSpec { send, stdin, fetch, ..common };
+    let jobs = vec![files::with_command(client, &command, common).await?];
     let jobs = RunJobs { jobs, name: None, attempts: None, parent: parent() };
     if detach {
         let accepted = client.request(&jobs).await?;
@@ -64,7 +73,8 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
             }
         }
     };
-    finish(client, out, &view).await
+    let fetched = downloads.fetch(client, &view, &patterns).await;
+    finish(client, out, &view, fetched).await
 }
 
 /// Returns the job in which this program runs.
@@ -104,8 +114,14 @@ async fn explain_wait(client: &Client, out: &Out, job: u64) {
     }
 }
 
-/// Fetches the files of a job that has ended, and returns its exit code as an error.
-async fn finish(client: &Client, out: &Out, view: &JobView) -> CliResult<()> {
+/// Returns the exit code of a job that has ended as an error. A job whose files were not `fetched`
+/// is no success.
+async fn finish(
+    client: &Client,
+    out: &Out,
+    view: &JobView,
+    fetched: CliResult<()>,
+) -> CliResult<()> {
     if out.json {
         out.json_line(view);
     }
@@ -113,13 +129,11 @@ async fn finish(client: &Client, out: &Out, view: &JobView) -> CliResult<()> {
         out.note(&format!("covey: {}", describe_failure(view)));
         return Err(CliError::Exit(LOST));
     };
-    if let Some(fetched) = result.fetched {
-        files::fetch(client, fetched).await?;
+    let fault = fetched.err().map(|error| failure(&error)).or_else(|| describe_missing_files(view));
+    if let Some(text) = &fault {
+        out.note(text);
     }
-    if let Some(text) = describe_missing_files(view) {
-        out.note(&text);
-    }
-    let status = result.exit.status();
+    let status = result.exit.status().max(u8::from(fault.is_some()));
     if CANNOT_RUN.contains(&status) {
         let names = node::names(client).await?;
         let name = names.of(result.node);
@@ -199,7 +213,8 @@ fn rows(jobs: &[JobView], names: &NodeNameTable) -> String {
             job.result.as_ref().map_or_else(none, |result| result.exit.status().to_string()),
             took.map_or_else(none, words::span),
             words::format_time(job.at),
-            shlex::try_join(job.spec.command.iter().map(String::as_str)).unwrap_or_default(),
+            shlex::try_join(job.spec.command.iter().map(String::as_str)).unwrap_or_default()
+                + job.spec.arguments.map_or("", |_| " …"),
         ]
     };
     let rows: Vec<_> = jobs.iter().map(row).collect();

@@ -51,6 +51,21 @@ impl Node {
         covey(&self.folder).args(arguments).output().unwrap()
     }
 
+    /// Standard output of a script that succeeds, in an empty folder.
+    fn shell(&self, script: &str) -> String {
+        let folder = tempfile::tempdir().unwrap();
+        let programs = Path::new(COVEY).parent().unwrap().display();
+        let output = Command::new("sh")
+            .args(["-ec", script])
+            .current_dir(&folder)
+            .env("COVEY_HOME", self.folder.path())
+            .env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()))
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+
     /// Standard output of a command that succeeds.
     fn read(&self, arguments: &[&str]) -> String {
         let output = self.run(arguments);
@@ -102,6 +117,63 @@ fn data_variable_of_a_job_is_its_own_folder() {
     let printed = node.read(&["run", "--", "sh", "-c", script]);
 
     assert!(printed.starts_with("own\nNo agents"), "{printed}");
+}
+
+#[test]
+fn kill_after_the_stop_timeout_is_an_event() {
+    let node = Node::start("UTC");
+    let script = "trap '' TERM; echo ready; exec sleep 1000";
+    node.read(&["start", "saver", "--stop-timeout", "100ms", "--", "sh", "-c", script]);
+    eventually("it ignores SIGTERM", || node.read(&["logs", "saver"]).contains("ready"));
+
+    node.read(&["stop", "saver"]);
+
+    eventually("the kill is reported", || {
+        node.read(&["event", "query"]).contains("saver ended: killed after 100ms")
+    });
+}
+
+#[test]
+fn map_works_on_the_sent_file_whatever_its_name() {
+    let node = Node::start("UTC");
+    let script = r#"
+        mkdir here there; cd there; echo one > '$(touch PWNED).txt'; echo two > "it's a.txt"; cd ../here
+        find "$PWD/../there" -type f -print0 |
+            covey map -0 --send {} --fetch {}.gz -- sh -c 'gzip {} && test ! -e PWNED'
+        LC_ALL=C ls -A . ../there"#;
+
+    let printed = node.shell(script);
+
+    let there = "$(touch PWNED).txt\n$(touch PWNED).txt.gz\nit's a.txt\nit's a.txt.gz\n";
+    assert_eq!(printed, format!(".:\n\n../there:\n{there}"));
+}
+
+#[test]
+fn job_fails_if_its_files_collide_or_are_missing() {
+    let node = Node::start("UTC");
+    let script = "
+        covey map --keep-going --fetch out -- sh -c 'echo {} > out' ::: a b c || echo $?
+        cat out*
+        covey run --fetch none -- true || echo $?
+        covey map --name once --fetch none -- sh -c \"echo {} >> $PWD/runs\" ::: x || echo $?
+        covey map --name once --fetch none -- sh -c \"echo {} >> $PWD/runs\" ::: x || cat runs";
+
+    assert_eq!(node.shell(script), "2\na\nb\nc\n1\n1\nx\nx\n");
+}
+
+#[test]
+fn job_has_the_surroundings_of_a_terminal() {
+    let node = Node::start("UTC");
+    let script = r#"
+        seq 2 | while read n; do covey run -n -- echo $n; done
+        covey run -- echo $(seq 20000) | wc -w
+        printf 'caf\351\n' | covey map -- printf %s | od -An -tx1
+        covey run -- sh -c 'echo ${USER:+user} ${LOGNAME:+name} ${SHELL:+shell} $PYTHONUNBUFFERED'"#;
+
+    let printed = node.shell(script);
+
+    let words: Vec<_> = printed.split_whitespace().collect();
+    assert_eq!(words.join(" "), "1 2 20000 63 61 66 e9 user name shell 1");
 }
 
 #[test]

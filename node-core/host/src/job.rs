@@ -20,6 +20,8 @@ pub struct JobProgram {
     pub secrets: Vec<SecretName>,
     /// File with the standard input; `None`: empty.
     pub stdin: Option<PathBuf>,
+    /// Arguments after those of `program`, each of which ends with a null byte.
+    pub arguments: Vec<u8>,
 }
 
 /// Reason why a job has no exit code.

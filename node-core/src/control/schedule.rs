@@ -141,8 +141,10 @@ async fn propose(control: &Control, act: ScheduleCommand) -> ApiResult<ScheduleR
 
 /// Returns the task that runs a job, on another computer if the first one is lost.
 fn job_task(job: &JobSpec, owner: NodeId) -> ApiResult<NewTask> {
-    if job.command.is_empty() || job.stdin.is_some() {
-        let reason = "the job of a schedule has a command, and no standard input".to_owned();
+    if job.command.is_empty() || job.stdin.is_some() || job.arguments.is_some() {
+        let reason =
+            "the job of a schedule has a command, and neither standard input nor stored arguments"
+                .to_owned();
         return Err(ErrorCode::BadArguments { reason }.into());
     }
     let invalid = |error: QueueError| ErrorCode::BadArguments { reason: error.to_string() };

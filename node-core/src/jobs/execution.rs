@@ -178,7 +178,7 @@ impl JobExecution {
         folder::create_private(&work).map_err(io::Error::other)?;
         let mut sent: Vec<(ContentId, &PathBuf)> = Vec::new();
         sent.extend(spec.send.iter().chain(&spec.inputs).map(|files| (*files, &work)));
-        sent.extend(spec.stdin.map(|files| (files, &input)));
+        sent.extend(spec.stdin.iter().chain(&spec.arguments).map(|files| (*files, &input)));
         for (files, to) in sent {
             let restored = self.jobs.content().restore(files, &[task.by], to.clone()).await;
             restored.map_err(|error| match repeated_file(&error, to) {
@@ -195,7 +195,11 @@ impl JobExecution {
             tree: None,
         };
         let stdin = spec.stdin.map(|_| input.join("stdin"));
-        let program = JobProgram { program, secrets: spec.secrets.clone(), stdin };
+        let arguments = match spec.arguments {
+            Some(_) => tokio::fs::read(input.join(JobSpec::ARGUMENTS_FILE)).await?,
+            None => Vec::new(),
+        };
+        let program = JobProgram { program, secrets: spec.secrets.clone(), stdin, arguments };
         Ok(PreparedJob { by: task.by, spec, program, has_alternative, _processor })
     }
 
@@ -352,7 +356,10 @@ fn failure(error: &ExecutionError) -> AttemptEnd {
         ExecutionError::Invalid(_) | ExecutionError::SameName(_) => AttemptEnd::Failed { reason },
         // An argument or a pattern is invalid, or the output too long.
         ExecutionError::Io(error)
-            if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::FileTooLarge) =>
+            if matches!(
+                error.kind(),
+                ErrorKind::InvalidInput | ErrorKind::ArgumentListTooLong | ErrorKind::FileTooLarge
+            ) =>
         {
             AttemptEnd::Failed { reason }
         }
@@ -372,34 +379,37 @@ fn failure(error: &ExecutionError) -> AttemptEnd {
 ///
 /// # Errors
 ///
-/// I/O errors; `InvalidInput` for an invalid pattern, and for a file outside `from`, which stays.
+/// I/O errors; `InvalidInput` for an invalid pattern, and for one that leads out of `from`.
 fn move_matching(from: &Path, patterns: &[String], to: &Path) -> io::Result<bool> {
-    let from = &from.canonicalize()?;
-    let root = glob::Pattern::escape(&from.display().to_string());
-    let mut matching = BTreeSet::new();
-    for pattern in patterns {
-        let invalid = |error| io::Error::new(ErrorKind::InvalidInput, error);
-        let found = glob::glob(&format!("{root}/{pattern}")).map_err(invalid)?;
-        for path in found {
-            matching.insert(path.map_err(io::Error::other)?);
+    let invalid = |text: &str| io::Error::new(ErrorKind::InvalidInput, text);
+    let parse = |pattern: &String| {
+        let pattern = JobSpec::relative_pattern(pattern);
+        let pattern = pattern.ok_or_else(|| invalid("a pattern leads out of its folder"))?;
+        glob::Pattern::new(&pattern).map_err(|error| invalid(error.msg))
+    };
+    let patterns = patterns.iter().map(parse).collect::<io::Result<Vec<_>>>()?;
+    let options =
+        glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
+    // The walk of `glob` leaves out names that are no UTF-8, and follows links out of the folder.
+    let (mut folders, mut has_moved) = (vec![PathBuf::new()], false);
+    while let Some(folder) = folders.pop() {
+        let entries = match fs::read_dir(from.join(&folder)) {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => continue,
+            entries => entries?.collect::<io::Result<Vec<_>>>()?,
+        };
+        for entry in entries {
+            let path = folder.join(entry.file_name());
+            let name = path.to_string_lossy();
+            if patterns.iter().any(|pattern| pattern.matches_with(&name, options)) {
+                fs::create_dir_all(to.join(&folder))?;
+                fs::rename(entry.path(), to.join(&path))?;
+                has_moved = true;
+            } else if entry.file_type()?.is_dir() {
+                folders.push(path);
+            }
         }
     }
-    for path in &matching {
-        // A folder takes its files along.
-        let is_inside = path.ancestors().skip(1).any(|folder| matching.contains(folder));
-        if is_inside {
-            continue;
-        }
-        // A pattern may lead out by `..`, or through a link.
-        let parent = path.parent().unwrap_or(from).canonicalize()?;
-        let name = path.strip_prefix(from).ok().filter(|_| parent.starts_with(from));
-        let outside =
-            || io::Error::new(ErrorKind::InvalidInput, "a pattern leads out of its folder");
-        let target = to.join(name.ok_or_else(outside)?);
-        fs::create_dir_all(target.parent().unwrap_or(to))?;
-        fs::rename(path, target)?;
-    }
-    Ok(!matching.is_empty())
+    Ok(has_moved)
 }
 
 /// Deletes the files in the folder of a job.
@@ -458,6 +468,20 @@ mod tests {
         }
         assert!(to.join("one.png").exists());
         assert!(!move_matching(&from, &["none*".to_owned()], &to).unwrap());
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn file_whose_name_is_no_utf8_matches() {
+        let root = tempfile::tempdir().unwrap();
+        let (from, to) = (root.path().join("from"), root.path().join("to"));
+        let name: &OsStr = std::os::unix::ffi::OsStrExt::from_bytes(b"o/caf\xe9");
+        fs::create_dir_all(from.join("o")).unwrap();
+        fs::write(from.join(name), "").unwrap();
+
+        assert!(move_matching(&from, &["./o/*".to_owned()], &to).unwrap());
+
+        assert!(to.join(name).exists());
     }
 
     #[test]

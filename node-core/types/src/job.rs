@@ -33,6 +33,10 @@ pub struct JobSpec {
     pub needs: BTreeMap<String, String>,
     /// Files of earlier jobs, for the working folder as well.
     pub inputs: Vec<ContentId>,
+    /// Arguments after `command` that are too long for a task, or no UTF-8: a file named
+    /// `arguments`, in which each ends with a null byte.
+    #[ts(optional = nullable)]
+    pub arguments: Option<ContentId>,
 }
 
 /// Result of a job.
@@ -87,6 +91,18 @@ pub enum JobOutput {
 impl JobSpec {
     /// Variable with the number of the job.
     pub const VARIABLE: &str = "COVEY_JOB";
+    /// Name of the file in [`Self::arguments`].
+    pub const ARGUMENTS_FILE: &str = "arguments";
+
+    /// Returns a pattern of [`Self::fetch`] without `.` and empty parts; `None` if it leads out of
+    /// the working folder.
+    #[must_use]
+    pub fn relative_pattern(pattern: &str) -> Option<String> {
+        let parts: Vec<&str> =
+            pattern.split('/').filter(|part| !matches!(*part, "" | ".")).collect();
+        let is_inside = !pattern.starts_with('/') && !parts.contains(&"..");
+        is_inside.then(|| if parts.is_empty() { "*".to_owned() } else { parts.join("/") })
+    }
 }
 
 impl JobResult {

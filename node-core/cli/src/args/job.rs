@@ -1,6 +1,6 @@
 //! Arguments of `covey run`, `covey map` and `covey job`.
 
-use std::path::PathBuf;
+use std::{ffi::OsString, path::PathBuf};
 
 use clap::{Args, Subcommand};
 use covey_types::{Name, secret::SecretName};
@@ -25,6 +25,9 @@ pub(crate) struct RunArgs {
     /// Files to fetch into the current folder at the end: patterns such as 'out/*.png'
     #[arg(long, value_name = "PATTERN", num_args = 1..)]
     pub(crate) fetch: Vec<String>,
+    /// Leave standard input unread, as in a loop that reads it
+    #[arg(long, short)]
+    pub(crate) no_input: bool,
     /// Return at once and print the number of the job, which continues
     #[arg(long, conflicts_with = "fetch")]
     pub(crate) detach: bool,
@@ -32,7 +35,7 @@ pub(crate) struct RunArgs {
     pub(crate) job: JobArgs,
     /// Program and arguments
     #[arg(last = true, required = true, value_name = "COMMAND")]
-    pub(crate) command: Vec<String>,
+    pub(crate) command: Vec<OsString>,
 }
 
 #[derive(Debug, Args)]
@@ -40,17 +43,19 @@ pub(crate) struct RunArgs {
     after_help = "Each argument after ':::', or else each line of standard input, is one job. In \
 the command and in the paths stand: {} for the argument, {.} without its extension, {/} without its \
 folder, {//} for its folder, {/.} without both, {#} for the number of the job. Without any of them, \
-the argument is added to the command. The exit code is the number of failed jobs, at most 101.
+the argument is added to the command. With several lists, each after ':::', all combinations run, \
+and {1}, {2.} and so on name their arguments. In the script of `sh -c`, Covey quotes the argument. The exit code is the number of failed jobs, at most 101.
 
 Examples:
   covey map --send {} --fetch {}.gz -- gzip {} ::: *.log
+  covey map --send {} -- sh -c 'sort {} | uniq -d' ::: *.txt
   ls *.wav | covey map --send {} --fetch {.}.mp3 -- ffmpeg -i {} {.}.mp3"
 )]
 pub(crate) struct MapArgs {
     /// Files and folders to send along with each job, such as {}
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(crate) send: Vec<String>,
-    /// Files to fetch into the current folder after each job, such as {.}.mp3
+    /// Files to fetch after each job, such as {.}.mp3; a job that leaves none has failed
     #[arg(long, value_name = "PATTERN", num_args = 1..)]
     pub(crate) fetch: Vec<String>,
     /// Maximum number of jobs at a time; default: one for each processor
@@ -60,6 +65,9 @@ pub(crate) struct MapArgs {
     /// Run all jobs, even if some fail
     #[arg(long)]
     pub(crate) keep_going: bool,
+    /// Arguments on standard input end with a null byte, as those of `find -print0`
+    #[arg(long, short = '0')]
+    pub(crate) null: bool,
     /// Name of the whole: repeated under the same name, it runs only what has not succeeded
     #[arg(long)]
     pub(crate) name: Option<Name>,
@@ -67,7 +75,7 @@ pub(crate) struct MapArgs {
     pub(crate) job: JobArgs,
     /// Program and arguments
     #[arg(last = true, required = true, value_name = "COMMAND")]
-    pub(crate) command: Vec<String>,
+    pub(crate) command: Vec<OsString>,
 }
 
 /// Arguments of every job.

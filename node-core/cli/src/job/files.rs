@@ -1,14 +1,15 @@
 //! Files between the current folder and the content store of the node, as tar archives.
 
 use std::{
-    ffi::OsStr,
+    collections::BTreeMap,
+    ffi::{OsStr, OsString},
     fs::{self, File, Metadata},
     io::{self, ErrorKind, Read as _, Seek as _},
     path::{Component, Path, PathBuf},
     time::Duration,
 };
 
-use covey_types::ContentId;
+use covey_types::{ContentId, job::JobSpec};
 use tar::{Builder, Header};
 use tokio::{task::spawn_blocking, time::timeout};
 
@@ -16,16 +17,25 @@ use crate::{CliError, CliResult, client::Client, out::Out};
 
 /// Time after which the wait for the end of standard input is explained.
 const SILENCE: Duration = Duration::from_secs(1);
+/// Maximum size of the command in a specification, as JSON: half of the parameters of a task.
+const COMMAND_SIZE: usize = 16 << 10;
 
 /// Sends files and folders to the node; `None` without any.
 pub(crate) async fn send(client: &Client, paths: Vec<PathBuf>) -> CliResult<Option<ContentId>> {
     if paths.is_empty() {
         return Ok(None);
     }
+    let mut names = BTreeMap::new();
     for path in &paths {
         let unreadable =
             |error| CliError::Usage(format!("cannot read {}: {error}", path.display()));
         fs::metadata(path).map_err(unreadable)?;
+        if let Some(other) = names.insert(sent_name(path), path).filter(|other| *other != path) {
+            let (one, other) = (other.display(), path.display());
+            return Err(CliError::Usage(format!(
+                "{one} and {other} would have one name in the job"
+            )));
+        }
     }
     let stored =
         client.store_files(move |archive| paths.iter().try_for_each(|path| add(archive, path)));
@@ -47,7 +57,7 @@ pub(super) async fn send_input(client: &Client, out: &Out) -> CliResult<Option<C
     let read = match timeout(SILENCE, &mut reading).await {
         Ok(read) => read,
         Err(_) => {
-            out.note("waiting for the end of standard input; `< /dev/null` sends none ...");
+            out.note("waiting for the end of standard input; `-n` sends none ...");
             reading.await
         }
     };
@@ -65,9 +75,35 @@ pub(super) async fn send_input(client: &Client, out: &Out) -> CliResult<Option<C
     Ok(Some(stored.await?.id))
 }
 
-/// Writes stored files to the current folder.
-pub(super) async fn fetch(client: &Client, id: ContentId) -> CliResult<()> {
-    client.fetch_files(&format!("content/tree/{id}"), Path::new("."), true).await
+/// Returns the specification `common` with a command. From the first word on that does not fit into a
+/// specification, by its length or as it is no UTF-8, the words are sent to the node as a file.
+pub(super) async fn with_command(
+    client: &Client,
+    words: &[OsString],
+    common: JobSpec,
+) -> CliResult<JobSpec> {
+    let mut size = 0;
+    let fitting = words.iter().map_while(|word| {
+        let word = word.to_str()?;
+        size += serde_json::Value::from(word).to_string().len() + 1;
+        (size <= COMMAND_SIZE).then(|| word.to_owned())
+    });
+    let command: Vec<String> = fitting.collect();
+    if command.is_empty() {
+        return Err(CliError::Usage("the name of the program is too long, or no UTF-8".to_owned()));
+    }
+    let rest = words.iter().skip(command.len());
+    let rest: Vec<u8> = rest.flat_map(|word| [word.as_encoded_bytes(), b"\0"].concat()).collect();
+    if rest.is_empty() {
+        return Ok(JobSpec { command, ..common });
+    }
+    let stored = client.store_files(move |archive| {
+        let mut header = Header::new_gnu();
+        header.set_mode(0o600);
+        header.set_size(rest.len() as u64);
+        archive.append_data(&mut header, JobSpec::ARGUMENTS_FILE, &*rest)
+    });
+    Ok(JobSpec { command, arguments: Some(stored.await?.id), ..common })
 }
 
 /// Adds a file, or a folder with everything in it. Links in the folder stay links: they may lead nowhere,
@@ -115,12 +151,16 @@ fn add_entry(
 
 /// Returns the path of a sent file in the folder of its job: a path in the current folder stays the
 /// same, and of others only the name is left.
-fn sent_name(path: &Path) -> PathBuf {
-    let is_inside = |part: Component<'_>| matches!(part, Component::Normal(_) | Component::CurDir);
-    if path.components().all(is_inside) {
+pub(super) fn sent_name(path: &Path) -> PathBuf {
+    if is_inside(path) {
         return path.components().filter(|part| *part != Component::CurDir).collect();
     }
     path.file_name().map(OsStr::to_owned).unwrap_or_default().into()
+}
+
+/// Returns `true` for a path that stays in the current folder.
+pub(super) fn is_inside(path: &Path) -> bool {
+    path.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
 }
 
 /// Returns `true` if standard input is a pipe or a file, and no terminal or device.
@@ -153,7 +193,7 @@ mod tests {
     #[cfg(unix)]
     #[test]
     fn links_in_a_sent_folder_stay_links() {
-        use std::{collections::BTreeMap, os::unix::fs::symlink};
+        use std::os::unix::fs::symlink;
 
         let folder = tempfile::tempdir().unwrap();
         let target = folder.path().join("target");

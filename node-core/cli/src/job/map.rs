@@ -2,8 +2,8 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    io,
-    path::PathBuf,
+    ffi::OsString,
+    io::{self, Read as _},
     pin::pin,
     time::Duration,
 };
@@ -13,12 +13,13 @@ use covey_node::control::{ErrorCode, RunJobs, to_json};
 use covey_state::balancer::JobView;
 use covey_types::{Name, job::JobSpec};
 use futures::{FutureExt as _, StreamExt as _, stream};
-use glob::Pattern;
 use tokio::{sync::watch, task::spawn_blocking, time::sleep};
 
 use super::{
-    describe_failure, describe_missing_files, files, parent,
-    replacement::Replacement,
+    describe_failure, describe_missing_files,
+    download::Downloads,
+    expansion::{MapCommand, MapJob, split_input},
+    files, parent,
     socket::{JobMessage, JobSocket},
     spec,
 };
@@ -29,8 +30,6 @@ use crate::{
     out::{Out, failure},
 };
 
-/// Word between the command and the arguments.
-const ARGUMENTS: &str = ":::";
 /// Jobs that wait or run at the same time by default: the cluster accepts ten times as many, and a
 /// hundred computers have fewer processors.
 const OPEN: usize = 2_000;
@@ -47,11 +46,10 @@ const ROOM_ATTEMPTS: (Duration, u32) = (Duration::from_secs(5), 4);
 /// Greatest exit code, as of GNU parallel: more jobs have failed than the code can state.
 const MANY: usize = 101;
 
-/// Specification with replacement strings.
-struct Template {
+/// Source of the specifications of the jobs.
+struct JobSource<'a> {
     common: JobSpec,
-    send: Vec<String>,
-    fetch: Vec<String>,
+    command: &'a MapCommand,
     /// Number of open jobs; `None` before the first.
     open: watch::Receiver<Option<usize>>,
 }
@@ -61,6 +59,8 @@ struct JobSeries<'a> {
     client: &'a Client,
     out: &'a Out,
     socket: JobSocket,
+    command: &'a MapCommand,
+    downloads: Downloads,
     name: Option<Name>,
     /// Number of all jobs.
     total: usize,
@@ -77,32 +77,36 @@ struct JobSeries<'a> {
 
 /// Runs a job for each argument. The exit code is the number of failed jobs.
 pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<()> {
-    let MapArgs { send, fetch, jobs, keep_going, name, job, mut command } = args;
-    let arguments: Vec<String> = match command.iter().position(|word| word == ARGUMENTS) {
-        Some(place) => command.split_off(place).into_iter().skip(1).collect(),
-        None => read_lines().await?,
-    };
-    if command.is_empty() {
-        return Err(CliError::Usage(format!("a command is missing before '{ARGUMENTS}'")));
+    let MapArgs { send, fetch, jobs, keep_going, null, name, job, command: words } = args;
+    let mut command = MapCommand::parse(&words, &send, &fetch)?;
+    if command.lists.is_empty() {
+        command.lists.push(read_arguments(if null { 0 } else { b'\n' }).await?);
+    } else if null {
+        return Err(CliError::Usage("`--null` is for arguments on standard input".to_owned()));
+    }
+    let unknown = format!("{{{}}}", command.lists.len() + 1);
+    if words.iter().any(|word| word == &*unknown) {
+        out.note(&format!("covey: {unknown} stays as it is: each list of arguments follows ':::'"));
     }
     let (count, open) = watch::channel(None);
-    let common = JobSpec { command, ..spec(client, job).await? };
-    let template = Template { common, send, fetch, open };
+    let source = JobSource { common: spec(client, job).await?, command: &command, open };
     let most = jobs.map_or(OPEN, usize::from);
     let mut series = JobSeries {
         client,
         out,
         socket: JobSocket::open(client).await?,
+        command: &command,
+        downloads: Downloads::begin(),
         name,
-        total: arguments.len(),
+        total: command.count(),
         submitted: VecDeque::new(),
         open: BTreeMap::new(),
         ended: BTreeMap::new(),
         printed: 0,
         failed: 0,
     };
-    let specs = stream::iter(arguments.iter().enumerate());
-    let mut specs = pin!(specs.then(|argument| template.spec(client, argument)));
+    let specs = stream::iter(0..series.total);
+    let mut specs = pin!(specs.then(|place| source.spec(client, place)));
     while series.printed < series.total {
         let open = series.count_open();
         let has_begun = series.printed + series.ended.len() + open > 0;
@@ -134,8 +138,11 @@ pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<
 }
 
 /// Reads the arguments from standard input.
-async fn read_lines() -> CliResult<Vec<String>> {
-    let reading = spawn_blocking(|| io::stdin().lines().collect::<io::Result<Vec<String>>>());
+async fn read_arguments(separator: u8) -> CliResult<Vec<OsString>> {
+    let reading = spawn_blocking(move || {
+        let mut input = Vec::new();
+        io::stdin().read_to_end(&mut input).map(|_| split_input(&input, separator))
+    });
     let failed = |source| CliError::Io { what: "read standard input", source };
     reading.await.map_err(io::Error::other).flatten().map_err(failed)
 }
@@ -166,31 +173,15 @@ fn is_unreadable(error: &CliError) -> bool {
     matches!(error, CliError::Usage(_) | CliError::Failed(_))
 }
 
-impl Template {
-    /// Returns the specification for an argument, after sending its files to the node.
-    async fn spec(
-        &self,
-        client: &Client,
-        (place, argument): (usize, &String),
-    ) -> CliResult<JobSpec> {
-        let replacement = Replacement { argument, number: place + 1 };
-        let paths: Vec<PathBuf> =
-            self.send.iter().map(|text| replacement.apply(text).into()).collect();
-        Ok(JobSpec {
-            command: replacement.apply_to_command(&self.common.command),
-            send: await_room(&self.open, || files::send(client, paths.clone())).await?,
-            fetch: fetch_patterns(&self.fetch, replacement),
-            ..self.common.clone()
-        })
+impl JobSource<'_> {
+    /// Returns the specification of the job at `place`, after sending its files to the node.
+    async fn spec(&self, client: &Client, place: usize) -> CliResult<JobSpec> {
+        let MapJob { command, send, fetch } = self.command.job(place)?;
+        let send = await_room(&self.open, || files::send(client, send.clone())).await?;
+        let fetch = fetch.into_iter().map(|fetch| fetch.pattern).collect();
+        let spec = JobSpec { send, fetch, ..self.common.clone() };
+        await_room(&self.open, || files::with_command(client, &command, spec.clone())).await
     }
-}
-
-/// Returns the patterns of the files to fetch for an argument, whose characters stand for themselves, as the
-/// brackets in `a [1].wav`.
-fn fetch_patterns(templates: &[String], replacement: Replacement<'_>) -> Vec<String> {
-    let argument = &Pattern::escape(replacement.argument);
-    let replacement = Replacement { argument, ..replacement };
-    templates.iter().map(|text| replacement.apply(text)).collect()
 }
 
 /// Repeats `send` while other jobs, whose number is `open`, use the room for files on the node.
@@ -265,10 +256,10 @@ impl JobSeries<'_> {
         while let Some(entry) = self.ended.first_entry()
             && (all || *entry.key() == self.printed)
         {
-            let ended = entry.remove();
+            let (place, ended) = entry.remove_entry();
             self.out.progress("");
             match ended {
-                Ok(view) => self.print_one(&view).await?,
+                Ok(view) => self.print_one(place, &view).await?,
                 Err(error) => self.out.note(&failure(&error)),
             }
             self.printed += 1;
@@ -276,7 +267,7 @@ impl JobSeries<'_> {
         Ok(())
     }
 
-    async fn print_one(&mut self, view: &JobView) -> CliResult<()> {
+    async fn print_one(&mut self, place: usize, view: &JobView) -> CliResult<()> {
         if self.out.json {
             self.out.json_line(view);
         }
@@ -295,9 +286,8 @@ impl JobSeries<'_> {
         if let Some(text) = describe_missing_files(view) {
             self.out.note(&text);
         }
-        if let Some(fetched) = result.fetched
-            && let Err(error) = files::fetch(self.client, fetched).await
-        {
+        let patterns = self.command.job(place)?.fetch;
+        if let Err(error) = self.downloads.fetch(self.client, view, &patterns).await {
             self.out.note(&failure(&error));
             // A job that failed by itself is counted already.
             self.failed += usize::from(is_success(view));
@@ -321,6 +311,7 @@ impl JobSeries<'_> {
 
 fn is_success(view: &JobView) -> bool {
     view.result.as_ref().is_some_and(|result| result.exit.is_success())
+        && describe_missing_files(view).is_none()
 }
 
 #[cfg(test)]
@@ -364,14 +355,5 @@ mod tests {
         assert!(unsent.is_some_and(|error| is_unreadable(&error)));
         assert_eq!(ready_batch(2, job(), || Some(job())).0.len(), 2);
         assert!(!is_unreadable(&CliError::Lost));
-    }
-
-    #[test]
-    fn file_with_brackets_in_its_name_is_fetched() {
-        let replacement = Replacement { argument: "a [1].wav", number: 1 };
-
-        let patterns = fetch_patterns(&["{.}.*".to_owned()], replacement);
-
-        assert!(Pattern::new(&patterns[0]).unwrap().matches("a [1].mp3"));
     }
 }

@@ -1,58 +1,177 @@
-//! Replacement strings, as in GNU parallel.
+//! Replacement strings, as in GNU parallel. Arguments are bytes, like the names of files.
 
-use std::path::Path;
+use crate::{CliError, CliResult};
 
-/// Argument of one job, and the number of the job.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Replacement<'a> {
-    pub(super) argument: &'a str,
+/// Arguments of one job, one of each list, and the number of the job.
+#[derive(Clone, Debug)]
+pub(super) struct Replacement {
+    pub(super) arguments: Vec<Vec<u8>>,
     pub(super) number: usize,
 }
 
-impl Replacement<'_> {
-    /// Replaces the strings `{}`, `{.}`, `{/}`, `{//}`, `{/.}` and `{#}` in `template`.
-    pub(super) fn apply(self, template: &str) -> String {
-        let Self { argument, number } = self;
-        let name = argument.rsplit_once('/').map_or(argument, |(_, name)| name);
-        let folder = match Path::new(argument).parent().and_then(Path::to_str) {
-            Some("") | None => ".",
-            Some(folder) => folder,
-        };
-        let number = number.to_string();
-        let values = [
-            ("{}", argument),
-            ("{.}", without_extension(argument)),
-            ("{/}", name),
-            ("{//}", folder),
-            ("{/.}", without_extension(name)),
-            ("{#}", &*number),
-        ];
-        let (mut text, mut rest) = (String::new(), template);
-        while let Some(place) = rest.find('{') {
-            let (before, from) = rest.split_at(place);
-            text.push_str(before);
-            let found =
-                values.iter().find_map(|(form, value)| Some((from.strip_prefix(form)?, value)));
-            let (after, value) = found.unwrap_or((from.strip_prefix('{').unwrap_or(from), &"{"));
-            text.push_str(value);
-            rest = after;
+/// Text with replacement strings.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Template(pub(super) Vec<TemplatePart>);
+
+/// Part of a [`Template`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum TemplatePart {
+    Text(String),
+    /// Number of the job.
+    Number,
+    /// Value as it is.
+    Value(Placeholder),
+    /// Value as one quoted word of a POSIX shell.
+    Quoted(Placeholder),
+    /// Value that has to be an integer.
+    Integer(Placeholder),
+}
+
+/// Replacement string that stands for an argument.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Placeholder {
+    /// List of the argument, from 0.
+    pub(super) list: usize,
+    pub(super) form: PathForm,
+}
+
+/// Part of a path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum PathForm {
+    Whole,
+    WithoutExtension,
+    Name,
+    Folder,
+    Stem,
+}
+
+impl Template {
+    /// Reads the strings `{}`, `{.}`, `{/}`, `{//}`, `{/.}` and `{#}`, and those with the number of
+    /// one of the `lists` of arguments, such as `{2}` and `{1/.}`. `${1}` and `${#}` are text.
+    pub(super) fn parse(text: &str, lists: usize) -> CliResult<Self> {
+        let (mut template, mut rest) = (Self::default(), text);
+        while let Some((before, after)) = rest.split_once('{') {
+            template.push_text(before);
+            let (inside, behind) = after.split_once('}').unwrap_or(("{", ""));
+            let is_variable = before.ends_with('$')
+                && inside.starts_with(|c: char| c == '#' || c.is_ascii_digit());
+            if !is_variable && let Some(part) = TemplatePart::parse(inside, lists)? {
+                template.0.push(part);
+                rest = behind;
+            } else {
+                template.push_text("{");
+                rest = after;
+            }
         }
-        text + rest
+        template.push_text(rest);
+        Ok(template)
     }
 
-    /// Replaces the strings in the words of a command; adds the argument to a command without any.
-    pub(super) fn apply_to_command(self, command: &[String]) -> Vec<String> {
-        let words: Vec<String> = command.iter().map(|word| self.apply(word)).collect();
-        let added = (words == command).then(|| self.argument.to_owned());
-        words.into_iter().chain(added).collect()
+    pub(super) fn push_text(&mut self, text: &str) {
+        match self.0.last_mut() {
+            Some(TemplatePart::Text(last)) => last.push_str(text),
+            _ if text.is_empty() => {}
+            _ => self.0.push(TemplatePart::Text(text.to_owned())),
+        }
+    }
+
+    /// Returns `true` for a text without replacement strings.
+    pub(super) fn is_literal(&self) -> bool {
+        self.0.iter().all(|part| matches!(part, TemplatePart::Text(_)))
+    }
+
+    /// Returns the list whose argument determines the folder of this path, as in `{.}.mp3`.
+    pub(super) fn folder_list(&self) -> Option<usize> {
+        let Some(TemplatePart::Value(Placeholder { list, form })) = self.0.first() else {
+            return None;
+        };
+        (!matches!(form, PathForm::Name | PathForm::Stem)).then_some(*list)
+    }
+
+    /// Returns the text for one job.
+    pub(super) fn apply(&self, job: &Replacement) -> CliResult<Vec<u8>> {
+        let mut bytes = Vec::new();
+        for part in &self.0 {
+            match part {
+                TemplatePart::Text(text) => bytes.extend(text.bytes()),
+                TemplatePart::Number => bytes.extend(job.number.to_string().bytes()),
+                TemplatePart::Value(placeholder) => bytes.extend(placeholder.value(job)),
+                TemplatePart::Quoted(placeholder) => {
+                    let pieces: Vec<_> = placeholder.value(job).split(|b| *b == b'\'').collect();
+                    bytes.extend([b"'", &*pieces.join(&br"'\''"[..]), b"'"].concat());
+                }
+                TemplatePart::Integer(placeholder) => {
+                    let value = String::from_utf8_lossy(placeholder.value(job));
+                    if value.parse::<i64>().is_err() {
+                        let text =
+                            format!("{value:?} is no integer, and the shell computes with it");
+                        return Err(CliError::Usage(text));
+                    }
+                    bytes.extend(value.bytes());
+                }
+            }
+        }
+        Ok(bytes)
     }
 }
 
-fn without_extension(path: &str) -> &str {
-    match path.rsplit_once('.') {
-        Some((start, extension)) if !extension.contains('/') => start,
+impl TemplatePart {
+    /// Reads the text between two braces; `None` if it is no replacement string.
+    fn parse(inside: &str, lists: usize) -> CliResult<Option<Self>> {
+        let ending = inside.trim_start_matches(|c: char| c.is_ascii_digit());
+        let form = match ending {
+            "#" if inside == ending => return Ok(Some(Self::Number)),
+            "" => PathForm::Whole,
+            "." => PathForm::WithoutExtension,
+            "/" => PathForm::Name,
+            "//" => PathForm::Folder,
+            "/." => PathForm::Stem,
+            _ => return Ok(None),
+        };
+        let number = match inside.strip_suffix(ending).unwrap_or_default() {
+            "" if lists > 1 => {
+                return Err(CliError::Usage(format!(
+                    "{{{ending}}} is ambiguous with {lists} lists of arguments: write \
+                     {{1{ending}}} or {{2{ending}}}"
+                )));
+            }
+            "" => 1,
+            digits => digits.parse().unwrap_or(0),
+        };
+        let list = usize::checked_sub(number, 1).filter(|list| *list < lists);
+        Ok(list.map(|list| Self::Value(Placeholder { list, form })))
+    }
+}
+
+impl Placeholder {
+    fn value(self, job: &Replacement) -> &[u8] {
+        let path = job.arguments.get(self.list).map_or(&[][..], Vec::as_slice);
+        let (folder, name) = match split_at_last(path, b'/') {
+            Some(([], name)) => (&b"/"[..], name),
+            Some(parts) => parts,
+            None => (&b"."[..], path),
+        };
+        match self.form {
+            PathForm::Whole => path,
+            PathForm::WithoutExtension => without_extension(path),
+            PathForm::Name => name,
+            PathForm::Folder => folder,
+            PathForm::Stem => without_extension(name),
+        }
+    }
+}
+
+fn without_extension(path: &[u8]) -> &[u8] {
+    match split_at_last(path, b'.') {
+        Some((start, extension)) if !extension.contains(&b'/') => start,
         Some(_) | None => path,
     }
+}
+
+fn split_at_last(bytes: &[u8], separator: u8) -> Option<(&[u8], &[u8])> {
+    let mut parts = bytes.rsplitn(2, |byte| *byte == separator);
+    let last = parts.next()?;
+    Some((parts.next()?, last))
 }
 
 #[cfg(test)]
@@ -61,23 +180,22 @@ mod tests {
 
     #[test]
     fn strings_are_replaced_as_in_gnu_parallel() {
-        let of = |argument, template| Replacement { argument, number: 7 }.apply(template);
-
-        assert_eq!(of("a.b/c d.wav", "{}|{.}|{/}"), "a.b/c d.wav|a.b/c d|c d.wav");
-        assert_eq!(of("a.b/c d.wav", "{//}|{/.}|{#}"), "a.b|c d|7");
-        assert_eq!(of("a.b/c", "{.}|{/.}"), "a.b/c|c");
-        assert_eq!(of("{#}", "{//}|{}|{x}|{"), ".|{#}|{x}|{");
-        assert_eq!(of("/a", "{//}"), "/");
+        assert_eq!(of(&["a.b/c d.wav"], "{}|{.}|{/}"), "a.b/c d.wav|a.b/c d|c d.wav");
+        assert_eq!(of(&["a.b/c d.wav"], "{//}|{/.}|{#}"), "a.b|c d|7");
+        assert_eq!(of(&["a.b/c"], "{.}|{/.}"), "a.b/c|c");
+        assert_eq!(of(&["{#}"], "{//}|{}|{x}|{{}}|{"), ".|{#}|{x}|{{#}}|{");
+        assert_eq!(of(&["/a"], "{//}"), "/");
     }
 
     #[test]
-    fn argument_is_added_to_a_command_without_replacement_strings() {
-        let command = |words: &[&str]| {
-            let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-            Replacement { argument: "a b", number: 1 }.apply_to_command(&words)
-        };
+    fn numbered_strings_select_a_list() {
+        assert_eq!(of(&["a/b.c", "d"], "{2} {1/.} {3} {0} ${1} ${#}"), "d b {3} {0} ${1} ${#}");
+        assert!(Template::parse("{.}", 2).is_err());
+    }
 
-        assert_eq!(command(&["gzip", "-t"]), ["gzip", "-t", "a b"]);
-        assert_eq!(command(&["sh", "-c", "echo {#}"]), ["sh", "-c", "echo 1"]);
+    fn of(arguments: &[&str], text: &str) -> String {
+        let template = Template::parse(text, arguments.len()).unwrap();
+        let arguments = arguments.iter().map(|argument| argument.as_bytes().to_vec()).collect();
+        String::from_utf8(template.apply(&Replacement { arguments, number: 7 }).unwrap()).unwrap()
     }
 }

@@ -1,7 +1,13 @@
 //! Programs of jobs: one run in a separate process group, with the output in a spool.
 
 use std::{
-    fs::File, io, os::unix::process::ExitStatusExt as _, path::Path, process::Stdio, time::Duration,
+    ffi::OsStr,
+    fs::File,
+    io,
+    os::unix::{ffi::OsStrExt as _, process::ExitStatusExt as _},
+    path::Path,
+    process::Stdio,
+    time::Duration,
 };
 
 use covey_types::job::JobExit;
@@ -59,9 +65,11 @@ pub(super) async fn run(
     let prepared = prepare(&job.program, Path::new("")).await?;
     let input =
         job.stdin.map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
+    let further = job.arguments.split_inclusive(|byte| *byte == 0);
     let mut command = isolated(programs, &prepared);
     command
         .args(job.program.command.iter().skip(1))
+        .args(further.filter_map(|word| word.strip_suffix(&[0])).map(OsStr::from_bytes))
         .envs(UNBUFFERED)
         .envs(&job.program.env)
         .envs(secrets.iter().map(|(name, value)| (name.as_str(), value.reveal())))

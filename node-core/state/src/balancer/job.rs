@@ -75,6 +75,7 @@ struct JobInputs {
     send: Option<ContentId>,
     stdin: Option<ContentId>,
     inputs: Vec<ContentId>,
+    arguments: Option<ContentId>,
 }
 
 impl JobConstraints<'_> {
@@ -180,8 +181,8 @@ impl NewTask {
     pub(crate) fn job_inputs(&self) -> impl Iterator<Item = ContentId> + use<> {
         let inputs = Some(&self.params).filter(|_| self.queue.is_job());
         let inputs = inputs.and_then(|params| serde_json::from_str(params).ok());
-        let JobInputs { send, stdin, inputs } = inputs.unwrap_or_default();
-        send.into_iter().chain(stdin).chain(inputs)
+        let JobInputs { send, stdin, inputs, arguments } = inputs.unwrap_or_default();
+        send.into_iter().chain(stdin).chain(inputs).chain(arguments)
     }
 }
 
@@ -268,14 +269,21 @@ impl Tasks {
             let Some(equal) = found.get_mut(task.wanted.params.as_str()) else { continue };
             if let TaskState::Over { ending: TaskEnd::Done { value: Some(value) }, .. } =
                 &task.state
-                && serde_json::from_str(value)
-                    .is_ok_and(|result: JobResult| result.exit.is_success())
+                && serde_json::from_str(value).is_ok_and(|result: JobResult| {
+                    result.exit.is_success()
+                        && (result.fetched.is_some() || !fetches(&task.wanted.params))
+                })
             {
                 *equal = Some(*id);
             }
         }
         jobs.iter().map(|job| found.get(job.params.as_str()).copied().flatten()).collect()
     }
+}
+
+/// Returns `true` if the specification `params` asks for files.
+fn fetches(params: &str) -> bool {
+    serde_json::from_str(params).is_ok_and(|spec: JobSpec| !spec.fetch.is_empty())
 }
 
 /// Returns a specification as JSON without its empty fields: a submission contains hundreds.

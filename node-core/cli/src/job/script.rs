@@ -1,0 +1,256 @@
+//! Replacement strings in code, such as the script of `sh -c`.
+//!
+//! An argument is never pasted into a script. It is assigned to a variable at the beginning, where
+//! the rules of quoting are known, and each replacement string becomes a reference to its variable.
+//! If [`ScriptScanner`] misjudges a script, the shell may split an argument, but does not run it.
+
+use super::replacement::{Template, TemplatePart};
+use crate::{CliError, CliResult};
+
+/// Shells with the syntax of POSIX.
+const SHELLS: [&str; 8] = ["sh", "bash", "dash", "ash", "ksh", "mksh", "zsh", "yash"];
+/// Other interpreters, with the letters of the options that code follows.
+const INTERPRETERS: [(&str, &str); 8] = [
+    ("fish", "c"),
+    ("csh", "c"),
+    ("tcsh", "c"),
+    ("python", "c"),
+    ("perl", "eE"),
+    ("ruby", "e"),
+    ("node", "ep"),
+    ("php", "r"),
+];
+
+/// Syntactic context in a script.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ScriptContext {
+    SingleQuotes,
+    DoubleQuotes,
+    Backquotes,
+    Parentheses,
+    Arithmetic,
+    Comment,
+    /// Lasts until the end of the script: the delimiter is not looked for.
+    HereDocument,
+}
+
+/// Tracks the context in a script of a POSIX shell.
+#[derive(Debug, Default)]
+struct ScriptScanner {
+    /// Open contexts, the innermost last.
+    open: Vec<ScriptContext>,
+    is_in_word: bool,
+    /// `true` once the next line begins a here-document.
+    has_here_document: bool,
+}
+
+/// Reads the words of a command, so that no argument of a job becomes code of an interpreter that
+/// the command names.
+pub(super) fn parse_command(words: &[String], lists: usize) -> CliResult<Vec<Template>> {
+    let parsed = words.iter().map(|word| Template::parse(word, lists));
+    let mut templates = parsed.collect::<CliResult<Vec<_>>>()?;
+    for (place, word) in words.iter().enumerate() {
+        let name = word.rsplit('/').next().unwrap_or(word);
+        let name = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.');
+        let other = INTERPRETERS.iter().find(|(known, _)| *known == name);
+        let letters = other.map(|(_, letters)| *letters);
+        let Some(letters) = letters.or(SHELLS.contains(&name).then_some("c")) else { continue };
+        let code = find_code(words, place + 1, letters);
+        let Some(code) = code.and_then(|code| templates.get_mut(code)) else { continue };
+        if other.is_none() {
+            *code = protect(code)?;
+        } else if code.0.iter().any(|part| matches!(part, TemplatePart::Value(_))) {
+            return Err(CliError::Usage(format!(
+                "{{}} in the code of {word} would run each argument as code: put it after the code, \
+                 and read it there as an argument, as in `python3 -c 'import sys; \
+                 print(sys.argv[1])' {{}}`"
+            )));
+        }
+    }
+    Ok(templates)
+}
+
+/// Returns the place of the code after the options of an interpreter, which begin at `first`;
+/// `None` unless an option has one of the `letters`.
+fn find_code(words: &[String], first: usize, letters: &str) -> Option<usize> {
+    let (mut rest, mut has_code) = (words.iter().enumerate().skip(first), false);
+    while let Some((place, word)) = rest.next() {
+        let Some(flags) = word.strip_prefix(['-', '+']) else { return has_code.then_some(place) };
+        let is_short = flags.chars().all(|c| c.is_ascii_alphanumeric());
+        has_code |= is_short && flags.contains(|c| letters.contains(c));
+        has_code |= matches!(flags, "-eval" | "-print" | "-command");
+        // Options with a value, as in `-euo pipefail`.
+        if (is_short && flags.ends_with(['o', 'O', 'W', 'X'])) || flags == "-rcfile" {
+            rest.next();
+        }
+    }
+    None
+}
+
+/// Returns a script whose arguments are in variables.
+fn protect(script: &Template) -> CliResult<Template> {
+    let (mut scanner, mut body, mut variables) =
+        (ScriptScanner::default(), Template::default(), Vec::new());
+    for part in &script.0 {
+        let TemplatePart::Value(placeholder) = *part else {
+            if let TemplatePart::Text(text) = part {
+                scanner.scan(text);
+            }
+            body.0.push(part.clone());
+            continue;
+        };
+        scanner.is_in_word = true;
+        let quote = match scanner.open.last() {
+            Some(ScriptContext::SingleQuotes | ScriptContext::HereDocument) => {
+                return Err(CliError::Usage(
+                    "{} is within single quotes or a here-document of the script: write it without \
+                     quotes, as in `sh -c 'wc -c < {}'`; Covey quotes each argument"
+                        .to_owned(),
+                ));
+            }
+            // Bash runs commands in the variables of an arithmetic expression.
+            Some(ScriptContext::Arithmetic) => {
+                body.0.push(TemplatePart::Integer(placeholder));
+                continue;
+            }
+            Some(ScriptContext::DoubleQuotes) => "",
+            Some(
+                ScriptContext::Backquotes | ScriptContext::Parentheses | ScriptContext::Comment,
+            )
+            | None => "\"",
+        };
+        if !variables.contains(&placeholder) {
+            variables.push(placeholder);
+        }
+        let number = 1 + variables.iter().take_while(|known| **known != placeholder).count();
+        body.push_text(&format!("{quote}${{covey_{number}}}{quote}"));
+    }
+    let mut protected = Template::default();
+    for (index, placeholder) in variables.into_iter().enumerate() {
+        protected.push_text(&format!("covey_{}=", index + 1));
+        protected.0.push(TemplatePart::Quoted(placeholder));
+        protected.push_text("; ");
+    }
+    protected.0.extend(body.0);
+    Ok(protected)
+}
+
+impl ScriptScanner {
+    fn scan(&mut self, text: &str) {
+        let mut rest = text.as_bytes();
+        while let Some(first) = rest.first() {
+            let length = self.step(rest);
+            self.is_in_word = !b" \t\n;&|(".contains(first);
+            rest = rest.get(length..).unwrap_or_default();
+        }
+    }
+
+    /// Consumes the token at the beginning of `rest`, and returns its length.
+    fn step(&mut self, rest: &[u8]) -> usize {
+        use ScriptContext::{
+            Arithmetic, Backquotes, Comment, DoubleQuotes, HereDocument, Parentheses, SingleQuotes,
+        };
+
+        let (length, opened): (usize, &[ScriptContext]) = match (self.open.last(), rest) {
+            (Some(SingleQuotes), [b'\'', ..])
+            | (Some(DoubleQuotes), [b'"', ..])
+            | (Some(Backquotes), [b'`', ..])
+            | (Some(Comment), [b'\n', ..])
+            | (Some(Parentheses | Arithmetic), [b')', ..]) => {
+                self.open.pop();
+                (1, &[])
+            }
+            (Some(SingleQuotes | Comment | HereDocument), _) => (1, &[]),
+            (_, [b'\\', ..]) => (2, &[]),
+            (_, [b'$', b'(', b'(', ..]) => (3, &[Arithmetic, Arithmetic]),
+            (_, [b'$', b'(', ..]) => (2, &[Parentheses]),
+            (_, [b'`', ..]) => (1, &[Backquotes]),
+            (Some(Arithmetic), [b'(', ..]) => (1, &[Arithmetic]),
+            (Some(DoubleQuotes | Arithmetic), _) => (1, &[]),
+            (_, [b'(', b'(', ..]) => (2, &[Arithmetic, Arithmetic]),
+            (_, [b'(', ..]) => (1, &[Parentheses]),
+            (_, [b'\'', ..]) => (1, &[SingleQuotes]),
+            (_, [b'"', ..]) => (1, &[DoubleQuotes]),
+            (_, [b'#', ..]) if !self.is_in_word => (1, &[Comment]),
+            (_, [b'<', b'<', b'<', ..]) => (3, &[]),
+            (_, [b'<', b'<', ..]) => {
+                self.has_here_document = true;
+                (2, &[])
+            }
+            (_, [b'\n', ..]) if self.has_here_document => (1, &[HereDocument]),
+            _ => (1, &[]),
+        };
+        self.open.extend(opened);
+        length
+    }
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use std::{ffi::OsString, os::unix::ffi::OsStringExt as _, process::Command};
+
+    use super::*;
+    use crate::job::replacement::Replacement;
+
+    const HOSTILE: [&[u8]; 9] = [
+        b"x; echo INJECTED",
+        b"$(echo INJECTED)",
+        b"`echo INJECTED`",
+        b"it's",
+        b"a  \"b\"",
+        b"*",
+        b"new\nline\\",
+        b"caf\xe9",
+        b"",
+    ];
+
+    #[test]
+    fn shell_gets_each_argument_as_it_is() {
+        for shell in [&["sh", "-c"][..], &["env", "/bin/bash", "-euo", "pipefail", "-c", "--"]] {
+            for script in [
+                "printf '<%s>' {}",
+                r#"printf %s "<{}>""#,
+                r#"printf %s "$(printf '<%s>' {})""#,
+                "# it's a comment\nf() { printf '<%s>' \"$1\"; }; (f {})",
+            ] {
+                for argument in HOSTILE {
+                    let printed = run(&[shell, &[script]].concat(), argument).unwrap();
+
+                    assert_eq!(printed, [b"<", argument, b">"].concat(), "{script}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn shell_computes_with_integers_alone() {
+        let command = ["bash", "-c", "echo $(( ({} + 1) * 2 )) {}"];
+
+        assert_eq!(run(&command, b"20").unwrap(), b"42 20\n");
+        assert!(run(&command, b"a[$(echo INJECTED)]").is_err());
+    }
+
+    #[test]
+    fn argument_in_other_code_is_refused() {
+        let is_accepted = |words: &[&str]| parse(words).is_ok();
+
+        assert!(!is_accepted(&["sh", "-c", "awk '{print {}}'"]));
+        assert!(!is_accepted(&["sh", "-c", "cat <<END\n{}\nEND"]));
+        assert!(!is_accepted(&["python3.12", "-uc", "print('{}')"]));
+        assert!(is_accepted(&["python3", "-c", "import sys", "{}"]));
+        assert!(is_accepted(&["python3", "train.py", "-c", "{}"]));
+    }
+
+    fn parse(words: &[&str]) -> CliResult<Vec<Template>> {
+        parse_command(&words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>(), 1)
+    }
+
+    fn run(words: &[&str], argument: &[u8]) -> CliResult<Vec<u8>> {
+        let job = Replacement { arguments: vec![argument.to_vec()], number: 1 };
+        let words = parse(words)?.into_iter().map(|word| word.apply(&job).map(OsString::from_vec));
+        let words = words.collect::<CliResult<Vec<_>>>()?;
+        let output = Command::new("env").args(words).output();
+        Ok(output.map_err(|source| CliError::Io { what: "run the shell", source })?.stdout)
+    }
+}
