@@ -11,7 +11,7 @@ use std::{io, path::PathBuf, sync::Arc};
 
 use covey_content::{ContentError, ContentStore, DamagedTree, ObjectId};
 use covey_net::{Net, Tunnel};
-use covey_types::{ContentId, NodeId, agent::DataCopy};
+use covey_types::{ContentId, NodeId};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::{io::AsyncWriteExt as _, task::spawn_blocking};
@@ -121,26 +121,6 @@ impl Content {
             restored => return Ok(restored?),
         }
         Ok(self.run(restore).await?)
-    }
-
-    /// Fetches a copy of a data folder as [`fetch`](Self::fetch) does. While the store is full, the
-    /// oldest recovered copies are deleted.
-    pub(crate) async fn fetch_copy(
-        &self,
-        copy: DataCopy,
-        holders: &[NodeId],
-    ) -> Result<(), ContentFetchError> {
-        let _guard = self.store.guard();
-        let release =
-            move |store: &ContentStore| store.release_first(DataCopy::RECOVERED, copy.size);
-        loop {
-            let fetched = self.fetch(copy.content, holders).await;
-            let is_full =
-                matches!(&fetched, Err(ContentFetchError::Store(error)) if error.is_full());
-            if !is_full || !self.run(release).await? {
-                return fetched;
-            }
-        }
     }
 
     /// Lets the member `to` fetch a tree from here; returns once all of it is there.

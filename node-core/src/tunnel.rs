@@ -7,7 +7,7 @@ use std::{io, time::Duration};
 
 use covey_host::Host;
 use covey_net::Tunnel;
-use covey_types::{ContentId, Epoch, Name, NodeId, certificate::Role, wire};
+use covey_types::{Epoch, Name, NodeId, wire};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
@@ -30,8 +30,6 @@ pub(crate) enum TunnelRequest {
     Content(ContentRequest),
     /// Output of a job, as frames of [`covey_host::OutputFrame`].
     Job(JobOutputRequest),
-    /// Deletes a recovered copy of an agent's data. The answer is the error, or `None`.
-    DeleteCopy { agent: Name, content: ContentId },
 }
 
 /// Time limit for the first message, which the opener writes at once: a round trip.
@@ -52,17 +50,6 @@ pub(crate) async fn accept(
             jobs.content().serve((from, &requests), request, tunnel).await;
         }
         Ok(Ok(TunnelRequest::Job(request))) => jobs.serve(request, tunnel).await,
-        Ok(Ok(TunnelRequest::DeleteCopy { agent, content })) => {
-            let role = requests.read(move |node| node.role_of(from)).await;
-            let deleted = if role.ok().flatten() >= Some(Role::Operator) {
-                host.delete_copy(agent, content).await
-            } else {
-                Err(io::ErrorKind::PermissionDenied.into())
-            };
-            let failure = deleted.err().map(|error| error.to_string());
-            // The other side may have closed the tunnel.
-            drop(write(&mut tunnel, &failure).await);
-        }
         // A later version may know further purposes.
         Ok(Err(_)) | Err(_) => {}
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, records::SnapshotVersion};
+use covey_core::Command;
 use covey_sim::{World, invariant::Violation, workload};
 use covey_types::{
     Name,
@@ -20,10 +20,10 @@ const WRITTEN: u64 = 100;
 #[test]
 fn agent_waits_for_the_nodes_with_its_folder_for_every_seed() {
     each_seed("data::agent_waits", 0..200, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::AnyPartition);
+        let (mut world, agent) = writing(seed, PartitionClass::default());
         // A copy is taken each second, and published once another node has it.
         world.run_for(Duration::from_secs(5));
-        let has_copy = |index| world.node(index).unwrap().snapshot_version(&agent).is_some();
+        let has_copy = |index: usize| versions(&world, &agent)[index].is_some();
         let alone = (0..3).find(|index| !has_copy(*index)).unwrap();
 
         (0..3).for_each(|index| world.power_off(index));
@@ -73,7 +73,7 @@ fn copies_stay_on_nodes_that_may_run_the_agent_for_every_seed() {
         drop(world.ask(0, Command::SetRole { node, role }));
         drop(world.ask(1, Command::SetPrograms { programs: ProgramPolicy::Own }));
         world.run_for(Duration::from_secs(1));
-        let agent = write(&mut world, PartitionClass::AnyPartition);
+        let agent = write(&mut world, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
 
         let may_read = |index| world.node(0).unwrap().may_read_data(&agent, world.id(index));
@@ -89,7 +89,7 @@ fn copies_stay_on_nodes_that_may_run_the_agent_for_every_seed() {
 #[test]
 fn next_node_gets_the_copies_that_do_not_fit_for_every_seed() {
     each_seed("data::next_node_gets", 0..50, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::AnyPartition);
+        let (mut world, agent) = writing(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
         let (home, before) = (place(&world, &agent), versions(&world, &agent));
         let is_backup = |index: &usize| *index != home && before[*index].is_some();
@@ -101,7 +101,7 @@ fn next_node_gets_the_copies_that_do_not_fit_for_every_seed() {
 
         let after = versions(&world, &agent);
         let next = 3 - home - full;
-        if after[home] > before[home] && after[next] == after[home] && after[full].is_none() {
+        if after[home] > before[home] && after[next] == after[home] && after[full] == before[full] {
             return Ok(());
         }
         Err(Violation::new("next node gets the copies", format!("{full}: {before:?} {after:?}")))
@@ -112,7 +112,7 @@ fn next_node_gets_the_copies_that_do_not_fit_for_every_seed() {
 #[test]
 fn newest_copy_on_two_nodes_is_known_for_every_seed() {
     each_seed("data::newest_copy", 0..50, |seed| {
-        let (mut world, agent) = writing(seed, PartitionClass::AnyPartition);
+        let (mut world, agent) = writing(seed, PartitionClass::default());
         world.slow_copies = Some(Duration::from_millis(1_500));
 
         for _ in 0..10 {
@@ -120,12 +120,147 @@ fn newest_copy_on_two_nodes_is_known_for_every_seed() {
             world.run_for(Duration::from_secs(1));
         }
 
-        let known = world.node(0).unwrap().stored_copy(&agent).map(|stored| stored.copy.size);
+        let known = world.agent(0, &agent).and_then(|agent| agent.data).map(|data| data.size);
         if known >= Some(WRITTEN + 5) {
             return Ok(());
         }
         Err(Violation::new("newest copy is known", format!("{known:?}")))
     });
+}
+
+/// With all defaults, and without a person.
+#[test]
+fn standby_continues_after_a_loss_that_it_saw_for_every_seed() {
+    each_seed("data::standby_continues", 0..100, |seed| {
+        let (mut world, agent) = writing(seed, PartitionClass::default());
+        world.run_for(Duration::from_secs(5));
+
+        world.power_off(place(&world, &agent));
+        world.run_for(Duration::from_secs(28));
+        let early = world.count(&agent);
+        world.run_for(Duration::from_secs(7));
+
+        expect("continues after the wait", (early, world.count(&agent)), (None, Some(WRITTEN)))
+    });
+}
+
+#[test]
+fn person_starts_an_agent_whose_loss_nobody_saw_for_every_seed() {
+    each_seed("data::person_starts", 0..50, |seed| {
+        let (mut world, agent) = writing(seed, PartitionClass::default());
+        world.run_for(Duration::from_secs(5));
+        let holder = place(&world, &agent);
+        let other = (holder + 1) % 3;
+        (0..3).for_each(|index| world.power_off(index));
+        (0..3).filter(|index| *index != holder).for_each(|index| world.boot(index));
+        world.run_for(Duration::from_secs(90));
+        let wait = world.node(other).unwrap().data_status(&agent).and_then(|status| status.wait);
+        let offer = wait.map(|wait| (wait.holder, wait.offer.map(|offer| offer.files.size)));
+
+        drop(world.ask(other, Command::AcceptDataLoss { name: agent.clone() }));
+        world.run_for(Duration::from_secs(5));
+
+        let expected = (Some((world.id(holder), Some(WRITTEN))), Some(WRITTEN));
+        expect("starts from the offer", (offer, world.count(&agent)), expected)
+    });
+}
+
+/// The node then stops in order, and the others still do not start from their snapshot.
+#[test]
+fn agent_whose_snapshots_fail_stays_with_its_data_for_every_seed() {
+    each_seed("data::agent_whose_snapshots", 0..50, |seed| {
+        let (mut world, agent) = writing(seed, PartitionClass::default());
+        world.run_for(Duration::from_secs(5));
+        let holder = place(&world, &agent);
+        let (node, to) = (world.id(holder), Some(world.id((holder + 1) % 3)));
+        world.full.insert(holder);
+        assert!(world.call(0, &agent).is_some(), "seed {seed}");
+
+        drop(world.ask(0, Command::MoveAgent { name: agent.clone(), to }));
+        drop(world.ask(0, Command::Drain { node, deadline: Duration::from_secs(5) }));
+        world.run_for(Duration::from_secs(15));
+        let stayed = (place(&world, &agent), world.count(&agent));
+        world.command(holder, Command::Leave);
+        world.run_for(Duration::from_secs(20));
+        world.kill(holder);
+        world.run_for(Duration::from_secs(90));
+
+        expect("stays", (stayed, world.count(&agent)), ((holder, Some(WRITTEN + 1)), None))
+    });
+}
+
+#[test]
+fn data_of_a_stopped_agent_leaves_drained_nodes_for_every_seed() {
+    each_seed("data::data_of_a_stopped", 0..50, |seed| {
+        let (mut world, agent) = writing(seed, PartitionClass::default());
+        drop(world.ask(0, Command::StopAgent { name: agent.clone() }));
+        world.run_for(Duration::from_secs(5));
+        let before = versions(&world, &agent);
+        let keepers: Vec<usize> = (0..3).filter(|index| before[*index].is_some()).collect();
+        let third = 3 - keepers[0] - keepers[1];
+
+        for keeper in keepers {
+            let (node, deadline) = (world.id(keeper), Duration::from_secs(5));
+            drop(world.ask(third, Command::Drain { node, deadline }));
+            world.run_for(Duration::from_secs(5));
+            world.power_off(keeper);
+        }
+        world.run_for(Duration::from_secs(15));
+        drop(world.ask(third, Command::ResumeAgent { name: agent.clone() }));
+        world.run_for(Duration::from_secs(5));
+
+        expect("continues on the third node", world.count(&agent), Some(WRITTEN))
+    });
+}
+
+#[test]
+fn agent_of_a_removed_name_begins_empty_for_every_seed() {
+    each_seed("data::agent_of_a_removed", 0..50, |seed| {
+        let (mut world, agent) = writing(seed, PartitionClass::default());
+
+        world.command(0, Command::RemoveAgent { name: agent.clone() });
+        world.run_for(Duration::from_secs(12 * (seed % 2)));
+        want(&mut world, 0, spec(&agent, PartitionClass::default()));
+        world.run_for(Duration::from_secs(10));
+
+        let status = world.node(0).unwrap().data_status(&agent).unwrap_or_default();
+        let earlier: Vec<u64> = status.earlier.iter().map(|it| it.snapshot.files.size).collect();
+        expect("begins empty", (world.count(&agent), earlier), (Some(0), vec![WRITTEN]))
+    });
+}
+
+#[test]
+fn joining_agent_of_the_same_name_replaces_no_data_for_every_seed() {
+    each_seed("data::joining_agent", 0..50, |seed| {
+        let (mut world, agent) = writing(seed, PartitionClass::default());
+        let (node, deadline) = (world.id(2), Duration::from_secs(5));
+        drop(world.ask(0, Command::Drain { node, deadline }));
+        world.run_for(Duration::from_secs(10));
+        drop(world.ask(0, Command::Cordon { node, on: false }));
+        world.command(2, Command::LeaveCluster);
+        world.run_for(Duration::from_secs(20));
+        want(&mut world, 2, spec(&agent, PartitionClass::default()));
+        world.run_for(Duration::from_secs(10));
+        assert_eq!(world.call(2, &agent), Some(1), "seed {seed}");
+
+        world.pair_all();
+        world.run_for(Duration::from_secs(20));
+        drop(world.ask(0, Command::MoveAgent { name: agent.clone(), to: Some(node) }));
+        world.run_for(Duration::from_secs(10));
+
+        let status = world.node(0).unwrap().data_status(&agent).unwrap_or_default();
+        let found = (place(&world, &agent), world.count(&agent), status.earlier.len());
+        expect("keeps the data of the cluster", found, (2, Some(WRITTEN), 1))
+    });
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "callers build both values in place")]
+fn expect<T: PartialEq + std::fmt::Debug>(
+    rule: &'static str,
+    found: T,
+    expected: T,
+) -> Result<(), Violation> {
+    if found == expected { Ok(()) } else { Err(Violation::new(rule, format!("{found:?}"))) }
 }
 
 /// Returns a cluster of three with an agent that has written to its folder.
@@ -142,25 +277,29 @@ fn cluster(seed: u64) -> World {
     world
 }
 
-/// Returns the version of the agent's copy on each machine.
-fn versions(world: &World, agent: &Name) -> [Option<SnapshotVersion>; 3] {
-    [0, 1, 2].map(|index| world.node(index).unwrap().snapshot_version(agent))
+/// Returns the number of writes in the agent's newest snapshot on each machine.
+fn versions(world: &World, agent: &Name) -> [Option<u64>; 3] {
+    [0, 1, 2].map(|index| world.catalog(index, agent).tips().map(|tip| tip.files.size).max())
 }
 
 /// Starts an agent, which writes to its folder.
 fn write(world: &mut World, class: PartitionClass) -> Name {
     let agent = name("notes");
-    let program = Program { command: vec!["notes".to_owned()], ..Program::default() };
-    let spec = AgentSpec {
-        runtime: Runtime::Program(program),
-        data: Some(DataFolder::default()),
-        class,
-        ..workload::spec(agent.clone())
-    };
-    want(world, 0, spec);
+    want(world, 0, spec(&agent, class));
     assert!(all_run(world, std::slice::from_ref(&agent), SOON), "seed {}: it runs", world.seed());
     for _ in 0..WRITTEN {
         assert!(world.call(0, &agent).is_some(), "seed {}", world.seed());
     }
     agent
+}
+
+/// Returns the specification of an agent with a data folder.
+pub(crate) fn spec(agent: &Name, class: PartitionClass) -> AgentSpec {
+    let program = Program { command: vec!["notes".to_owned()], ..Program::default() };
+    AgentSpec {
+        runtime: Runtime::Program(program),
+        data: Some(DataFolder::default()),
+        class,
+        ..workload::spec(agent.clone())
+    }
 }

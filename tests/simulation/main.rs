@@ -67,4 +67,7 @@ mod services;
 mod sessions;
 #[cfg(test)]
 mod supervision;
+#[cfg(test)]
 mod takeover;
+#[cfg(test)]
+mod year;

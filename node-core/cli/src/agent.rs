@@ -69,7 +69,6 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResul
             data::describe(client, out, &name).await
         }
         AgentVerb::Tools { name, search } => mcp::tools(client, out, (name, search)).await,
-        AgentVerb::Data { name, verb } => data::run(client, out, &name, verb).await,
         AgentVerb::Topic { verb } => message::topic(client, out, verb).await,
         AgentVerb::Name { verb } => name::run(client, out, verb).await,
         AgentVerb::Guard { verb } => guard::run(client, out, verb).await,

@@ -27,8 +27,8 @@ mod setting;
 mod task;
 mod workflow;
 pub(super) use agent::{
-    AgentVerb, BroadcastArgs, CallArgs, DataVerb, GroupVerb, GuardVerb, LogsArgs, NameVerb,
-    NamespaceVerb, StartArgs, TermArgs, TopicVerb,
+    AgentVerb, BroadcastArgs, CallArgs, GroupVerb, GuardVerb, LogsArgs, NameVerb, NamespaceVerb,
+    StartArgs, TermArgs, TopicVerb,
 };
 pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb, credits};
 pub(super) use coordination::{

@@ -320,12 +320,17 @@ fn sentence(event: &EventRecord, names: &NodeNameTable) -> String {
             let age = ago(Wall(*age_ms), Wall(0));
             format!("{name} continues with its data as of {age} earlier, copied on {}", node(id))
         }
-        EventKind::DataRecovered { name, .. } => {
-            format!("keeps the former data of {name} for 30 days: `covey agent data {name}`")
+        EventKind::DataConflicted { name, snapshot } => {
+            format!(
+                "keeps changes without which {name} continued, as the snapshot {}",
+                snapshot.short()
+            )
         }
-        EventKind::DataDeleted { name, for_room, .. } => {
-            let reason = if *for_room { " to make room" } else { "" };
-            format!("deleted former data of {name}{reason}")
+        EventKind::DataDiscarded { name, snapshot } => {
+            format!("discarded the snapshot {} of {name}", snapshot.short())
+        }
+        EventKind::DataLossAccepted { name, node: id } => {
+            format!("let {name} continue without the data on {}", node(id))
         }
         EventKind::PlacementFrozen { frozen: true } => "froze placement".to_owned(),
         EventKind::PlacementFrozen { frozen: false } => "resumed placement".to_owned(),

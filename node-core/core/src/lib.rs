@@ -5,6 +5,7 @@
 //! so a whole cluster runs in one thread on simulated time, and a seed replays any run exactly.
 
 pub mod crdt;
+pub mod data;
 pub mod event_store;
 pub mod gossip;
 pub mod membership;

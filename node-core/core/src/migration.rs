@@ -42,7 +42,8 @@
 //!
 //! # Not here
 //!
-//! Export of a program's state: the host in the shell. Placement of agents:
+//! Export of a program's state: the host in the shell. Snapshots of data folders: `data`.
+//! Placement of agents:
 //! `supervision::placement`.
 
 mod backup_nodes;

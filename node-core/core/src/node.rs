@@ -6,7 +6,7 @@
 //!
 //! Services never call each other. A service emits internal events ([`crate::outbox::InternalEvent`]),
 //! and the node offers them to the services in the order `gossip`, `membership`, `pairing`,
-//! `registry`, `supervision`, `migration`, `crdt`, `secrets`, `routes`, `event_store`, until no
+//! `registry`, `supervision`, `data`, `migration`, `crdt`, `secrets`, `routes`, `event_store`, until no
 //! event is left.
 
 mod authority;

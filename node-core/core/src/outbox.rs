@@ -1,11 +1,13 @@
 //! Outputs of a step: effects and replies for the shell, internal events for the services.
 
+mod data_error;
 mod effect;
 mod exported_state;
 mod name_error;
 mod outcome;
 mod route;
 
+pub use data_error::DataError;
 pub use effect::{DialFailure, Effect, Expiry, StoreRecord};
 pub use exported_state::ExportedState;
 pub use name_error::{NameError, QueryError};
@@ -74,6 +76,8 @@ pub enum InternalEvent {
     AgentGone(Name, Epoch),
     /// An agent instance with state hand-off started and waits for its state.
     AgentAwaitsState(Name, Epoch),
+    /// An agent instance with a data folder started and waits for its data.
+    AgentAwaitsData(Name, Epoch),
     /// Progress of the hand-off of an agent instance from this node to a remote node.
     HandOff(Name, Epoch, HandOffStep),
     /// An agent instance is to be prepared here for the state of the instance on a remote node; the

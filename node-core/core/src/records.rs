@@ -4,6 +4,7 @@
 
 mod alert;
 mod clock;
+mod data;
 mod item;
 mod migration;
 mod profile;
@@ -15,13 +16,14 @@ mod writer;
 
 pub use alert::{Acknowledged, Alert, AlertChange, AlertSilence, Breach, Muted};
 pub use clock::{Causality, VectorClock};
+pub use data::{DataRecord, Discarded};
 pub use item::{
     AgentAssignment, ForwardingRecord, GroupMembership, NodeRecord, NodeRecordKey, RecordKind,
     RecordVersion, Scheduling, SharedKey, SharedValue, StartFailure,
 };
 pub use migration::{
     DrainProgress, Freeze, MigrationFailure, MigrationStatus, PlannedMove, RebalancePlan, Snapshot,
-    SnapshotVersion, StoredCopy,
+    SnapshotVersion,
 };
 pub use profile::Profile;
 pub use secret::{SealedKey, SealedSecret, WrappedKey};

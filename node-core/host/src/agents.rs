@@ -13,8 +13,9 @@ use bytes::Bytes;
 use covey_content::ContentStore;
 use covey_types::{
     Epoch, Name, NodeId, Wall,
-    agent::{AgentExit, AgentSpec, AgentState, ExitReason, Port, PortProtocol, Runtime},
-    event::EventKind,
+    agent::{
+        AgentExit, AgentSpec, AgentState, DataReport, ExitReason, Port, PortProtocol, Runtime,
+    },
     job::JobExit,
 };
 use serde_json::value::RawValue;
@@ -50,7 +51,7 @@ pub struct HostConfig {
     pub log_dir: PathBuf,
     /// Parent folder of the agents' data folders; holds nothing else.
     pub data_dir: PathBuf,
-    /// Store of the copies of data folders.
+    /// Store of the snapshots of data folders.
     pub content: ContentStore,
     pub guard: GuardProgram,
     /// This node; agents learn its id.
@@ -77,8 +78,8 @@ pub enum HostEvent {
     Suspended { name: Name, epoch: Epoch, result: Result<AgentState, String> },
     /// The agent exported its state.
     Snapshot { name: Name, epoch: Epoch, state: AgentState },
-    /// An event about an agent.
-    Recorded(EventKind),
+    /// The data of an agent changed, or was checked.
+    Data { name: Name, report: DataReport },
     /// The instance ended and left nothing behind; emitted exactly once per start.
     Exited { name: Name, epoch: Epoch, exit: AgentExit },
 }
@@ -317,6 +318,10 @@ impl Host {
         }
         if size > 0 && serde_json::from_slice::<&RawValue>(&call.params).is_err() {
             return Err(LocalCallError::NotJson);
+        }
+        #[cfg(unix)]
+        if let Some(folder) = &instance.folder {
+            folder.mark_served();
         }
         let began = Instant::now();
         let answered = call.answered.then(|| Arc::clone(&call.method));

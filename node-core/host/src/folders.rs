@@ -1,94 +1,222 @@
-//! Data folders of agents that no instance on this node uses.
+//! Operations on the data of agents that no instance performs.
 
-use std::io;
+use std::{io, sync::Arc};
 
-use covey_types::{ContentId, Epoch, Name, event::EventKind};
+#[cfg(unix)]
+use covey_types::agent::{DataOutcome, DataReport, DataSnapshot, SnapshotFiles};
+use covey_types::{
+    ContentId, Epoch, Name,
+    agent::{Catalog, DataOperation, DataStart, SnapshotCause},
+};
 
 use super::agents::Host;
+#[cfg(unix)]
+use super::{
+    agents::{HostEvent, HostInner},
+    node_api::FetchError,
+    process::DataFolders,
+    table::InstanceLookup,
+};
 
+#[cfg(unix)]
 impl Host {
-    /// Returns the agents with a data folder here and no instance, each with the latest instance that used
-    /// the folder. Blocks while it reads the disk.
+    /// Returns the catalogs of all agents with data on this node.
     #[must_use]
-    pub fn unused_folders(&self) -> Vec<(Name, Epoch)> {
-        #[cfg(unix)]
-        let mut folders = self.0.programs.folders.all();
-        #[cfg(not(unix))]
-        let mut folders = Vec::<(Name, Epoch)>::new();
-        let instances = self.0.table.all();
-        folders.retain(|(name, _)| instances.iter().all(|instance| instance.name != *name));
-        folders
+    pub fn catalogs(&self) -> Vec<(Name, Arc<Catalog>)> {
+        self.0.programs.folders.catalogs()
     }
 
-    /// Deletes a data folder that [`unused_folders`](Self::unused_folders) returned, unless a new instance
-    /// uses it; blocks meanwhile. Unless the agent was handed over with all files, the store keeps them for
-    /// 30 days as a recovered copy, which the returned event names.
+    /// Returns the catalog of an agent, which is empty if this node has nothing of it.
+    #[must_use]
+    pub fn catalog(&self, name: &Name) -> Arc<Catalog> {
+        self.0.programs.folders.catalog(name)
+    }
+
+    /// Records that a client has reached an instance: in a conflict, its data then counts as in use.
+    pub fn mark_served(&self, name: &Name, epoch: Epoch) {
+        if let InstanceLookup::Life(instance) = self.0.table.find(name, epoch)
+            && let Some(folder) = &instance.folder
+        {
+            folder.mark_served();
+        }
+    }
+
+    /// Performs an operation on the data of an agent, and emits [`HostEvent::Data`].
+    pub async fn operate_on_data(&self, name: Name, operation: DataOperation) {
+        let (host, agent) = (&self.0, name.clone());
+        let done = match operation {
+            DataOperation::Fetch { snapshot, sources, is_standby } => {
+                return host.fetch(&name, &snapshot, &sources, is_standby).await;
+            }
+            DataOperation::Close(holder) => {
+                let close = host.on_disk(move |folders| folders.close_abandoned(&agent, &holder));
+                let outcome = match close.await {
+                    Ok(true) => DataOutcome::Verified,
+                    Ok(false) => DataOutcome::Done,
+                    Err(error) => DataOutcome::SnapshotFailed(error.to_string()),
+                };
+                return host.report_data(&name, outcome).await;
+            }
+            DataOperation::RecordHolder(holder) => {
+                host.update_catalog(agent, |catalog| catalog.record_holder(holder)).await
+            }
+            DataOperation::Forget(ids) => {
+                host.update_catalog(agent, move |catalog| catalog.forget(&ids)).await
+            }
+            DataOperation::Retire(version) => {
+                host.on_disk(move |folders| folders.retire(&agent, &version)).await
+            }
+            DataOperation::EndStandby => host.on_disk(move |folders| folders.unstage(&agent)).await,
+        };
+        if let Err(error) = done {
+            tracing::warn!(agent = %name, %error, "operation on data failed, and is repeated");
+        }
+        host.report_data(&name, DataOutcome::Done).await;
+    }
+
+    /// Makes the files `content`, which are in the store, the newest snapshot of a stopped agent, as a
+    /// child of `base`. Emits [`HostEvent::Data`].
     ///
     /// # Errors
     ///
-    /// I/O errors; the folder then stays.
-    pub fn retire_folder(
+    /// The files are incomplete, the store has no room, or the agent has started here; its data is as
+    /// before.
+    pub async fn put_data(
         &self,
-        (name, epoch): (&Name, Epoch),
-        is_handed_over: bool,
-    ) -> io::Result<Option<EventKind>> {
-        #[cfg(unix)]
+        name: &Name,
+        base: DataStart,
+        content: ContentId,
+        cause: SnapshotCause,
+    ) -> io::Result<()> {
+        let _guard = self.0.programs.folders.guard();
+        // The history keeps the parent of a restore on the node that has both. The parent may be
+        // damaged, which is a reason to restore.
+        if let Some(parent) = &base.snapshot
+            && let Err(error) = self.0.store_snapshot(name, parent, &base.sources).await
         {
-            self.0.programs.folders.retire((name, epoch), is_handed_over)
+            tracing::info!(agent = %name, %error, "replaced snapshot stays on its nodes alone");
         }
-        #[cfg(not(unix))]
-        {
-            let _no_programs = (name, epoch, is_handed_over);
-            Ok(None)
-        }
+        let agent = name.clone();
+        let put = self.0.on_disk(move |folders| folders.put(&agent, &base, content, cause)).await;
+        self.0.report_data(name, DataOutcome::Done).await;
+        put
+    }
+}
+
+#[cfg(unix)]
+impl HostInner {
+    /// Reports the catalog of an agent to the node.
+    pub(crate) async fn report_data(&self, name: &Name, outcome: DataOutcome) {
+        let report = DataReport { catalog: self.programs.folders.catalog(name), outcome };
+        self.emit(HostEvent::Data { name: name.clone(), report }).await;
     }
 
-    /// Returns `true` if the files `content` are all that the instance `epoch` left in the folder of an
-    /// agent here: an agent that continues with them needs no recovered copy.
-    #[must_use]
-    pub fn is_last_copy(&self, (name, epoch): (&Name, Epoch), content: ContentId) -> bool {
-        #[cfg(unix)]
-        {
-            self.0.programs.folders.is_last_copy((name, epoch), content)
-        }
-        #[cfg(not(unix))]
-        {
-            let _no_programs = (name, epoch, content);
-            false
-        }
-    }
-
-    /// Forgets recovered copies after their time, and those that the full content store has deleted.
-    /// Returns an event for each of the latter. Blocks while it reads the disk.
-    #[must_use]
-    pub fn forget_copies(&self) -> Vec<EventKind> {
-        #[cfg(unix)]
-        {
-            self.0.programs.folders.forget_copies()
-        }
-        #[cfg(not(unix))]
-        {
-            Vec::new()
-        }
-    }
-
-    /// Deletes a recovered copy of an agent's data, and records an event about that.
-    ///
-    /// # Errors
-    ///
-    /// `NotFound` if there is no such copy here, and I/O errors; the copy then stays.
-    pub async fn delete_copy(&self, name: Name, content: ContentId) -> io::Result<()> {
-        #[cfg(unix)]
-        {
-            let folders = std::sync::Arc::clone(&self.0.programs.folders);
-            let deleting = tokio::task::spawn_blocking(move || folders.delete_copy(&name, content));
-            if let Some(event) = deleting.await.map_err(io::Error::other)?? {
-                self.0.emit(super::agents::HostEvent::Recorded(event)).await;
-                return Ok(());
+    /// Fetches the files of a snapshot, and adds it to the catalog. While the store is full, history
+    /// gives way.
+    pub(crate) async fn store_snapshot(
+        &self,
+        name: &Name,
+        snapshot: &DataSnapshot,
+        sources: &[covey_types::NodeId],
+    ) -> Result<(), FetchError> {
+        let SnapshotFiles { content, size, .. } = snapshot.files;
+        let failed = |error: io::Error| FetchError::Store(error.to_string());
+        let _guard = self.programs.folders.guard();
+        loop {
+            let fetched = self.programs.agent_api.fetch(content, sources.to_vec()).await;
+            let shed = || self.on_disk(move |folders| folders.shed_history(size));
+            if !matches!(fetched, Err(FetchError::Full(_))) || !shed().await.map_err(failed)? {
+                break fetched?;
             }
         }
-        #[cfg(not(unix))]
-        let _no_programs = (name, content);
-        Err(io::Error::new(io::ErrorKind::NotFound, "there is no such copy"))
+        let (name, snapshot) = (name.clone(), snapshot.clone());
+        self.on_disk(move |folders| folders.add(&name, snapshot)).await.map_err(failed)
+    }
+
+    /// Keeps the files of a stored snapshot ready; without them, a start takes longer.
+    pub(crate) async fn stage(&self, name: &Name, files: SnapshotFiles) {
+        let agent = name.clone();
+        if let Err(error) = self.on_disk(move |folders| folders.stage(&agent, files)).await {
+            tracing::warn!(agent = %name, %error, "files of a snapshot are not kept ready");
+        }
+    }
+
+    /// Runs an operation on the data folders on a blocking thread.
+    pub(crate) async fn on_disk<T: Send + 'static>(
+        &self,
+        operation: impl FnOnce(&DataFolders) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let folders = Arc::clone(&self.programs.folders);
+        tokio::task::spawn_blocking(move || operation(&folders)).await.map_err(io::Error::other)?
+    }
+
+    async fn fetch(
+        &self,
+        name: &Name,
+        snapshot: &DataSnapshot,
+        sources: &[covey_types::NodeId],
+        is_standby: bool,
+    ) {
+        let outcome = match self.store_snapshot(name, snapshot, sources).await {
+            Ok(()) => DataOutcome::Fetched,
+            Err(FetchError::Unavailable(_)) => DataOutcome::Unavailable,
+            Err(error) => DataOutcome::Refused(error.to_string()),
+        };
+        if is_standby && outcome == DataOutcome::Fetched {
+            // The snapshot counts before its files are ready; the next fetch begins after that.
+            self.report_data(name, DataOutcome::Done).await;
+            self.stage(name, snapshot.files).await;
+        }
+        self.report_data(name, outcome).await;
+    }
+
+    async fn update_catalog(
+        &self,
+        name: Name,
+        change: impl FnOnce(&mut Catalog) + Send + 'static,
+    ) -> io::Result<()> {
+        self.on_disk(move |folders| folders.update(&name, change).map(drop)).await
+    }
+}
+
+/// Programs, and with them data folders, exist on Unix alone.
+#[cfg(not(unix))]
+impl Host {
+    /// Returns no catalogs.
+    #[must_use]
+    pub fn catalogs(&self) -> Vec<(Name, Arc<Catalog>)> {
+        Vec::new()
+    }
+
+    /// Returns an empty catalog.
+    #[must_use]
+    pub fn catalog(&self, _: &Name) -> Arc<Catalog> {
+        Arc::default()
+    }
+
+    /// Does nothing.
+    pub fn mark_served(&self, _: &Name, _: Epoch) {}
+
+    /// Refuses every snapshot.
+    pub async fn operate_on_data(&self, name: Name, _: DataOperation) {
+        use covey_types::agent::{DataOutcome, DataReport};
+        let outcome = DataOutcome::Refused("this system stores no data of agents".to_owned());
+        let report = DataReport { catalog: Arc::default(), outcome };
+        self.0.emit(super::agents::HostEvent::Data { name, report }).await;
+    }
+
+    /// Refuses the files.
+    ///
+    /// # Errors
+    ///
+    /// Always `Unsupported`.
+    pub async fn put_data(
+        &self,
+        _: &Name,
+        _: DataStart,
+        _: ContentId,
+        _: SnapshotCause,
+    ) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
     }
 }

@@ -338,7 +338,7 @@ async fn restore_and_checkpoint(host: &HostInner, instance: &Arc<Instance>) {
     let Some(handoff) = &instance.handoff else { return };
     #[cfg(unix)]
     if let Some(folder) = &instance.folder {
-        return super::process::follow_folder(host, instance, (folder, handoff)).await;
+        return super::process::follow_folder(host, instance, folder, handoff).await;
     }
     let (name, epoch) = (instance.name.clone(), instance.epoch);
     handoff.ready().await;

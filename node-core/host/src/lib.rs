@@ -51,5 +51,5 @@ pub use job::{JobError, JobProgram, JobSpool, JobStream, OutputFrame};
 pub use log::AgentLogStore;
 pub use measure::AgentMeasure;
 pub use methods::MethodMeasure;
-pub use node_api::{AgentIdentity, AgentSecrets, NodeApi, NodeApiError, NodeApiResult};
+pub use node_api::{AgentIdentity, AgentSecrets, FetchError, NodeApi, NodeApiError, NodeApiResult};
 pub use sampler::{MachineMeasure, SampleError, Sampler};

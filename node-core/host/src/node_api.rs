@@ -4,8 +4,8 @@ use std::{fmt, path::PathBuf};
 
 use bytes::Bytes;
 use covey_types::{
-    ContentId, Epoch, Name,
-    agent::DataCopy,
+    ContentId, Epoch, Name, NodeId,
+    agent::DataStart,
     secret::{SecretName, SecretValue},
     trace::TraceContext,
 };
@@ -30,13 +30,30 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
     /// remedy.
     fn secrets(&self, names: Vec<SecretName>) -> BoxFuture<'_, Result<AgentSecrets, String>>;
 
-    /// Fetches the files of a copy of an agent's data folder into the content store; by default those of
-    /// the newest copy, if there is one. The error names the cause.
-    fn fetch_copy(&self, agent: Name, copy: Option<DataCopy>) -> BoxFuture<'_, Result<(), String>>;
+    /// Returns the newest snapshot of an agent's data on a reachable member, with its sources.
+    fn newest_data(&self, agent: Name) -> BoxFuture<'_, Option<DataStart>>;
+
+    /// Fetches the missing parts of a tree into the content store, from `sources` first.
+    fn fetch(&self, tree: ContentId, sources: Vec<NodeId>)
+    -> BoxFuture<'_, Result<(), FetchError>>;
 
     /// Writes the stored files of an agent that starts to `folder`, which does not exist yet. The
     /// error names the cause and the remedy.
     fn files(&self, tree: ContentId, folder: PathBuf) -> BoxFuture<'_, Result<(), String>>;
+}
+
+/// Reason why the files of a snapshot are not on this node, with the cause as text.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum FetchError {
+    /// No reachable member has all parts: a later attempt may succeed.
+    #[error("{0}")]
+    Unavailable(String),
+    /// The quota or the disk has no room.
+    #[error("{0}")]
+    Full(String),
+    /// The disk failed.
+    #[error("{0}")]
+    Store(String),
 }
 
 /// Secrets of an agent with their values.

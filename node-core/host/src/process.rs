@@ -12,7 +12,7 @@
 //!
 //! [`hosted_api`] passes requests to an API at a URL, with the key of the agent.
 //!
-//! [`data`] copies the data folder of an agent, and restores the folder before the program starts;
+//! [`data`] snapshots the data folder of an agent, and restores the folder before the program starts;
 //! [`folders`] has these folders on the disk of the node. [`tree`] lets a program stand still meanwhile.
 
 mod container;
@@ -39,6 +39,7 @@ mod supervisor;
 mod tree;
 
 pub(super) use data::{InstanceFolder, follow_folder};
+pub(super) use folders::DataFolders;
 pub(super) use hosted_api::HostedApi;
 pub(super) use mailbox::{Mailbox, PendingAnswer, PendingMerge};
 pub(super) use mcp::{McpServer, call_tool, serve as serve_mcp};

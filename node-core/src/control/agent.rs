@@ -9,7 +9,7 @@ use covey_core::{
 use covey_raft::{AgentLeaseView, Freshness, ProposeError};
 use covey_state::economics::{Economics, EconomicsCommand, hosting};
 use covey_types::{
-    ContentId, Name, NodeId,
+    Name, NodeId,
     account::Account,
     agent::{AgentSpec, LogFilter, LogLine, LogPosition, PartitionClass},
     certificate::Role,
@@ -24,7 +24,6 @@ use super::{
     requests::requests_with,
 };
 use crate::{
-    data,
     monitor::{AgentStateText, MethodProfile, MetricAnswer, MetricQuestion},
     rpc::MAX_LOG_LINES,
 };
@@ -95,17 +94,6 @@ pub struct MoveAgent {
     pub name: Name,
     /// Preferred node while the node is up; `None` lets the cluster choose.
     pub to: Option<NodeId>,
-}
-
-/// Deletes a recovered copy of an agent's data.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(deny_unknown_fields)]
-pub struct DeleteDataCopy {
-    pub name: Name,
-    /// Files of the copy.
-    pub content: ContentId,
-    /// Node that has the copy: the origin of the event `data_recovered`.
-    pub node: NodeId,
 }
 
 /// Reads the newest log lines of an agent, from every node that ran the agent.
@@ -234,12 +222,6 @@ async fn has_stake(control: &Control, agent: &Name) -> ApiResult<bool> {
 
 pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult<()> {
     control.done(Command::MoveAgent { name: request.name, to: request.to }).await
-}
-
-pub(super) async fn delete_copy(control: &Control, request: DeleteDataCopy) -> ApiResult<()> {
-    let DeleteDataCopy { name, content, node } = request;
-    let deleted = data::delete_copy(&control.node.parts, node, (name, content)).await;
-    deleted.map_err(|error| ErrorCode::Unavailable { reason: error.to_string() }.into())
 }
 
 pub(super) async fn logs(control: &Control, request: AgentLogs) -> ApiResult<LogPage> {

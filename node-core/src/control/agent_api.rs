@@ -4,12 +4,18 @@ use std::{path::PathBuf, sync::OnceLock};
 
 use bytes::Bytes;
 use covey_core::Node;
-use covey_host::{AgentIdentity, AgentSecrets, NodeApi, NodeApiError, NodeApiResult};
-use covey_types::{ContentId, Name, agent::DataCopy, secret::SecretName, trace::TraceContext};
+use covey_host::{AgentIdentity, AgentSecrets, FetchError, NodeApi, NodeApiError, NodeApiResult};
+use covey_types::{
+    ContentId, Name, NodeId, agent::DataStart, secret::SecretName, trace::TraceContext,
+};
 use futures::future::BoxFuture;
 
 use super::{ApiError, ErrorCode, caller::Caller, commands};
-use crate::{NodeHandle, content::Content, guard::Guard};
+use crate::{
+    NodeHandle,
+    content::{Content, ContentFetchError},
+    guard::Guard,
+};
 
 /// Serves agents the commands of the control interface, under the same names.
 #[derive(Debug)]
@@ -37,8 +43,29 @@ impl NodeApi for AgentApi {
         Box::pin(self.open_secrets(names))
     }
 
-    fn fetch_copy(&self, agent: Name, copy: Option<DataCopy>) -> BoxFuture<'_, Result<(), String>> {
-        Box::pin(self.fetch_folder(agent, copy))
+    fn newest_data(&self, agent: Name) -> BoxFuture<'_, Option<DataStart>> {
+        Box::pin(async move {
+            let requests = self.user.get()?.messages().request_queue();
+            requests.read(move |node: &Node| node.newest_data(&agent)).await.ok()?
+        })
+    }
+
+    fn fetch(
+        &self,
+        tree: ContentId,
+        sources: Vec<NodeId>,
+    ) -> BoxFuture<'_, Result<(), FetchError>> {
+        Box::pin(async move {
+            let starting = || FetchError::Unavailable("the node is starting".to_owned());
+            let fetched = self.content.get().ok_or_else(starting)?.fetch(tree, &sources).await;
+            fetched.map_err(|error| match &error {
+                ContentFetchError::Store(cause) if cause.is_full() => {
+                    FetchError::Full(error.to_string())
+                }
+                ContentFetchError::Store(_) => FetchError::Store(error.to_string()),
+                ContentFetchError::NoHolder(_) => FetchError::Unavailable(error.to_string()),
+            })
+        })
     }
 
     fn files(&self, tree: ContentId, folder: PathBuf) -> BoxFuture<'_, Result<(), String>> {
@@ -55,18 +82,6 @@ impl AgentApi {
     pub(crate) fn open(&self, node: &NodeHandle) {
         self.content.get_or_init(|| node.parts.content.clone());
         self.user.get_or_init(|| Caller::user(node));
-    }
-
-    async fn fetch_folder(&self, agent: Name, copy: Option<DataCopy>) -> Result<(), String> {
-        let parts = self.user.get().zip(self.content.get());
-        let (user, content) = parts.ok_or("the node is starting")?;
-        let newest = move |node: &Node| node.stored_copy(&agent).cloned();
-        let newest = user.messages().request_queue().read(newest).await;
-        let newest = newest.map_err(|error| error.to_string())?;
-        let Some(copy) = copy.or(newest.as_ref().map(|newest| newest.copy)) else { return Ok(()) };
-        let mut holders = newest.map(|newest| newest.nodes).unwrap_or_default();
-        holders.push(copy.node);
-        content.fetch_copy(copy, &holders).await.map_err(|error| error.to_string())
     }
 
     async fn write_files(&self, tree: ContentId, folder: PathBuf) -> Result<(), String> {

@@ -612,7 +612,4 @@ commands! {
     "workflow.cancel" workflow::cancel: CancelWorkflow => (),
         Worker T1 "Cancel a workflow" "Stop the running steps of a workflow, and undo its effects."
         ["abort", "stop", "undo", "pipeline"];
-    "agent.delete_copy" agent::delete_copy: DeleteDataCopy => (),
-        Operator T1 "Delete a recovered copy" "Delete former files of an agent that a computer keeps."
-        ["data", "folder", "recovered", "space", "remove"];
 }

@@ -156,7 +156,7 @@ pub(super) fn to_input(event: HostEvent) -> Input {
             Input::AgentSuspended { name, epoch, result }
         }
         HostEvent::Snapshot { name, epoch, state } => Input::AgentSnapshot { name, epoch, state },
-        HostEvent::Recorded(event) => Input::AgentEvent(event),
+        HostEvent::Data { name, report } => Input::Data { name, report },
         HostEvent::Exited { name, epoch, exit } => Input::AgentExited { name, epoch, exit },
     }
 }

@@ -10,10 +10,7 @@ use covey_types::{Epoch, Ticket, agent::AgentSpec};
 use tokio::time::Instant;
 
 use super::{event_loop::Driver, lease_tasks::LeaseClaim, views::ViewChange};
-use crate::{
-    archive::{Archive, ArchivedGroup},
-    data,
-};
+use crate::archive::{Archive, ArchivedGroup};
 
 impl Driver {
     /// Executes all pending effects, in order.
@@ -83,10 +80,11 @@ impl Driver {
                 self.parts.host.merge_agent(&name, epoch, state);
             }
             Effect::ResumeAgent { name, epoch } => self.parts.host.resume_agent(&name, epoch),
-            Effect::FetchCopy { from, name, snapshot } => {
-                self.folder_copies.fetch(from, (name, snapshot), &self.results);
+            Effect::Data { name, operation } => {
+                while self.data_tasks.try_join_next().is_some() {}
+                let host = self.parts.host.clone();
+                self.data_tasks.spawn(async move { host.operate_on_data(name, operation).await });
             }
-            Effect::DropFolder { name, epoch } => data::drop_folder(&self.parts.host, name, epoch),
             Effect::StopAgent { name, epoch, grace } => {
                 tracing::debug!(agent = %name, epoch = epoch.0, "stopping an agent");
                 self.parts.host.stop_agent(&name, epoch, grace);
@@ -137,8 +135,6 @@ impl Driver {
         for record in &records {
             if let StoreRecord::Event(event) = record {
                 self.views.add_event(event);
-            } else if let StoreRecord::Snapshot(name, None) = record {
-                self.folder_copies.release(name);
             }
         }
         self.parts.store.append(ticket, records).await;

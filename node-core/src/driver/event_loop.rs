@@ -33,7 +33,6 @@ use super::{
 };
 use crate::{
     Views,
-    data::FolderCopies,
     gateway::{Gateway, LanServices, PortClients, TcpListeners},
     rpc::{RouteError, RouteRequest},
     wake,
@@ -62,7 +61,8 @@ pub(super) struct Driver {
     pub(super) lobby: watch::Sender<Vec<String>>,
     pub(super) leaving: Option<LeaveProgress>,
     pub(super) listeners: TcpListeners,
-    pub(super) folder_copies: FolderCopies,
+    /// Operations of the host on the data of agents; they end with the event loop.
+    pub(super) data_tasks: tokio::task::JoinSet<()>,
     pub(super) container_listeners: TcpListeners,
     pub(super) lan_services: LanServices,
     pub(super) uplink_probes: UplinkProbes,
@@ -90,7 +90,6 @@ impl Driver {
         let names = NameLeaseFollower { me: node.id(), lease_tasks: lease_tasks.clone() };
         drop(tokio::spawn(names.follow(parts.consensus.clone(), found.clone())));
         let gateway = Gateway::new(&parts);
-        let folder_copies = FolderCopies::new(parts.content.clone());
         let driver = Self {
             node,
             clock,
@@ -110,7 +109,7 @@ impl Driver {
             listeners: TcpListeners::new(gateway.clone(), PortClients::Programs),
             container_listeners: TcpListeners::new(gateway.clone(), PortClients::Containers),
             lan_services: LanServices::new(gateway),
-            folder_copies,
+            data_tasks: tokio::task::JoinSet::new(),
             uplink_probes: UplinkProbes::default(),
         };
         driver.set_callers();
@@ -271,6 +270,7 @@ impl Driver {
         let change = match &input {
             Input::Message { message: Message::Detect(_), .. }
             | Input::Sampled(_)
+            | Input::Data { .. }
             | Input::Uplink(_)
             | Input::Measured(_) => ViewChange::Measures,
             Input::AlertNotified(_)
@@ -280,8 +280,6 @@ impl Driver {
             | Input::EventsGrown
             | Input::AgentWarm { .. }
             | Input::AgentSnapshot { .. }
-            | Input::CopyFetched { .. }
-            | Input::CopyRefused { .. }
             | Input::LanAddresses(_)
             | Input::Lease { lease_update: LeaseUpdate::Granted { .. }, .. } => ViewChange::Nothing,
             _ => ViewChange::Facts,

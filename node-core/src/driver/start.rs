@@ -52,7 +52,6 @@ use crate::{
     balancer, change_events,
     content::{self, Content},
     control::AgentApi,
-    data::{self, FolderCopies},
     doctor::DoctorConfig,
     gateway::Gateway,
     guard::{self, Guard, Rules},
@@ -180,6 +179,7 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
     let running = run_jobs(&options, &parts, (&found, &requests), machine.cpus)?;
     let measuring = measure(&options, &parts, (sampler, settings.changes()));
     let events = loaded.events.clone();
+    let loaded = StoredState { catalogs: parts.host.catalogs(), ..loaded };
     let (clock, node) = node_of(&options, loaded, (key, incarnation, machine), &settings.values())?;
     let views = ViewPublisher::new(&node, &events, parts.consensus.clone());
     let (stopped, has_stopped) = watch::channel(None);
@@ -313,7 +313,7 @@ fn measure(
 }
 
 /// Starts the tasks that apply changed settings, record events of the Raft log and the guard, copy
-/// logs, recover unused data folders, look for models, and export traces.
+/// logs, look for models, and export traces.
 fn follow(
     (me, settings): (NodeId, &NodeSettings),
     parts: &NodeParts,
@@ -332,8 +332,6 @@ fn follow(
     drop(tokio::spawn(guard::publish_changes(parts.rpc.guard().clone(), me, requests.downgrade())));
     let queue = RequestQueue::new(requests.downgrade());
     drop(tokio::spawn(log_copies::run(LogCopier::new(parts), queue.clone(), inputs.clone())));
-    let folders = (parts.host.clone(), FolderCopies::new(parts.content.clone()));
-    drop(tokio::spawn(data::recover_folders(folders, queue.clone(), inputs.clone())));
     drop(tokio::spawn(content::keep_up(parts.clone(), queue.clone(), inputs.clone())));
     drop(tokio::spawn(models::follow(parts.clone(), queue.clone(), inputs.clone())));
     let traces = parts.monitor.traces().clone();

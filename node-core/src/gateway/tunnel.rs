@@ -113,6 +113,7 @@ async fn local(
         return Ok(Box::new(stream));
     }
     let ports = host.ports(agent, epoch).ok_or(TunnelAnswer::NotHere)?;
+    host.mark_served(agent, epoch);
     let requested = match port {
         AgentPort::Http | AgentPort::Models => ports.iter().find(|(_, speaks)| speaks.is_http()),
         AgentPort::Tcp(tcp) => {

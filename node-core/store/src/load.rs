@@ -42,6 +42,7 @@ pub(super) async fn load(
     let events = load_recent(from).await.map_err(fail)?.map_err(bad)?;
     let addresses = load_addresses(from).await.map_err(fail)?.map_err(bad)?;
     Ok(StoredState {
+        catalogs: Vec::new(),
         incarnation,
         profile,
         shared,

@@ -1,13 +1,15 @@
-//! Data folders: the next instance continues with the newest files, on any computer.
+//! Data folders: the next instance continues with the stated snapshot, and no file is lost on the way.
 
-use std::sync::Arc;
+use std::{fs, path::PathBuf, sync::Arc};
 
 use covey_content::ContentStore;
 use covey_host::{Host, HostConfig, HostEvent};
 use covey_types::{
-    Epoch,
-    agent::{AgentSpec, AgentState, DataCopy, DataFolder, Runtime, Stdio},
-    event::EventKind,
+    Epoch, NodeId,
+    agent::{
+        AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataSetId, DataStart,
+        ExitReason, Runtime, Stdio,
+    },
 };
 
 use crate::support::{PATIENCE, World, config, eventually, name, program};
@@ -17,69 +19,99 @@ const SCRIPT: &str =
     r#"cd "$COVEY_DATA"; echo new >> notes; echo "$(($(wc -l < notes))) notes"; exec sleep 1000"#;
 
 #[tokio::test]
-async fn agent_continues_with_the_newest_folder() {
-    let stored = tempfile::tempdir().unwrap();
-    let content = ContentStore::open(stored.path().join("content"), 1 << 30).unwrap();
-    let [mut one, mut two] = [computer(&content), computer(&content)];
+async fn agent_continues_with_the_stated_snapshot() {
+    let (_stored, content) = store(1 << 30);
+    let [mut one, mut two] = [1, 2].map(|node| computer(node, &content));
 
-    let (first, _) = run(&mut one, (Epoch(1), None), 1).await;
-    let (second, _) = run(&mut two, (Epoch(2), Some(first.clone())), 2).await;
-    // The second instance began with all files of the first.
-    let (_, after_move) = run(&mut one, (Epoch(3), Some(second)), 3).await;
-    // The files of the third instance do not arrive.
-    let (fourth, _) = run(&mut two, (Epoch(4), None), 3).await;
-    let (_, after_loss) = run(&mut one, (Epoch(5), Some(fourth)), 4).await;
-    // The folder on the disk is newer than the copy.
-    let (_, after_restart) = run(&mut one, (Epoch(6), Some(first)), 5).await;
+    let first = run(&mut one, 1, &empty(), 1).await;
+    let second = run(&mut two, 2, &first, 2).await;
+    let third = run(&mut one, 3, &second, 3).await;
+    // The folder on the disk descends from the snapshot.
+    let fourth = run(&mut one, 4, &first, 4).await;
 
-    let [EventKind::DataRecovered { content: recovered, size: 12, .. }] = after_loss[..] else {
-        panic!("{after_loss:?}")
-    };
-    assert_eq!(content.list(recovered, "".as_ref()).unwrap()[0].path.as_os_str(), "notes");
-    let others = [after_move, after_restart].concat();
-    assert!(others.is_empty(), "{others:?}");
+    assert!(fourth.version().descends_from(&third.version()));
+    assert_eq!(catalog(&one).tips().count(), 1);
 }
 
-/// Host with a separate disk, which has received all copies.
-fn computer(content: &ContentStore) -> World {
+#[tokio::test]
+async fn folder_is_snapshotted_before_it_is_replaced_or_retired() {
+    let (_stored, content) = store(1 << 30);
+    let [mut one, mut two] = [1, 2].map(|node| computer(node, &content));
+    let first = run(&mut one, 1, &empty(), 1).await;
+    let second = run(&mut two, 2, &first, 2).await;
+    let [on_one, on_two] = [&one, &two].map(|world| files(world).join("by hand"));
+    fs::write(&on_one, "kept").unwrap();
+    fs::write(&on_two, "kept").unwrap();
+
+    run(&mut one, 3, &second, 3).await;
+    two.host.operate_on_data(name("notes"), DataOperation::Retire(second.version())).await;
+
+    let counts: Vec<u64> = catalog(&one).tips().map(|tip| tip.files.count).collect();
+    assert_eq!((counts, on_one.exists(), on_two.exists()), (vec![2, 1], false, true));
+}
+
+#[tokio::test]
+async fn folder_without_a_snapshot_is_not_replaced() {
+    let (_stored, content) = store(1 << 20);
+    let [mut one, mut two] = [1, 2].map(|node| computer(node, &content));
+    let first = run(&mut one, 1, &empty(), 1).await;
+    let second = run(&mut two, 2, &first, 2).await;
+    let video = files(&one).join("video");
+    fs::write(&video, (0..300_000_u64).flat_map(u64::to_be_bytes).collect::<Vec<u8>>()).unwrap();
+
+    one.host.start_agent(Arc::new(spec()), Epoch(3));
+    one.host.restore_agent(&name("notes"), Epoch(3), Some(AgentState::from(&second)));
+
+    let reason = ended(&mut one).await;
+    assert!(matches!(reason, ExitReason::CannotRun { .. }) && video.exists(), "{reason:?}");
+}
+
+fn store(quota: u64) -> (tempfile::TempDir, ContentStore) {
     let folder = tempfile::tempdir().unwrap();
+    let content = ContentStore::open(folder.path().join("content"), quota).unwrap();
+    (folder, content)
+}
+
+/// Host with a separate disk, which has received all snapshots.
+fn computer(node: u8, content: &ContentStore) -> World {
+    let folder = tempfile::tempdir().unwrap();
+    let (node, data_dir) = (NodeId([node; 32]), folder.path().join("data"));
     let config = config(folder.path().join("agents"));
-    let (host, events) = Host::start(HostConfig { content: content.clone(), ..config });
+    let (host, events) =
+        Host::start(HostConfig { content: content.clone(), node, data_dir, ..config });
     World { host, events, folder }
 }
 
-/// Runs an instance until it has counted `lines`. Returns the state after its end, and the events about
-/// its folder.
-async fn run(
-    world: &mut World,
-    (epoch, state): (Epoch, Option<AgentState>),
-    lines: u32,
-) -> (AgentState, Vec<EventKind>) {
-    let agent = name("notes");
+/// Runs an instance until it has counted `lines`, and returns the start of its successor.
+async fn run(world: &mut World, epoch: u64, start: &DataStart, lines: u32) -> DataStart {
+    let (agent, epoch) = (name("notes"), Epoch(epoch));
     world.host.start_agent(Arc::new(spec()), epoch);
-    assert_eq!(world.event().await, HostEvent::Warm { name: agent.clone(), epoch });
-    world.host.restore_agent(&agent, epoch, state);
-    let (mut events, mut event) = (Vec::new(), world.event().await);
-    while let HostEvent::Recorded(recorded) = event {
-        events.push(recorded);
-        event = world.event().await;
-    }
-    assert_eq!(event, HostEvent::Started { name: agent.clone(), epoch });
-    assert!(copy(&world.event().await).pause_us.is_some());
+    world.host.restore_agent(&agent, epoch, Some(AgentState::from(start)));
     let counted = format!("{lines} notes");
     eventually("the lines are counted", || world.log("notes").contains(&counted)).await;
-
     world.host.stop_agent(&agent, epoch, PATIENCE);
-
-    let last = copy(&world.event().await);
-    assert_eq!((last.epoch, last.pause_us), (epoch, None));
-    world.exit().await;
-    (AgentState::from(&last), events)
+    ended(world).await;
+    catalog(world).successor_start().unwrap()
 }
 
-fn copy(event: &HostEvent) -> DataCopy {
-    let HostEvent::Snapshot { state, .. } = event else { panic!("{event:?}") };
-    DataCopy::of(state).unwrap()
+async fn ended(world: &mut World) -> ExitReason {
+    loop {
+        if let HostEvent::Exited { exit, .. } = world.event().await {
+            return exit.reason;
+        }
+    }
+}
+
+fn catalog(world: &World) -> Arc<Catalog> {
+    world.host.catalog(&name("notes"))
+}
+
+fn files(world: &World) -> PathBuf {
+    world.folder.path().join("data/notes/files")
+}
+
+fn empty() -> DataStart {
+    DataStart { set: DataSetId(1), snapshot: None, sources: Vec::new(), predecessor: None }
 }
 
 fn spec() -> AgentSpec {

@@ -15,7 +15,7 @@ use covey_host::{
 use covey_types::{
     ContentId, Epoch, Name, NodeId, Wall,
     agent::{
-        AgentExit, AgentLimits, AgentSpec, Builtin, DataCopy, ExitReason, Program, Runtime,
+        AgentExit, AgentLimits, AgentSpec, Builtin, DataStart, ExitReason, Program, Runtime,
         SpecFile, Stdio,
     },
     secret::{SecretName, SecretValue},
@@ -159,8 +159,16 @@ impl NodeApi for Echo {
         Box::pin(async move { found })
     }
 
-    /// Has all copies.
-    fn fetch_copy(&self, _: Name, _: Option<DataCopy>) -> BoxFuture<'_, Result<(), String>> {
+    fn newest_data(&self, _: Name) -> BoxFuture<'_, Option<DataStart>> {
+        Box::pin(async { None })
+    }
+
+    /// Has all snapshots.
+    fn fetch(
+        &self,
+        _: ContentId,
+        _: Vec<NodeId>,
+    ) -> BoxFuture<'_, Result<(), covey_host::FetchError>> {
         Box::pin(async { Ok(()) })
     }
 

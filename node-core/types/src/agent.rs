@@ -1,9 +1,11 @@
 //! Agents: specification, desired state, and status of their instances.
 
 pub(crate) mod blob;
+mod catalog;
 mod container;
 mod data;
 mod endpoint;
+mod lineage;
 mod log;
 mod placement;
 mod port;
@@ -19,8 +21,13 @@ mod status;
 
 use serde::{Deserialize, Serialize};
 
+pub use catalog::{Capture, Catalog, FolderState};
 pub use container::Container;
-pub use data::{DataCopy, DataFolder};
+pub use data::{DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
+pub use lineage::{
+    Change, DataSetId, DataSnapshot, Holder, HolderState, SnapshotCause, SnapshotFiles, SnapshotId,
+    Version,
+};
 pub use log::{LogFilter, LogLine, LogPosition, LogStream};
 pub use placement::{Placement, PlacementStrategy, ProgramPolicy};
 pub use port::{HealthCheck, Port, PortProtocol, PortReach};
@@ -49,4 +56,7 @@ pub struct Intent {
     pub pin: Option<NodeId>,
     /// Node whose user started the agent.
     pub owner: NodeId,
+    /// Data of the agent; zero until the agent has a data folder.
+    #[serde(default)]
+    pub data_set: DataSetId,
 }

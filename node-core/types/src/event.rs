@@ -22,9 +22,8 @@ pub use minute::{BudgetVerdict, EventBudget};
 pub use report::{AppEvent, BatchPlace, EventClass, ReportError};
 
 use crate::{
-    ContentId,
     account::Account,
-    agent::{AgentPhase, ExitReason},
+    agent::{AgentPhase, ExitReason, SnapshotId},
     alert::{AlertRule, Severity, Subject},
     certificate::Role,
     credits::Credits,
@@ -260,12 +259,12 @@ pub enum EventKind {
     /// Runs of a schedule were missed, since no node could start them: `count` runs, the latest of
     /// them planned for `planned`.
     ScheduleMissed { schedule: Name, planned: Wall, count: u32 },
-    /// The reporting node restored the data folder of an agent from a copy that `node` made while the program
+    /// The reporting node restored the data folder of an agent from a snapshot that `node` took while the program
     /// ran there: the changes of the last `age_ms` milliseconds are missing.
     DataRestored { name: Name, node: NodeId, age_ms: u64 },
-    /// An agent continues without the data folder that it had on the reporting node, which keeps the files
-    /// for 30 days as a recovered copy.
-    DataRecovered { name: Name, content: ContentId, size: u64 },
+    /// An agent continues without changes that it had made on the reporting node; they are kept as this
+    /// snapshot until a person decides.
+    DataConflicted { name: Name, snapshot: SnapshotId },
     /// A user froze the placement of agents, or resumed it.
     PlacementFrozen { frozen: bool },
     /// An agent or a program asked people a question.
@@ -278,9 +277,10 @@ pub enum EventKind {
     /// A workflow failed or was cancelled, and has undone its effects; `reason` lists the steps whose
     /// effects remain.
     WorkflowFailed { workflow: Name, reason: Excerpt },
-    /// The reporting node deleted a recovered copy of an agent's data: on request of a user, or with
-    /// `for_room` because the content store was full.
-    DataDeleted { name: Name, content: ContentId, for_room: bool },
+    /// A user discarded one side of a conflict, or the data of a removed agent.
+    DataDiscarded { name: Name, snapshot: SnapshotId },
+    /// A user let an agent continue without the later data that the absent `node` may have.
+    DataLossAccepted { name: Name, node: NodeId },
     /// Fact with a kind or fields that this version does not know, or with repeats. New variants go
     /// before this one.
     #[serde(skip)]

@@ -3,6 +3,7 @@
 use ts_rs::{Config, TS};
 
 use crate::{
+    agent::SnapshotId,
     content::ContentId,
     event::{EventId, EventType},
     ids::{ClusterId, Epoch, Name, NodeId, SpanId, TraceId},
@@ -41,6 +42,7 @@ typescript! {
     NodeId => "string",
     SecretName => "string",
     SecretValue => "string",
+    SnapshotId => "string",
     SpanId => "string",
     TraceContext => "string",
     TraceId => "string",

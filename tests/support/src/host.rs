@@ -2,10 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::{
-    ContentId, Epoch, Name, NodeId, Wall,
-    agent::{AgentState, DataCopy},
-};
+use covey_types::{Epoch, Name, agent::AgentState};
 
 /// Actual state of an agent instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -175,18 +172,9 @@ impl Host {
     }
 }
 
-/// State with a count: a copy of a data folder with as many bytes. All agents have states of this form,
-/// with or without such a folder.
-fn state_of(count: u64) -> AgentState {
-    AgentState::from(&DataCopy {
-        content: ContentId([0; 32]),
-        node: NodeId([0; 32]),
-        epoch: Epoch(0),
-        taken: Wall(count),
-        size: count,
-        pause_us: None,
-        base: None,
-    })
+/// State with a count.
+pub(crate) fn state_of(count: u64) -> AgentState {
+    count.to_string().into_bytes().into()
 }
 
 /// Parses the count in a state.
@@ -197,6 +185,6 @@ fn state_of(count: u64) -> AgentState {
 #[must_use]
 #[expect(clippy::panic, reason = "H1: the host of the simulator writes counts only")]
 pub fn count_of(state: &AgentState) -> u64 {
-    let copy = DataCopy::of(state).unwrap_or_else(|| panic!("host: {state:?} is no count"));
-    copy.size
+    let count = std::str::from_utf8(&state.0).ok().and_then(|text| text.parse().ok());
+    count.unwrap_or_else(|| panic!("host: {state:?} is no count"))
 }

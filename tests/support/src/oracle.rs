@@ -196,7 +196,9 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         Command::Name(NameCommand::CleanUp { namespace }) => {
             vec![SharedKey::Cleanup(namespace.clone())]
         }
-        Command::Report { .. }
+        Command::DiscardSnapshot { name, .. } => vec![SharedKey::Discarded(name.clone())],
+        Command::AcceptDataLoss { .. }
+        | Command::Report { .. }
         | Command::Register { .. }
         | Command::Deregister { .. }
         | Command::Name(_)

@@ -8,6 +8,7 @@
 
 mod agents;
 mod bootstrap;
+mod data;
 mod fabric;
 mod faults;
 mod gossip;
@@ -36,6 +37,7 @@ use covey_types::{Epoch, Name, NodeId, Ticket};
 
 pub(crate) use self::faults::Relief;
 pub use self::{
+    data::Write,
     process::Process,
     router::Gateway,
     shell::{Merge, Start},
@@ -120,10 +122,12 @@ pub struct World {
     pub slow_starts: BTreeMap<Name, Duration>,
     /// Machines that cannot run the program of an agent.
     pub lacking: BTreeSet<(usize, Name)>,
-    /// Duration of the transfer of a data folder's copy, where not some milliseconds.
+    /// Duration of the transfer of a data folder's snapshot, where not some milliseconds.
     pub slow_copies: Option<Duration>,
-    /// Machines without room for copies of data folders.
+    /// Machines without room for snapshots of data folders.
     pub full: BTreeSet<usize>,
+    /// Agents that write to their data folder when they start.
+    pub writing_at_start: BTreeSet<Name>,
     /// Share of state hand-overs that fail at either end, per thousand.
     pub bad_states: u32,
     /// Number of messages sent on streams.
@@ -138,6 +142,7 @@ pub struct World {
     tickets: u64,
     replies: BTreeMap<Ticket, Result<CommandOutcome, CommandError>>,
     cuts: BTreeMap<u64, Vec<(usize, usize)>>,
+    data: data::DataDisks,
     uplinks: router::Uplinks,
     /// Machines with a fault that only a restart of the process ends.
     restarts: BTreeSet<usize>,
@@ -185,6 +190,8 @@ impl World {
             lacking: BTreeSet::new(),
             slow_copies: None,
             full: BTreeSet::new(),
+            writing_at_start: BTreeSet::new(),
+            data: data::DataDisks::default(),
             bad_states: 0,
             sent: 0,
             setup,

@@ -24,7 +24,6 @@ use crate::words::parse_span;
 use data::DataArgs;
 use place::PlaceArgs;
 
-pub(crate) use data::DataVerb;
 pub(crate) use guard::GuardVerb;
 pub(crate) use message::{BroadcastArgs, CallArgs, TopicVerb};
 pub(crate) use name::{GroupVerb, NameVerb, NamespaceVerb, TermArgs};
@@ -88,13 +87,6 @@ pub(crate) enum AgentVerb {
         /// Words of the name or the description
         #[arg(long, value_name = "WORDS")]
         search: Option<String>,
-    },
-    /// List the copies of an agent's data folder, write one to a folder of this computer, or delete one
-    Data {
-        /// Name of the agent
-        name: Name,
-        #[command(subcommand)]
-        verb: Option<DataVerb>,
     },
     /// Topics: messages to every subscribed agent
     Topic {

@@ -89,6 +89,7 @@ impl GossipState {
                     NodeRecord::Summary(_)
                     | NodeRecord::Views(_)
                     | NodeRecord::Moves(_)
+                    | NodeRecord::Data(_)
                     | NodeRecord::Breaches(_)
                     | NodeRecord::Later(_)
                     | NodeRecord::StartFailure(_)

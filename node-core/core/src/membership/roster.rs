@@ -124,15 +124,14 @@ pub(crate) fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) 
         | SharedKey::Quiet(..)
         | SharedKey::Secret(_)
         | SharedKey::Freeze
+        | SharedKey::Discarded(_)
         | SharedKey::Rebalance => Role::Operator,
         // The host of a finished agent updates the intent, the steward of a namespace the
-        // assignments, the steward of an alert the alert, a reader of a secret the keys, and the host
-        // of an agent the copy of its folder.
+        // assignments, the steward of an alert the alert, and a reader of a secret the keys.
         SharedKey::Intent(_)
         | SharedKey::Assignment(_)
         | SharedKey::Alert(..)
-        | SharedKey::WrappedKey(..)
-        | SharedKey::Data(_) => Role::Worker,
+        | SharedKey::WrappedKey(..) => Role::Worker,
         SharedKey::NodeName(of) | SharedKey::LanAddresses(of) if *of == node => Role::Observer,
         SharedKey::NodeName(_) | SharedKey::LanAddresses(_) => Role::Admin,
         // Unknown key: the nodes that support the key check the role.

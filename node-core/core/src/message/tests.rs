@@ -119,7 +119,14 @@ fn messages_of_version_2_are_read() {
         Publication::Delta(GossipDelta::Shard(delta))
     };
     let spec = AgentSpec::new(name("a"), Runtime::Builtin { agent: Builtin::Echo });
-    let intent = Intent { run: true, generation: 2, moves: 0, pin: None, owner: origin };
+    let intent = Intent {
+        run: true,
+        generation: 2,
+        moves: 0,
+        pin: None,
+        owner: origin,
+        data_set: covey_types::agent::DataSetId::default(),
+    };
     let shared = vec![
         (SharedKey::Spec(name("a")), stamp, SharedValue::Spec(Arc::new(spec))),
         (SharedKey::Intent(name("a")), stamp, SharedValue::Intent(Arc::new(intent))),

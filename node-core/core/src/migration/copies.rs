@@ -1,8 +1,5 @@
 //! Snapshots of agent states: stored on the node that runs the agent and on a backup node, and
 //! restored by new instances.
-//!
-//! The state of an agent with a data folder is a short description of a copy, whose files are in the
-//! content store. A node stores such a state once it has all files.
 
 mod fetch;
 mod sweep;
@@ -25,7 +22,7 @@ use crate::{
         backup_nodes::BackupNodes,
         transfer::{ChunkResult, IncomingTransfer, OutgoingTransfer, send, transfer},
     },
-    outbox::{Effect, InternalEvent, Outbox, StoreRecord},
+    outbox::{InternalEvent, Outbox, StoreRecord},
     records::{NodeRecord, NodeRecordKey, Snapshot, SnapshotVersion},
     supervision::{Tables, desired_state, status_of},
 };
@@ -125,7 +122,7 @@ impl SnapshotCopies {
     ) {
         let Some(status) = status_of(tables.gossip, self.me, name) else { return };
         let keeps_state =
-            desired_state(tables.gossip, name).is_some_and(|wanted| wanted.spec.keeps_state());
+            desired_state(tables.gossip, name).is_some_and(|wanted| wanted.spec.handoff.state);
         if status.epoch == epoch && keeps_state {
             let life = (epoch, status.generation);
             self.store_snapshot((name, life), state, tables, out);
@@ -140,21 +137,19 @@ impl SnapshotCopies {
         tables: Tables<'_>,
         out: &mut Outbox,
     ) {
-        let is_folder = has_data_folder(name, tables);
-        // A clean restart discards an exported state, and no data folder.
-        let generation = if is_folder { 0 } else { generation };
+        if desired_state(tables.gossip, name).is_some_and(|wanted| wanted.spec.data.is_some()) {
+            return;
+        }
         let last = self.snapshots.get(name).map(|snapshot| snapshot.kept);
         let last = last.filter(|kept| kept.epoch == epoch && kept.generation == generation);
         let kept = SnapshotVersion { generation, epoch, seq: last.map_or(1, |kept| kept.seq + 1) };
-        if self.store(name, Snapshot { kept, state }, out) && is_folder {
-            // Before the agent is reported as stopped: its next instance needs this copy.
-            publish_version(name, Some(kept), out);
-        }
+        // The published record of this node shows if the snapshot is stored.
+        let _is_stored = self.store(name, Snapshot { kept, state }, out);
         self.send_copy(name, tables, out);
     }
 
     /// Stores a snapshot; returns `true` if this or a later one is now stored.
-    pub(super) fn store(&mut self, name: &Name, snapshot: Snapshot, out: &mut Outbox) -> bool {
+    fn store(&mut self, name: &Name, snapshot: Snapshot, out: &mut Outbox) -> bool {
         let before = self.snapshots.get(name);
         let freed = before.map_or(0, |before| before.state.len());
         let later = before.is_some_and(|before| before.kept >= snapshot.kept);
@@ -269,9 +264,6 @@ impl SnapshotCopies {
                     self.incoming.remove(&(from, id));
                     send(from, MigrationMessage::Got { id, bytes: total }, out);
                     let snapshot = Snapshot { kept, state };
-                    if has_data_folder(&name, tables) {
-                        return out.effect(Effect::FetchCopy { from, name, snapshot });
-                    }
                     // The published record of this node shows that the snapshot is stored.
                     if !self.store(&name, snapshot, out) {
                         self.refuse(tables.now, (from, name), out);
@@ -295,13 +287,13 @@ impl SnapshotCopies {
             ChunkResult::Whole(state) => {
                 let (name, epoch) = (name.clone(), fetching.epoch);
                 self.fetching.remove(&name);
-                fetch::restore((&name, epoch), (from, state), tables, out);
+                fetch::restore((&name, epoch), (from, state), out);
             }
         }
     }
 
     /// Tells `from` that this node has no room for the snapshots of an agent.
-    pub(super) fn refuse(&mut self, now: Now, (from, name): (NodeId, Name), out: &mut Outbox) {
+    fn refuse(&mut self, now: Now, (from, name): (NodeId, Name), out: &mut Outbox) {
         send(from, MigrationMessage::NoRoom { name: name.clone() }, out);
         self.backup_nodes.on_refusal(name, self.me, now.at);
     }
@@ -403,11 +395,6 @@ fn snapshot_holders(name: &Name, tables: Tables<'_>) -> Vec<(SnapshotVersion, No
 fn published_snapshot(gossip: &GossipState, node: NodeId, name: &Name) -> Option<SnapshotVersion> {
     let value = gossip.record_of(node, &NodeRecordKey::Kept(name.clone()))?;
     if let NodeRecord::Kept(kept) = value { Some(*kept) } else { None }
-}
-
-/// Returns `true` if the state of the agent is a copy of its data folder.
-fn has_data_folder(name: &Name, tables: Tables<'_>) -> bool {
-    desired_state(tables.gossip, name).is_some_and(|wanted| wanted.spec.data.is_some())
 }
 
 fn publish_version(name: &Name, kept: Option<SnapshotVersion>, out: &mut Outbox) {

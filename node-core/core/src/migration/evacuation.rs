@@ -15,7 +15,7 @@ use covey_types::{
 use crate::{
     migration::{
         MigrationContext,
-        outgoing::{EndedHandOff, HandOffCause, OutgoingHandOffs},
+        outgoing::{EndedHandOff, HandOffCause, OutgoingHandOffs, snapshot_failure},
     },
     outbox::{InternalEvent, Outbox},
     records::{DrainProgress, MigrationFailure},
@@ -185,7 +185,11 @@ impl Evacuation {
         if phase == AgentPhase::Stopping || (ends_soon && !late) {
             return;
         }
-        let alone = leaves && to.is_none();
+        let failure = snapshot_failure(me, name, tables);
+        if let Some(reason) = failure.clone().filter(|_| !leaves) {
+            return self.schedule_retry(now, name.clone(), reason);
+        }
+        let alone = leaves && (to.is_none() || failure.is_some());
         if late || alone || !supports_hand_off && (to.is_some() || !wanted.intent.run) {
             self.stopping.insert(name.clone());
             out.internal_event(InternalEvent::AgentReleased(name.clone()));

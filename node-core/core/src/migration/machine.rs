@@ -165,7 +165,7 @@ impl Migration {
     }
 
     /// Queues the state of an instance that lost its name, unless the state was handed off. No program
-    /// can merge two data folders: the one here is kept as a recovered copy.
+    /// can merge two data folders: their lineage decides.
     fn on_claim_lost(&mut self, (name, epoch): (&Name, Epoch), winner: NodeId, tables: Tables<'_>) {
         let own = status_of(tables.gossip, self.me, name).is_some_and(|it| it.epoch == epoch);
         let supports_hand_off =
@@ -346,23 +346,6 @@ impl Migration {
     ) {
         self.state_conflicts.on_snapshot(life, &state, tables, out);
         self.copies.on_snapshot(life, state, tables, out);
-    }
-
-    /// Stores a copy of a data folder, all of whose files are here now.
-    pub fn on_copy_fetched(&mut self, name: &Name, snapshot: Snapshot, out: &mut Outbox) {
-        // The published record of this node shows if the snapshot is stored.
-        let _kept = self.copies.store(name, snapshot, out);
-    }
-
-    /// Refuses a copy of a data folder from `from`, as this node has no room for the files.
-    pub fn on_copy_refused(&mut self, now: Now, from: NodeId, name: Name, out: &mut Outbox) {
-        self.copies.refuse(now, (from, name), out);
-    }
-
-    /// Returns `true` if another live node has the last copy of every data folder that was used here.
-    #[must_use]
-    pub fn are_folders_backed_up(&self, tables: Tables<'_>) -> bool {
-        self.copies.are_folders_backed_up(tables)
     }
 
     /// Assigns the records of this step to write `ticket`.

@@ -17,7 +17,7 @@ use crate::{
     migration::transfer::{OutgoingTransfer, send, transfer},
     outbox::{Effect, HandOffStep, InternalEvent, Outbox},
     records::{ForwardingRecord, NodeRecord, NodeRecordKey, RecordVersion},
-    supervision::{Tables, desired_state, moves_by_hand_off, status_of},
+    supervision::{Tables, data_record, desired_state, moves_by_hand_off, status_of},
 };
 
 /// Reason of a hand-off.
@@ -148,6 +148,18 @@ impl OutgoingHandOffs {
         let free = !self.all.contains_key(name) && to != self.me;
         if !supports_hand_off || !runs || !free || !tables.membership.is_present(to) {
             return false;
+        }
+        if let Some(reason) = snapshot_failure(self.me, name, tables) {
+            // An evacuation repeats the attempt, and reports the reason with its progress.
+            if cause != HandOffCause::Evacuated {
+                out.fact(EventKind::HandOverFailed {
+                    name: name.clone(),
+                    to,
+                    reason: reason.clone(),
+                });
+            }
+            self.ended.push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
+            return true;
         }
         let (state, limit) = if wanted.spec.data.is_some() {
             (HandedState::Folder, Self::FOLDER_TIMEOUT)
@@ -429,10 +441,7 @@ impl OutgoingHandOffs {
     /// Completes a hand-off; `said` is the version of the target's records that contains the agent.
     fn done(&mut self, now: Now, name: &Name, said: Option<RecordVersion>, out: &mut Outbox) {
         let Some(outgoing) = self.all.remove(name) else { return };
-        let OutgoingHandOff { to, epoch, cause, state, is_over: over, .. } = outgoing;
-        if state == HandedState::Folder {
-            out.effect(Effect::DropFolder { name: name.clone(), epoch });
-        }
+        let OutgoingHandOff { to, epoch, cause, is_over: over, .. } = outgoing;
         if let Some(said) = said {
             self.publish_target(now, (name, to), said, out);
         }
@@ -462,6 +471,12 @@ impl OutgoingHandOffs {
         out.fact(fact);
         self.ended.push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
     }
+}
+
+/// Returns the reason why the data of an agent cannot leave `node`, if its snapshots fail there.
+pub(super) fn snapshot_failure(node: NodeId, name: &Name, tables: Tables<'_>) -> Option<String> {
+    let failure = data_record(tables.gossip, node, name)?.failure.as_ref()?;
+    Some(format!("snapshots of its data fail: {failure}"))
 }
 
 fn request_status(

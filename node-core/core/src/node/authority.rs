@@ -12,6 +12,7 @@ use covey_types::{
 
 use crate::{
     crdt::{CrdtCommand, CrdtScope},
+    data::DataService,
     membership::required_role,
     message::Refusal,
     migration::Migration,
@@ -39,6 +40,8 @@ impl Command {
             | Self::ResumeAgent { .. }
             | Self::MoveAgent { .. }
             | Self::RemoveAgent { .. }
+            | Self::AcceptDataLoss { .. }
+            | Self::DiscardSnapshot { .. }
             | Self::Cordon { .. }
             | Self::Drain { .. }
             | Self::Alert { .. }
@@ -159,6 +162,12 @@ impl Node {
             }
             Command::RemoveAgent { name } => {
                 self.run_supervision(actor, name, Supervision::remove_agent)?;
+            }
+            Command::AcceptDataLoss { name } => {
+                self.data.accept_loss(actor, name, tables!(self), &mut self.out)?;
+            }
+            Command::DiscardSnapshot { name, id } => {
+                DataService::discard(actor, name, id, tables!(self), &mut self.out)?;
             }
             Command::MoveAgent { name, to } => {
                 self.run_supervision(actor, (name, to), Supervision::move_agent)?;

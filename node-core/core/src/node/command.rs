@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
-    agent::{AgentSpec, ProgramPolicy},
+    agent::{AgentSpec, ProgramPolicy, SnapshotId},
     alert::{AlertRule, Subject},
     certificate::Role,
     event::{AppEvent, EventClass, EventKind},
@@ -37,6 +37,10 @@ pub enum Command {
     MoveAgent { name: Name, to: Option<NodeId> },
     /// Stops an agent and deletes its specification.
     RemoveAgent { name: Name },
+    /// Lets an agent that waits for its absent node continue from the newest reachable snapshot.
+    AcceptDataLoss { name: Name },
+    /// Deletes one side of a conflict, or the data of a removed agent, on all members.
+    DiscardSnapshot { name: Name, id: SnapshotId },
     /// Claims names for this node.
     Register { names: Vec<(Name, Metadata)> },
     /// Releases names of this node.

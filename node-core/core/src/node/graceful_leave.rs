@@ -1,5 +1,5 @@
 //! Graceful leave: waits until every member knows the new nodes of the agents, and until another member
-//! has the last copies of their data folders.
+//! has the last snapshots of their data folders.
 //!
 //! Gossip may lose the last records of a leaving node, and after its restart no node holds them any
 //! more. A member that missed them would consider the agents lost, and start them from copies older
@@ -86,7 +86,7 @@ impl Node {
         if self.graceful_leave.is_none() {
             return;
         }
-        let is_backed_up = self.migration.are_folders_backed_up(self.tables());
+        let is_backed_up = self.data.is_handed_over(&self.supervision, self.tables());
         let heard =
             |it: &mut GracefulLeave| it.pending.is_empty() && is_backed_up || it.until <= now.at;
         if let Some(GracefulLeave { ticket, .. }) = self.graceful_leave.take_if(heard) {

@@ -8,8 +8,8 @@ use covey_state::{
     settings::Values,
 };
 use covey_types::{
-    agent::{AgentExit, AgentState},
-    event::{EventKind, EventRecord},
+    agent::{AgentExit, AgentState, DataReport},
+    event::EventRecord,
     ids::{Epoch, Name, NodeId, Ticket},
     lease::LockKey,
     node_summary::{DiskState, LanAddress, MachineLoad},
@@ -21,7 +21,7 @@ use crate::{
     monitor::AlertNotice,
     node::Command,
     outbox::DialFailure,
-    records::{Breach, Snapshot},
+    records::Breach,
     supervision::PaidPlacements,
 };
 
@@ -113,13 +113,8 @@ pub enum Input {
     ///
     /// [`Handoff::checkpoint_ms`]: covey_types::agent::Handoff::checkpoint_ms
     AgentSnapshot { name: Name, epoch: Epoch, state: AgentState },
-    /// All files of a data folder's copy are here, as requested by
-    /// [`Effect::FetchCopy`](crate::Effect::FetchCopy).
-    CopyFetched { name: Name, snapshot: Snapshot },
-    /// This node cannot store the files of a copy from `from`.
-    CopyRefused { from: NodeId, name: Name },
-    /// Event about an agent, which the host recorded.
-    AgentEvent(EventKind),
+    /// The data of an agent on this node changed, or was checked.
+    Data { name: Name, report: DataReport },
     /// An agent instance ended, on request or not; reported once per start.
     AgentExited { name: Name, epoch: Epoch, exit: AgentExit },
     /// Update of the lease of an exclusive agent or of this node's names; repeated at every

@@ -16,7 +16,7 @@ use crate::{
     crdt::CrdtScope,
     gossip::GossipState,
     node::Node,
-    outbox::{CommandOutcome, Effect, ExportedState, StoreRecord},
+    outbox::{CommandOutcome, Effect, ExportedState, InternalEvent, StoreRecord},
     records::{SharedKey, SharedValue},
 };
 
@@ -129,6 +129,10 @@ impl Node {
         match (there, wanted) {
             (Some(SharedValue::Spec(there)), Some(_)) if there == spec => return,
             (Some(_), Some(_)) => {
+                // The instances here would otherwise compete with those of the cluster's agent.
+                for instance in spec.instances() {
+                    self.out.internal_event(InternalEvent::AgentReleased(instance));
+                }
                 let name = name.clone();
                 self.imported.remove(&name);
                 self.out.fact(EventKind::AgentConflicted { name });

@@ -18,6 +18,7 @@ use ed25519_dalek::SigningKey;
 
 use crate::{
     crdt::CrdtState,
+    data::DataService,
     event_store::EventStore,
     gossip::GossipState,
     membership::{Membership, Roster},
@@ -84,6 +85,7 @@ pub struct Node {
     pub(super) pairing: Pairing,
     pub(super) registry: Registry,
     pub(super) supervision: Supervision,
+    pub(super) data: DataService,
     pub(super) migration: Migration,
     pub(super) crdt: CrdtState,
     pub(super) monitor: AlertMonitor,
@@ -200,13 +202,7 @@ impl Node {
             Input::AgentSnapshot { name, epoch, state } => {
                 self.on_snapshot((&name, epoch), state);
             }
-            Input::CopyFetched { name, snapshot } => {
-                self.migration.on_copy_fetched(&name, snapshot, &mut self.out);
-            }
-            Input::CopyRefused { from, name } => {
-                self.migration.on_copy_refused(now, from, name, &mut self.out);
-            }
-            Input::AgentEvent(fact) => self.out.fact(fact),
+            Input::Data { name, report } => self.data.on_report(now, &name, report, &mut self.out),
             Input::AgentExited { name, epoch, exit } => {
                 let reason = exit.reason.clone();
                 let report = HostReport::Exited(exit);
@@ -275,6 +271,7 @@ impl Node {
         self.process_events(now);
         let tables = tables!(self);
         self.supervision.on_timeout(now, tables, &mut self.out);
+        self.data.on_timeout(now);
         let sight = migration_context!(self);
         self.migration.on_timeout(now, sight, &mut self.out);
         self.finish_leave_if_synced(now);
@@ -302,6 +299,7 @@ impl Node {
         ];
         let graceful_leave = self.graceful_leave.as_ref().map(GracefulLeave::until);
         let due = due.into_iter().chain(self.registry.next_timeout()).chain(graceful_leave);
+        let due = due.chain(self.data.next_timeout());
         let due = due.chain(self.omitted_timeout()).chain(self.departure.map(|(_, at)| at));
         due.chain(self.events.next_timeout()).chain(self.pairing.next_timeout()).min()
     }

@@ -4,14 +4,18 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use covey_state::{cluster_state::Voters, economics::hosting::PayingAgents};
 use covey_types::{
-    agent::{AgentPhase, AgentSpec, DataCopy, Intent, Program, Runtime, SpecFile},
+    agent::{
+        AgentPhase, AgentSpec, DataSetId, DataStart, Intent, Program, Runtime, SnapshotFiles,
+        SpecFile,
+    },
     certificate::{Certificate, Role},
     event::EventRecord,
-    ids::{Epoch, Name, NodeId},
+    ids::{Name, NodeId},
     node_summary::{DiskState, NodeSummary},
 };
 
 use crate::{
+    data::{DataError, DataService, DataStatus},
     event_store::{EventLag, Retention},
     gossip::shared::SharedValues,
     membership::Peer,
@@ -25,11 +29,12 @@ use crate::{
         machine::tables,
     },
     pairing::PairingView,
-    records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue, StoredCopy},
+    records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     registry::{NamespaceView, Registry},
     supervision::{
-        DecisionInputs, DesiredState, FailoverTarget, HoldReason, NodeRating, Tables, TargetChoice,
-        desired_state, freeze_of, intent_of, placement::PlacementCandidate, spec_of, summary_of,
+        DecisionInputs, DesiredState, FailoverTarget, HoldReason, Lineage, NodeRating, Tables,
+        TargetChoice, desired_state, freeze_of, intent_of, placement::PlacementCandidate, spec_of,
+        summary_of,
     },
 };
 
@@ -353,20 +358,58 @@ impl Node {
         }
     }
 
+    /// Returns the newest snapshot that a node other than `holder` stores, or else the newest one.
     fn data_view(&self, name: &Name, holder: Option<NodeId>) -> Option<DataView> {
-        let StoredCopy { copy, nodes } = self.stored_copy(name)?;
-        let nodes = nodes.iter().copied().filter(|node| Some(*node) != holder).collect();
-        let DataCopy { content, taken, size, pause_us, .. } = *copy;
-        Some(DataView { content, nodes, taken, size, pause_us })
+        let lineage = Lineage::of(name, self.tables());
+        let head = lineage.head()?;
+        let others = lineage.present().filter(|(node, _)| Some(*node) != holder);
+        let copies = others.flat_map(|(_, record)| &record.tips);
+        let copies = copies.filter(|tip| head.version.descends_from(&tip.version));
+        let shown =
+            copies.min_by_key(|tip| head.version.changes_beyond(&tip.version)).unwrap_or(head);
+        let nodes = lineage.members_with(&shown.version).filter(|it| Some(*it) != holder).collect();
+        let SnapshotFiles { content, size, .. } = shown.files;
+        Some(DataView { content, nodes, taken: shown.taken, size, pause_us: shown.pause_us })
     }
 
-    /// Returns the newest copy of an agent's data folder that a second node has.
+    /// Returns the agents, also removed ones, of which a member reports data.
     #[must_use]
-    pub fn stored_copy(&self, name: &Name) -> Option<&StoredCopy> {
-        match self.gossip.shared().get(&SharedKey::Data(name.clone())) {
-            Some(SharedValue::Data(stored)) => Some(stored),
-            Some(_) | None => None,
-        }
+    pub fn data_names(&self) -> Vec<Name> {
+        self.data.names().cloned().collect()
+    }
+
+    /// Returns the state of an agent's data; `None` if no member reports any.
+    #[must_use]
+    pub fn data_status(&self, name: &Name) -> Option<DataStatus> {
+        self.data.status(name, self.tables())
+    }
+
+    /// Returns the agents with data that the loss of `node` would destroy.
+    #[must_use]
+    pub fn data_only_on(&self, node: NodeId) -> Vec<Name> {
+        self.data.only_on(node, self.tables())
+    }
+
+    /// Returns the present state of a stopped agent, of which files of a person become the child.
+    ///
+    /// # Errors
+    ///
+    /// See [`DataService::base`].
+    pub fn data_base(&self, name: &Name) -> Result<DataStart, DataError> {
+        DataService::base(name, self.tables())
+    }
+
+    /// Returns the newest snapshot of an agent on a present member, with its sources; `None` for an
+    /// agent without a data folder.
+    #[must_use]
+    pub fn newest_data(&self, name: &Name) -> Option<DataStart> {
+        Lineage::of(name, self.tables()).start()
+    }
+
+    /// Returns the revision of the catalog that the host reported last for an agent.
+    #[must_use]
+    pub fn catalog_revision(&self, name: &Name) -> u64 {
+        self.data.revision(name)
     }
 
     /// Returns `true` if a member may read the data folder of an agent: as an operator, or to run the agent.
@@ -375,19 +418,6 @@ impl Node {
         self.role_of(member) >= Some(Role::Operator)
             || desired_state(&self.gossip, agent)
                 .is_some_and(|wanted| may_have_state(&wanted, member, self.tables()))
-    }
-
-    /// Returns `true` if an agent continues without the data folder that its instance `epoch` used on this
-    /// node: a later one runs on a different node, or the agent needs no folder.
-    #[must_use]
-    pub fn has_left_folder(&self, name: &Name, epoch: Epoch) -> bool {
-        let has_folder =
-            desired_state(&self.gossip, name).is_some_and(|wanted| wanted.spec.data.is_some());
-        let runs_elsewhere = self.supervision.holder(name, self.tables()).is_some_and(|holder| {
-            let (node, status) = holder;
-            node != self.me && status.phase == AgentPhase::Running && status.epoch > epoch
-        });
-        self.is_settled() && (runs_elsewhere || !has_folder)
     }
 
     /// Returns the state of the agents behind the hosting orders `orders`, for the steward of
@@ -412,7 +442,14 @@ impl Node {
     pub fn preview_agent(&self, spec: AgentSpec, pin: Option<NodeId>) -> PlacementView {
         let before = intent_of(&self.gossip, &spec.name);
         let generation = before.map_or(0, |before| before.generation + 1);
-        let intent = Intent { run: true, generation, moves: 0, pin, owner: self.me };
+        let intent = Intent {
+            run: true,
+            generation,
+            moves: 0,
+            pin,
+            owner: self.me,
+            data_set: DataSetId::default(),
+        };
         let name = spec.instances().next().unwrap_or_else(|| spec.name.clone());
         self.placement_view(&DesiredState { name, spec: &Arc::new(spec), intent })
     }

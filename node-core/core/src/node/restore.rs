@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use covey_state::settings::Values;
 use covey_types::{
+    agent::Catalog,
     event::EventRecord,
     hlc::{Clock, Stamp},
     ids::{Incarnation, Name, NodeId},
@@ -46,6 +47,8 @@ pub struct StoredState {
     pub shared: Vec<(SharedKey, Stamp, SharedValue)>,
     /// Copies of agent states.
     pub snapshots: Vec<(Name, Snapshot)>,
+    /// Data of agents, as the host keeps it.
+    pub catalogs: Vec<(Name, Arc<Catalog>)>,
     /// Start of this node's writes to CRDT counters and variables in its cluster; `None` before the
     /// first write.
     pub writes_since: Option<(Wall, u32)>,

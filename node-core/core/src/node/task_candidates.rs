@@ -2,7 +2,7 @@
 
 use covey_state::balancer::{JobConstraints, NodeLoad, Queue, TaskCandidate};
 use covey_types::{
-    agent::{AgentSpec, Intent, Program, Runtime},
+    agent::{AgentSpec, DataSetId, Intent, Program, Runtime},
     certificate::Role,
     ids::{Name, NodeId},
 };
@@ -70,7 +70,14 @@ impl Node {
         let mut spec = AgentSpec::new(Name::of_node(owner), Runtime::Program(Program::default()));
         spec.placement.labels.clone_from(&job.labels);
         spec.placement.os = PROGRAM_SYSTEMS.map(str::to_owned).to_vec();
-        let intent = Intent { run: true, generation: 0, moves: 0, pin: None, owner };
+        let intent = Intent {
+            run: true,
+            generation: 0,
+            moves: 0,
+            pin: None,
+            owner,
+            data_set: DataSetId::default(),
+        };
         let able = nodes.iter().filter(|place| {
             job.permits(place.node) && exclusions(&spec, &intent, place).is_empty()
         });

@@ -312,6 +312,7 @@ impl Alone {
             seed: [3; 32],
             default_name: "amber-otter".to_owned(),
             stored: StoredState {
+                catalogs: Vec::new(),
                 incarnation: Incarnation(incarnation),
                 profile,
                 shared: shared

@@ -8,7 +8,7 @@ use std::{
 
 use covey_state::name_leases;
 use covey_types::{
-    agent::{AgentSpec, AgentState},
+    agent::{AgentSpec, AgentState, DataOperation},
     event::EventRecord,
     hlc::Stamp,
     ids::{Epoch, Name, NodeId, Ticket},
@@ -115,11 +115,8 @@ pub enum Effect {
         /// State of the losing instance.
         state: AgentState,
     },
-    /// Fetches the files of a data folder's copy from `from`; ends in `CopyFetched`, in `CopyRefused`,
-    /// or in nothing if files are missing: `from` repeats the copy.
-    FetchCopy { from: NodeId, name: Name, snapshot: Snapshot },
-    /// Deletes the data folder of an instance that was handed over with all files.
-    DropFolder { name: Name, epoch: Epoch },
+    /// Performs an operation on the data of an agent; ends in [`Input::Data`](crate::Input::Data).
+    Data { name: Name, operation: DataOperation },
     /// Stops an agent, and kills it after `grace`; ends in `AgentExited`.
     StopAgent {
         name: Name,

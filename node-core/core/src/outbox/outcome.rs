@@ -93,6 +93,9 @@ pub enum CommandError {
     /// Error of a change of a CRDT counter or variable.
     #[error(transparent)]
     Merged(#[from] coordination::CoordinationError),
+    /// Refused command about the data of an agent.
+    #[error(transparent)]
+    Data(#[from] super::DataError),
     /// Invalid event report.
     #[error(transparent)]
     Report(#[from] ReportError),

@@ -16,8 +16,9 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::records::{
-    Alert, AlertSilence, Breach, CounterEntry, Freeze, MemberViews, MigrationStatus, RebalancePlan,
-    SealedSecret, SnapshotVersion, StoredCopy, VariableEntry, WrappedKey, WriterId,
+    Alert, AlertSilence, Breach, CounterEntry, DataRecord, Discarded, Freeze, MemberViews,
+    MigrationStatus, RebalancePlan, SealedSecret, SnapshotVersion, VariableEntry, WrappedKey,
+    WriterId,
 };
 
 /// Key of a node record.
@@ -45,6 +46,8 @@ pub enum NodeRecordKey {
     Breaches,
     /// Failure to run the program of an agent.
     StartFailure(Name),
+    /// Data of an agent on the node.
+    Data(Name),
     /// Key of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -94,6 +97,8 @@ pub enum NodeRecord {
     Breaches(Arc<Vec<Breach>>),
     /// Failure to run the program of an agent.
     StartFailure(Arc<StartFailure>),
+    /// Data of an agent on the node.
+    Data(Arc<DataRecord>),
     /// Record of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -176,8 +181,8 @@ pub enum SharedKey {
     Secret(SecretName),
     /// Key of a secret for one member.
     WrappedKey(SecretName, NodeId),
-    /// Newest copy of an agent's data folder.
-    Data(Name),
+    /// Snapshots of an agent's data that people discarded.
+    Discarded(Name),
     /// Freeze of placement.
     Freeze,
     /// LAN addresses of a node, by which it is woken.
@@ -246,8 +251,8 @@ pub enum SharedValue {
     Secret(Arc<SealedSecret>),
     /// Key of a secret for one member.
     WrappedKey(Arc<WrappedKey>),
-    /// Newest copy of an agent's data folder.
-    Data(Arc<StoredCopy>),
+    /// Snapshots of an agent's data that people discarded, oldest first.
+    Discarded(Arc<Vec<Discarded>>),
     /// Freeze of placement.
     Freeze(Arc<Freeze>),
     /// LAN addresses of a node.
@@ -283,6 +288,7 @@ impl NodeRecordKey {
             | Self::Kept(_)
             | Self::Moves
             | Self::Moved(_)
+            | Self::Data(_)
             | Self::StartFailure(_) => RecordKind::Agents,
             Self::Claim(_) | Self::Joined { .. } => RecordKind::Names,
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
-    agent::{AgentState, DataCopy},
+    agent::AgentState,
     event::PlanPhase,
     ids::{Epoch, Name, NodeId},
     time::Wall,
@@ -27,15 +27,6 @@ pub struct SnapshotVersion {
 pub struct Snapshot {
     pub kept: SnapshotVersion,
     pub state: AgentState,
-}
-
-/// Newest copy of an agent's data folder, kept on every disk: a node that starts alone thus knows that
-/// the agent has data elsewhere.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoredCopy {
-    pub copy: DataCopy,
-    /// Nodes with this copy or a later one: that of the agent, and the backup node once it has all files.
-    pub nodes: Vec<NodeId>,
 }
 
 /// Migration status of a node.

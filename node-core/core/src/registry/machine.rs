@@ -235,6 +235,7 @@ impl Registry {
             | NodeRecordKey::StartFailure(_)
             | NodeRecordKey::Moved(_)
             | NodeRecordKey::Kept(_)
+            | NodeRecordKey::Data(_)
             | NodeRecordKey::Moves => {}
             // Claims of backend `local` are not in the node's shard.
             NodeRecordKey::Claim(name)

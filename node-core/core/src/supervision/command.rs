@@ -5,7 +5,8 @@ use std::sync::Arc;
 use covey_state::cluster_state::Voters;
 use covey_types::{
     agent::{
-        AgentPhase, AgentSpec, Intent, PartitionClass, PlacementStrategy, RuntimeKind, SpecError,
+        AgentPhase, AgentSpec, DataSetId, Intent, PartitionClass, PlacementStrategy, RuntimeKind,
+        SpecError,
     },
     event::EventKind,
     ids::{Name, NodeId},
@@ -71,7 +72,11 @@ impl Supervision {
         }
         choose_numbers(&mut spec, before.as_ref().map(|before| &*before.spec), gossip)?;
         let generation = before.as_ref().map_or(0, |before| before.intent.generation + 1);
-        let intent = Intent { run: true, generation, moves: 0, pin, owner: actor };
+        let mut data_set = before.as_ref().map(|before| before.intent.data_set).unwrap_or_default();
+        if spec.data.is_some() && data_set == DataSetId::default() {
+            data_set = DataSetId(1 + out.random_below(u64::MAX));
+        }
+        let intent = Intent { run: true, generation, moves: 0, pin, owner: actor, data_set };
         self.check_pin((&spec, &name), &intent, tables)?;
         if let Some(path) = cycle(&spec, &self.relations, gossip) {
             return Err(SpecError::Cycle { path }.into());
@@ -224,7 +229,6 @@ impl Supervision {
         out.fact_by(actor, EventKind::AgentRemoved { name: name.clone() });
         delete_replica_intents(&asked.own_intents, out);
         remove_assignments(&asked.spec, tables.gossip, out);
-        delete(asked.spec.instances().map(SharedKey::Data), tables.gossip, out);
         for key in [SharedKey::Spec(name.clone()), SharedKey::Intent(name)] {
             out.write_shared(key, SharedValue::Deleted);
         }

@@ -14,7 +14,6 @@ use crate::{
         DesiredState, TargetChoice,
         decision_inputs::DecisionInputs,
         gate::HostedDecision,
-        holders::is_active,
         hosted_agent::{HostedAgent, MigrationStage},
         intent_of,
         placement::{self, MemberReachability, PlacementCandidate},
@@ -135,7 +134,7 @@ impl DecisionInputs<'_> {
     /// Returns `false` if a remote instance takes precedence: a parked instance yields to a running
     /// one. Conflicts between running instances are resolved by their claims.
     fn has_precedence(&self, hosted: &HostedAgent) -> bool {
-        is_active(hosted.status.phase)
+        hosted.status.phase.is_active()
             || hosted.migration == MigrationStage::Arriving
             || self.holder(&hosted.spec.name).is_none_or(|(node, _)| node == self.me)
     }

@@ -9,16 +9,9 @@ use covey_types::{
 use crate::{
     records::{PeerState, SharedKey, SharedValue},
     supervision::{
-        DesiredState, Tables,
-        agent_leases::AgentLeases,
-        desired_state,
-        holders::{ReportingNodes, is_active},
-        majority::PartitionTracker,
-        paid_placements::PaidPlacements,
-        placement::PlacementCandidate,
-        relations::Relations,
-        steward::PendingAssignments,
-        stored_agent,
+        DesiredState, Tables, agent_leases::AgentLeases, desired_state, holders::ReportingNodes,
+        majority::PartitionTracker, paid_placements::PaidPlacements, placement::PlacementCandidate,
+        relations::Relations, steward::PendingAssignments, stored_agent,
     },
 };
 
@@ -73,7 +66,7 @@ impl<'a> DecisionInputs<'a> {
             || self
                 .holders
                 .all(name, gossip)
-                .any(|(node, status)| is_active(status.phase) && unheard(node))
+                .any(|(node, status)| status.phase.is_active() && unheard(node))
     }
 
     /// Returns the names of the instances behind `name`: the name itself, or its replicas.

@@ -122,7 +122,6 @@ impl DecisionInputs<'_> {
 
     /// Returns a reason as a sentence.
     #[must_use]
-    #[expect(clippy::too_many_lines, reason = "one arm for each reason")]
     pub fn sentence(&self, hold: &HoldReason) -> String {
         let title = |node: &NodeId| {
             self.candidate(*node).map_or_else(|| node.short(), PlacementCandidate::title)
@@ -153,15 +152,6 @@ impl DecisionInputs<'_> {
             ),
             HoldReason::NoRouter(node) => format!(
                 "{} may still run it: this node does not reach its router either; waits for the network",
-                title(node)
-            ),
-            HoldReason::TakeoverWait { node, left } => format!(
-                "{} has its newest data; starts from the last copy in {} s unless it returns",
-                title(node),
-                left.as_secs() + 1
-            ),
-            HoldReason::UnseenLoss(node) => format!(
-                "{} may have newer data; restart the agent to start from the last copy",
                 title(node)
             ),
             HoldReason::NoQuorum(voters) => format!(
@@ -195,12 +185,11 @@ impl DecisionInputs<'_> {
             HoldReason::BackingOff => "restarting after a delay".to_owned(),
             HoldReason::Retrying => "keeps crashing: starts again about twice a minute".to_owned(),
             HoldReason::Failed => "keeps crashing: restart it manually".to_owned(),
-            HoldReason::DataAway(nodes) => {
-                let titles: Vec<String> = nodes.iter().map(title).collect();
-                format!(
-                    "its data is on {}; remove a lost computer from the cluster to start without it",
-                    titles.join(" and ")
-                )
+            HoldReason::DataAway(node) => {
+                format!("waits for {}, which may have its newest data", title(node))
+            }
+            HoldReason::LastSnapshot(node) => {
+                format!("waits for the last snapshot of its data on {}", title(node))
             }
         }
     }

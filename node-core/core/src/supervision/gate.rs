@@ -8,12 +8,9 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
-use crate::{
-    records::{SharedKey, SharedValue},
-    supervision::{
-        DesiredState, HostedAgent, Loss, Tables, decision_inputs::DecisionInputs,
-        majority::PartitionSide, stored_agent,
-    },
+use crate::supervision::{
+    DataGate, DesiredState, HostedAgent, Lineage, decision_inputs::DecisionInputs,
+    majority::PartitionSide, stored_agent,
 };
 
 /// Reason why an agent does not run although it should.
@@ -39,10 +36,6 @@ pub enum HoldReason {
     MayReturn { node: NodeId, left: Duration },
     /// An absent member may still run the agent, and this node does not reach its router either.
     NoRouter(NodeId),
-    /// The absent member with the agent's data has this long to return.
-    TakeoverWait { node: NodeId, left: Duration },
-    /// The absent member with the agent's data may have continued to run it.
-    UnseenLoss(NodeId),
     /// Too few voters are reachable to rule out a second instance.
     NoQuorum(Voters),
     /// The Raft group denied the lease, because a different node, if known, may still run the
@@ -72,8 +65,10 @@ pub enum HoldReason {
     Failed,
     /// The agent exceeded its restart limit, and starts again at a long interval.
     Retrying,
-    /// All nodes with the agent's data folder are away.
-    DataAway(Vec<NodeId>),
+    /// This absent node may have later data of the agent than any present one.
+    DataAway(NodeId),
+    /// This node has not reported the last snapshot of the agent's data yet.
+    LastSnapshot(NodeId),
 }
 
 /// Decision about a hosted agent.
@@ -100,20 +95,16 @@ impl DecisionInputs<'_> {
                 holds.extend(self.margin(wanted.spec).map(HoldReason::Margin));
             }
         }
-        if wanted.spec.class == PartitionClass::Witnessed && self.holder(&wanted.name).is_none() {
-            let has_data = wanted.spec.data.is_some();
-            holds.extend(if has_data {
-                self.data_takeover(wanted)
-            } else {
-                self.unseen_loss(wanted)
-            });
+        if self.holder(&wanted.name).is_none() {
+            if wanted.spec.data.is_some() {
+                holds.extend(self.missing_data(wanted));
+            } else if wanted.spec.class == PartitionClass::Witnessed {
+                holds.extend(self.unseen_loss(wanted));
+            }
         }
         let voters = self.agent_leases.voters();
         if wanted.spec.class == PartitionClass::Exclusive && !voters.has_quorum() {
             holds.push(HoldReason::NoQuorum(voters));
-        }
-        if wanted.spec.data.is_some() {
-            holds.extend(self.missing_data(&wanted.name).map(HoldReason::DataAway));
         }
         for dependency in &wanted.spec.depends_on {
             holds.extend(self.missing_dependency(&dependency.on, HoldReason::Dependency));
@@ -128,37 +119,20 @@ impl DecisionInputs<'_> {
         holds
     }
 
-    /// Returns the wait of an agent with data for its absent node: a takeover costs the writes after
-    /// the last copy.
-    fn data_takeover(&self, wanted: &DesiredState<'_>) -> Option<HoldReason> {
-        const TAKEOVER_WAIT: Duration = Duration::from_secs(30);
-        let Some(node) = self.absent_holder(wanted) else { return self.unheard_member(wanted) };
-        match self.loss(node)? {
-            Loss::Announced => None,
-            Loss::Seen { silent_for } => {
-                let left = TAKEOVER_WAIT.saturating_sub(silent_for);
-                (!left.is_zero()).then_some(HoldReason::TakeoverWait { node, left })
-            }
-            Loss::Unseen => Some(HoldReason::UnseenLoss(node)),
-        }
-    }
-
     /// Returns `true` if this node lacks the lease of an exclusive agent.
     pub(super) fn lacks_lease(&self, wanted: &DesiredState<'_>) -> bool {
         let granted = self.agent_leases.token(&wanted.name, self.tables.now.at).is_some();
         wanted.spec.class == PartitionClass::Exclusive && !granted
     }
 
-    /// Returns the members with the newest copy of an agent's data folder if all of them are away: the
-    /// agent would begin with an empty folder.
-    fn missing_data(&self, name: &Name) -> Option<Vec<NodeId>> {
-        let Tables { gossip, roster, membership, .. } = self.tables;
-        let value = gossip.shared().get(&SharedKey::Data(name.clone()))?;
-        let SharedValue::Data(stored) = value else { return None };
-        let mut nodes = stored.nodes.clone();
-        nodes.retain(|node| roster.role(*node).is_some());
-        let is_away = |node: &NodeId| !membership.is_present(*node);
-        (!nodes.is_empty() && nodes.iter().all(is_away)).then_some(nodes)
+    /// Returns the wait of an agent for its data. After the start of this node, the members first get
+    /// time to report a later holder.
+    fn missing_data(&self, wanted: &DesiredState<'_>) -> Option<HoldReason> {
+        match Lineage::of(&wanted.name, self.tables).gate() {
+            DataGate::Awaits(node) => Some(HoldReason::DataAway(node)),
+            DataGate::Closing(node) => Some(HoldReason::LastSnapshot(node)),
+            DataGate::Open | DataGate::Only(_) => self.unheard_member(wanted),
+        }
     }
 
     fn missing_dependency(
@@ -186,6 +160,10 @@ impl DecisionInputs<'_> {
             return HostedDecision::Stop;
         }
         if self.lacks_lease(wanted) || self.is_unpaid(wanted) {
+            return HostedDecision::Stop;
+        }
+        let uses_folder = hosted.spec.data.is_some() && hosted.status.phase == AgentPhase::Running;
+        if uses_folder && Lineage::of(&wanted.name, self.tables).is_displaced(self.me) {
             return HostedDecision::Stop;
         }
         let lost = |on: &Name| self.running(on).next().is_none();

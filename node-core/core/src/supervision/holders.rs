@@ -131,14 +131,6 @@ pub fn status_of<'a>(
     if let NodeRecord::Agent(status) = value { Some(status) } else { None }
 }
 
-/// Returns `true` if the host executes an instance in this phase.
-pub(super) fn is_active(phase: AgentPhase) -> bool {
-    matches!(
-        phase,
-        AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating | AgentPhase::Stopping
-    )
-}
-
 /// Ranks nodes that report the same agent: a moving agent counts at its source until it runs at its
 /// target.
 fn rank(phase: AgentPhase) -> u8 {

@@ -17,7 +17,7 @@ use covey_types::{
 };
 
 use crate::supervision::{
-    DesiredState, HoldReason,
+    DataGate, DesiredState, HoldReason, Lineage,
     decision_inputs::DecisionInputs,
     placement::{self, Exclusion, MemberReachability, PlacementCandidate, score},
     start_failure::{exclusions_of, start_failure},
@@ -258,6 +258,14 @@ impl DecisionInputs<'_> {
     /// steward.
     #[must_use]
     pub fn choose(&self, wanted: &DesiredState<'_>, steward: bool) -> TargetChoice {
+        let is_unplaced = wanted.spec.data.is_some() && self.holder(&wanted.name).is_none();
+        let lineage = is_unplaced.then(|| Lineage::of(&wanted.name, self.tables));
+        if let Some(DataGate::Only(node)) = lineage.as_ref().map(Lineage::gate) {
+            // A drain or a choice of another node does not separate the agent from its data.
+            let can_run = start_failure(self.tables.gossip, wanted, node).is_none();
+            let waits = TargetChoice::Nowhere(HoldReason::LastSnapshot(node));
+            return if can_run { TargetChoice::Node(node) } else { waits };
+        }
         if let Some(target) = self.frozen_target(wanted) {
             return target;
         }
@@ -285,6 +293,10 @@ impl DecisionInputs<'_> {
         }
         let request = (&**wanted.spec, &wanted.intent);
         let gossip = self.tables.gossip;
+        let home = lineage.and_then(|lineage| self.candidate(lineage.home()?));
+        if let Some(home) = home.filter(|home| exclusions_of(gossip, wanted, home).is_empty()) {
+            return TargetChoice::Node(home.node);
+        }
         let untried =
             |place: &&PlacementCandidate<'_>| start_failure(gossip, wanted, place.node).is_none();
         placement::highest(&wanted.name, request, self.candidates.iter().filter(untried))

@@ -261,5 +261,12 @@ fn spec(name: &str) -> AgentSpec {
 }
 
 fn intent() -> Intent {
-    Intent { run: true, generation: 0, moves: 0, pin: None, owner: NodeId([1; 32]) }
+    Intent {
+        run: true,
+        generation: 0,
+        moves: 0,
+        pin: None,
+        owner: NodeId([1; 32]),
+        data_set: covey_types::agent::DataSetId::default(),
+    }
 }

@@ -1,28 +1,32 @@
-//! Data folder of an instance: ready before the program starts, copied while the program runs, and once
-//! more at its end.
+//! Data folder of an instance: ready before the program starts, snapshotted while the program runs, and
+//! once more at its end.
 
 use std::{
+    io,
     sync::{
-        Arc, OnceLock,
+        OnceLock,
         atomic::{AtomicBool, Ordering},
     },
     time::{Duration, Instant},
 };
 
 use covey_types::{
-    ContentId, Wall,
-    agent::{AgentSpec, AgentState, DataCopy, DataFolder, ExitReason, LogStream},
+    Name,
+    agent::{
+        AgentSpec, AgentState, DataFolder, DataOutcome, DataStart, ExitReason, LogStream,
+        SnapshotCause,
+    },
 };
 use parking_lot::Mutex;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::{
-    sync::{mpsc, watch},
-    task, time,
+    sync::{Notify, mpsc},
+    time,
 };
 
 use super::{
     container::InstanceContainer,
-    folders::DataFolders,
+    folders::{DataFolders, Occasion},
     programs::ProgramParts,
     tree::{self, StoppedProcesses},
 };
@@ -32,25 +36,24 @@ use crate::{
     handoff::HandOffState,
     instance::{Instance, TerminateOrder},
     log::InstanceLog,
+    node_api::FetchError,
 };
-
-/// Maximum interval between failed copies: a folder that does not fit into the content store is read
-/// each time.
-const MAX_PAUSE: Duration = Duration::from_mins(10);
 
 /// Data folder of an instance.
 #[derive(Debug)]
 pub(crate) struct InstanceFolder {
     folder: DataFolder,
     stop_grace: Duration,
-    /// `true` once the program may start.
-    is_ready: watch::Sender<bool>,
+    /// Notified once the folder is open.
+    opened: Notify,
     /// Program that uses the folder; `None` before its start and after its end.
     user: Mutex<Option<FolderUser>>,
-    /// Files that were reported last. Locked until a copy is reported, so that the copies are in order.
-    reported: tokio::sync::Mutex<Option<ContentId>>,
+    /// `true` once the program has ended. Locked during a snapshot, so that the snapshots are in order.
+    has_ended: tokio::sync::Mutex<bool>,
     /// `true` if the program ends because the agent moves to a different node.
     is_moving: AtomicBool,
+    /// `true` once a client has reached the program through its node.
+    has_served: AtomicBool,
     log: OnceLock<InstanceLog>,
 }
 
@@ -68,21 +71,27 @@ impl InstanceFolder {
         Some(Self {
             folder: spec.data.clone()?,
             stop_grace: spec.stop_grace(),
-            is_ready: watch::Sender::new(false),
+            opened: Notify::new(),
             user: Mutex::default(),
-            reported: tokio::sync::Mutex::default(),
+            has_ended: tokio::sync::Mutex::default(),
             is_moving: AtomicBool::new(false),
+            has_served: AtomicBool::new(false),
             log: OnceLock::new(),
         })
     }
 
-    /// Ends the program for a move to a different node; its last copy is the state that moves.
+    /// Ends the program for a move to a different node; its last snapshot is the state that moves.
     pub(crate) fn hand_over(&self, instance: &Instance) {
         self.is_moving.store(true, Ordering::Release);
         instance.stop(self.stop_grace);
     }
 
-    /// Runs a program once its folder is ready, and reports a last copy at its end.
+    /// Records that a client has reached the program.
+    pub(crate) fn mark_served(&self) {
+        self.has_served.store(true, Ordering::Release);
+    }
+
+    /// Runs a program once its folder is ready, and takes a last snapshot at its end.
     pub(crate) async fn live(
         &self,
         host: &HostInner,
@@ -90,111 +99,144 @@ impl InstanceFolder {
         orders: &mut mpsc::Receiver<TerminateOrder>,
         started: impl FnMut() + Send,
     ) -> (ExitReason, bool) {
+        let name = &part.instance.name;
         self.log.get_or_init(|| part.log.clone());
-        tokio::select! {
-            () = self.ready() => {}
+        let start = tokio::select! {
+            start = receive(host, part.instance) => start,
             order = orders.recv() => return (ended_by(order), false),
+        };
+        let opened = match start {
+            Ok(start) => self.open(host, name, start).await,
+            Err(error) => Err(error),
+        };
+        match opened {
+            Ok(outcome) => host.report_data(name, outcome).await,
+            Err(error) => {
+                host.report_data(name, DataOutcome::Done).await;
+                let is_local = !matches!(error, FetchError::Unavailable(_));
+                let error = format!("its data folder cannot be restored: {error}");
+                let reason = if is_local {
+                    ExitReason::CannotRun { error }
+                } else {
+                    ExitReason::NotStarted { error }
+                };
+                return (reason, false);
+            }
         }
+        self.opened.notify_one();
         let ended = Box::pin(host.programs.live(part, orders, started)).await;
-        // A node that stops has handed its agents over, or they continue from an earlier copy.
+        // The folder of a node that stops at once stays open, and is snapshotted at the next start.
         if !host.is_closed() {
-            self.report_last_copy(host, part).await;
+            self.close(host, part.instance, &ended.0).await;
         }
         ended
     }
 
-    async fn ready(&self) {
-        let mut is_ready = self.is_ready.subscribe();
-        // Cannot fail: the sender lives as long as `self`.
-        let _ready = is_ready.wait_for(|ready| *ready).await;
-    }
-
-    async fn report_last_copy(&self, host: &HostInner, part: ProgramParts<'_>) {
-        let instance = part.instance;
-        let (name, epoch) = (instance.name.clone(), instance.epoch);
-        let _turn = self.reported.lock().await;
-        let _guard = host.programs.folders.guard();
-        let copied = async {
-            let taken = host.programs.folders.now();
-            let content = self.copy(host, instance).await?;
-            describe(host, instance, content, (taken, None)).await
-        };
-        let state = copied.await.map(|copy| AgentState::from(&copy));
-        if let Err(error) = &state {
-            self.log_failure(error);
-        }
-        if self.is_moving.load(Ordering::Acquire) {
-            let (name, result) = (name.clone(), state.clone());
-            host.emit(HostEvent::Suspended { name, epoch, result }).await;
-        }
-        if let Ok(state) = state {
-            host.emit(HostEvent::Snapshot { name, epoch, state }).await;
-        }
-    }
-
-    /// Copies the folder of the running program, and reports the copy; returns `false` after an error.
-    async fn report_copy(&self, host: &HostInner, instance: &Instance) -> bool {
-        let mut reported = self.reported.lock().await;
-        if self.user().is_none() {
-            return true;
-        }
-        let (name, epoch) = (instance.name.clone(), instance.epoch);
-        match self.copy_running(host, instance, *reported).await {
-            Ok(copy) => {
-                *reported = Some(copy.content);
-                let state = AgentState::from(&copy);
-                host.emit(HostEvent::Snapshot { name, epoch, state }).await;
-            }
-            // The last copy follows.
-            Err(_) if self.user().is_none() => {}
-            Err(error) => {
-                self.log_failure(&error);
-                return false;
-            }
-        }
-        true
-    }
-
-    fn log_failure(&self, error: &str) {
-        if let Some(log) = self.log.get() {
-            log.write(LogStream::Host, format!("its data folder was not copied: {error}"));
-        }
-    }
-
-    /// Copies all changed files while the program runs, and the rest while it stands still: the copy is
-    /// that of one instant, as after a power failure.
-    async fn copy_running(
+    /// Makes the folder ready. Parts of the snapshot that the disk has damaged are fetched again, once.
+    async fn open(
         &self,
         host: &HostInner,
-        instance: &Instance,
-        last: Option<ContentId>,
-    ) -> Result<DataCopy, String> {
-        let _guard = host.programs.folders.guard();
-        let taken = host.programs.folders.now();
-        let content = self.copy(host, instance).await?;
-        if Some(content) == last {
-            return describe(host, instance, content, (taken, Some(Duration::ZERO))).await;
+        name: &Name,
+        start: DataStart,
+    ) -> Result<DataOutcome, FetchError> {
+        let open = || {
+            let (name, start, exclude) = (name.clone(), start.clone(), self.folder.exclude.clone());
+            host.on_disk(move |folders| folders.open(&name, &start, &exclude))
+        };
+        let mut opened = open().await;
+        if let (Err(error), Some(snapshot)) = (&opened, &start.snapshot)
+            && error.kind() == io::ErrorKind::InvalidData
+        {
+            host.store_snapshot(name, snapshot, &start.sources).await?;
+            opened = open().await;
         }
-        let begun = Instant::now();
-        let others = self.pause().await?;
-        let taken = host.programs.folders.now();
-        let content = self.copy(host, instance).await;
-        drop(others);
-        self.resume().await;
-        let pause = begun.elapsed();
-        describe(host, instance, content?, (taken, Some(pause))).await
+        opened.map_err(|error| FetchError::Store(error.to_string()))
     }
 
-    async fn copy(&self, host: &HostInner, instance: &Instance) -> Result<ContentId, String> {
-        let (name, folder) = (instance.name.clone(), self.folder.clone());
-        on_disk(host, move |folders| folders.copy(&name, &folder)).await
+    async fn close(&self, host: &HostInner, instance: &Instance, reason: &ExitReason) {
+        let mut has_ended = self.has_ended.lock().await;
+        *has_ended = true;
+        let is_killed = matches!(reason, ExitReason::StopTimeout { .. });
+        let cause = if is_killed { SnapshotCause::Killed } else { SnapshotCause::Stopped };
+        let (name, occasion) = (instance.name.clone(), self.occasion(cause, None));
+        let closed = host.on_disk(move |folders| folders.close(&name, occasion)).await;
+        self.report(host, &instance.name, &closed).await;
+        if self.is_moving.load(Ordering::Acquire) {
+            let (name, epoch) = (instance.name.clone(), instance.epoch);
+            let successor = host.programs.folders.catalog(&name).successor_start();
+            let result = closed
+                .and_then(|()| successor.ok_or_else(|| io::Error::other("the folder is gone")))
+                .map(|start| AgentState::from(&start))
+                .map_err(|error| format!("its last snapshot failed: {error}"));
+            host.emit(HostEvent::Suspended { name, epoch, result }).await;
+        }
     }
 
-    /// Lets the program stand still. Returns its processes outside of its group.
-    async fn pause(&self) -> Result<StoppedProcesses, String> {
+    /// Snapshots the folder of the running program, and reports the result.
+    async fn check(&self, host: &HostInner, name: &Name) {
+        let has_ended = self.has_ended.lock().await;
+        if *has_ended {
+            return;
+        }
+        match self.snapshot(host, name).await {
+            Ok(false) => {}
+            // The last snapshot follows.
+            Err(_) if self.user().is_none() => {}
+            checked => {
+                if checked.is_err() {
+                    let name = name.clone();
+                    let mark = move |folders: &DataFolders| {
+                        folders.mark_behind(&name);
+                        Ok(())
+                    };
+                    let _runtime_gone = host.on_disk(mark).await;
+                }
+                self.report(host, name, &checked.map(drop)).await;
+            }
+        }
+    }
+
+    async fn report(&self, host: &HostInner, name: &Name, result: &io::Result<()>) {
+        let Err(error) = result else { return host.report_data(name, DataOutcome::Verified).await };
+        if let Some(log) = self.log.get() {
+            log.write(LogStream::Host, format!("no snapshot of its data folder: {error}"));
+        }
+        host.report_data(name, DataOutcome::SnapshotFailed(error.to_string())).await;
+    }
+
+    /// Stores all changed files while the program runs, and the rest while it stands still: the snapshot
+    /// is that of one instant, as after a power failure. Returns `false` if the folder has changed while
+    /// no program can be paused.
+    async fn snapshot(&self, host: &HostInner, name: &Name) -> io::Result<bool> {
+        let scan = || {
+            let name = name.clone();
+            host.on_disk(move |folders| folders.scan(&name))
+        };
+        let _guard = host.programs.folders.guard();
+        let (mut files, mut pause) = (scan().await?, Duration::ZERO);
+        if !host.programs.folders.catalog(name).is_unchanged(&files) {
+            let begun = Instant::now();
+            let Some(others) = self.pause().await? else { return Ok(false) };
+            let scanned = scan().await;
+            drop(others);
+            self.resume().await;
+            (files, pause) = (scanned?, begun.elapsed());
+        }
+        let (name, occasion) = (name.clone(), self.occasion(SnapshotCause::Running, Some(pause)));
+        host.on_disk(move |folders| folders.record(&name, files, occasion)).await.map(|()| true)
+    }
+
+    fn occasion(&self, cause: SnapshotCause, pause: Option<Duration>) -> Occasion {
+        Occasion { cause, pause, has_served: self.has_served.load(Ordering::Acquire) }
+    }
+
+    /// Lets the program stand still. Returns its processes outside of its group; `None` if no program
+    /// runs.
+    async fn pause(&self) -> io::Result<Option<StoppedProcesses>> {
         match self.user() {
             Some(FolderUser::Container(container)) => {
-                container.pause().await.map(|()| StoppedProcesses::default())
+                container.pause().await.map_err(io::Error::other)?;
+                Ok(Some(StoppedProcesses::default()))
             }
             Some(FolderUser::Program(group)) => {
                 self.signal(Signal::STOP);
@@ -202,9 +244,9 @@ impl InstanceFolder {
                 if others.is_err() {
                     self.signal(Signal::CONT);
                 }
-                others.map_err(|error| error.to_string())
+                others.map(Some).map_err(io::Error::other)
             }
-            None => Err("the program has ended".to_owned()),
+            None => Ok(None),
         }
     }
 
@@ -237,91 +279,70 @@ impl Instance {
     }
 }
 
-/// Makes the folder of an instance ready, then reports copies until the instance ends.
-pub(crate) async fn follow_folder(
-    host: &HostInner,
-    instance: &Arc<Instance>,
-    (folder, handoff): (&InstanceFolder, &HandOffState),
-) {
-    let (name, epoch) = (instance.name.clone(), instance.epoch);
+/// Waits for the data with which an instance begins, and stores its files.
+async fn receive(host: &HostInner, instance: &Instance) -> Result<DataStart, FetchError> {
+    let (name, epoch) = (&instance.name, instance.epoch);
+    let no_state = || FetchError::Unavailable("the node has stated no data".to_owned());
+    let handoff = instance.handoff.as_ref().ok_or_else(no_state)?;
     // A moving agent runs on its node until most of its files are here.
     tokio::select! {
-        _fetched = host.programs.agent_api.fetch_copy(name.clone(), None) => {}
+        biased;
         _state = handoff.given_state() => {}
+        fetched = prefetch(host, name) => fetched?,
     }
     host.emit(HostEvent::Warm { name: name.clone(), epoch }).await;
     let state = handoff.given_state().await;
-    if let Err(error) = prepare(host, instance, state.as_ref().and_then(DataCopy::of)).await {
-        let error = format!("its data folder cannot be restored: {error}");
-        return instance.kill(ExitReason::CannotRun { error });
-    }
-    folder.is_ready.send_replace(true);
-    handoff.ready().await;
-    if !handoff.open() {
-        return;
-    }
-    host.emit(HostEvent::Started { name, epoch }).await;
-    let interval = Duration::from_secs(folder.folder.copy_every_s);
-    let mut pause = interval;
-    loop {
-        let is_copied = folder.report_copy(host, instance).await;
-        pause = if is_copied { interval } else { (2 * pause).min(MAX_PAUSE).max(interval) };
-        time::sleep(pause).await;
-    }
-}
-
-/// Makes the folder of an instance ready. Parts of `copy` that the disk has damaged are fetched again, once.
-async fn prepare(
-    host: &HostInner,
-    instance: &Instance,
-    copy: Option<DataCopy>,
-) -> Result<(), String> {
-    let restored = restore(host, instance, copy).await;
-    if let Some(copy) = copy.filter(|_| restored.is_err())
-        && on_disk(host, move |folders| folders.lacks(&copy)).await?
+    let start = state.as_ref().and_then(DataStart::of).ok_or_else(no_state)?;
+    if let Some(snapshot) = &start.snapshot
+        && !host.programs.folders.has_folder_for(name, &start)
     {
-        return restore(host, instance, Some(copy)).await;
+        host.store_snapshot(name, snapshot, &start.sources).await?;
     }
-    restored
+    Ok(start)
 }
 
-/// Fetches the files of a copy unless the folder here is newer, and makes the folder ready.
-async fn restore(
-    host: &HostInner,
-    instance: &Instance,
-    copy: Option<DataCopy>,
-) -> Result<(), String> {
-    let (name, epoch) = (instance.name.clone(), instance.epoch);
-    if let Some(copy) = copy {
-        let agent = name.clone();
-        if on_disk(host, move |folders| Ok(folders.needs(&agent, &copy))).await? {
-            host.programs.agent_api.fetch_copy(name.clone(), Some(copy)).await?;
-        }
-    }
-    let events = on_disk(host, move |folders| folders.prepare((&name, epoch), copy)).await?;
-    for event in events {
-        host.emit(HostEvent::Recorded(event)).await;
+/// Stores and stages the newest snapshot. A node without room fails here, before the program stops on
+/// its present node.
+async fn prefetch(host: &HostInner, name: &Name) -> Result<(), FetchError> {
+    let Some(DataStart { snapshot: Some(snapshot), sources, .. }) =
+        host.programs.agent_api.newest_data(name.clone()).await
+    else {
+        return Ok(());
+    };
+    match host.store_snapshot(name, &snapshot, &sources).await {
+        Ok(()) => host.stage(name, snapshot.files).await,
+        // Later snapshots may have replaced this one meanwhile.
+        Err(FetchError::Unavailable(_)) => {}
+        Err(error) => return Err(error),
     }
     Ok(())
 }
 
-/// Keeps a copy in the content store in place of the last one, and describes it.
-async fn describe(
+/// Reports the start of an instance, and snapshots its folder until the instance ends.
+pub(crate) async fn follow_folder(
     host: &HostInner,
     instance: &Instance,
-    content: ContentId,
-    time: (Wall, Option<Duration>),
-) -> Result<DataCopy, String> {
-    let (name, epoch) = (instance.name.clone(), instance.epoch);
-    on_disk(host, move |folders| folders.keep((&name, epoch), content, time)).await
-}
-
-/// Runs an operation on the data folders on a blocking thread.
-async fn on_disk<T: Send + 'static>(
-    host: &HostInner,
-    operation: impl FnOnce(&DataFolders) -> std::io::Result<T> + Send + 'static,
-) -> Result<T, String> {
-    let folders = Arc::clone(&host.programs.folders);
-    let done = task::spawn_blocking(move || operation(&folders)).await;
-    done.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+    folder: &InstanceFolder,
+    handoff: &HandOffState,
+) {
+    let (name, started) = (&instance.name, Notify::new());
+    folder.opened.notified().await;
+    let report_start = async {
+        handoff.ready().await;
+        if handoff.open() {
+            host.emit(HostEvent::Started { name: name.clone(), epoch: instance.epoch }).await;
+            started.notify_one();
+        }
+    };
+    // A program that takes minutes to start may change its files meanwhile.
+    let take_snapshots = async {
+        let mut cost = Duration::ZERO;
+        loop {
+            let _elapsed = time::timeout(folder.folder.interval(cost), started.notified()).await;
+            let begun = Instant::now();
+            folder.check(host, name).await;
+            cost = begun.elapsed();
+        }
+    };
+    tokio::join!(report_start, take_snapshots);
 }

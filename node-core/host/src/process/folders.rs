@@ -1,327 +1,413 @@
-//! Data folders of agents on the disk of this node, and their copies in the content store.
+//! Data folders of agents on the disk of this node, their catalogs, and their snapshots in the content
+//! store.
 //!
-//! A folder stays when its instance ends, and the next instance here continues with it. It gives way to
-//! a copy that a later instance made on another node, and is then kept as a recovered copy for a while.
+//! The place of an agent has the folder, the catalog, and the staged files of a snapshot. A folder is
+//! replaced by renaming the staged files, which are disposable at any time.
 
 use std::{
     collections::BTreeMap,
-    fmt::Display,
     fs::{self, DirEntry, File},
-    io::{self, Write as _},
+    io,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
 };
 
-use covey_content::{ContentStore, EvictionGuard};
-use covey_os::folder::{create_private, remove};
-use covey_types::{
-    ContentId, Epoch, Name, NodeId, Wall,
-    agent::{DataCopy, DataFolder},
-    event::EventKind,
+use covey_content::{ContentError, ContentStore, EvictionGuard, StoredFolder};
+use covey_os::{
+    entropy,
+    folder::{create_private, remove},
+    volume,
 };
-use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
+use covey_types::{
+    ContentId, Name, NodeId, Wall,
+    agent::{
+        Capture, Catalog, DataOutcome, DataSnapshot, DataStart, Holder, SnapshotCause,
+        SnapshotFiles, Version,
+    },
+};
+use parking_lot::{Mutex, RwLock};
 
-/// Data folders of this node; all methods block.
+/// Data folders of this node; all methods block, except those that only read a catalog.
 #[derive(Debug)]
 pub(crate) struct DataFolders {
-    /// Parent folder, with one folder per agent.
+    /// Parent folder, with one place per agent.
     root: PathBuf,
     content: ContentStore,
     node: NodeId,
     wall: fn() -> Wall,
-    /// Last copies of the folders: the next one reads only changed files. Locked during an operation on the
-    /// folder: a restoration may outlast its instance.
-    last: Mutex<BTreeMap<Name, Arc<Mutex<Option<ContentId>>>>>,
+    places: Mutex<BTreeMap<Name, Arc<Place>>>,
 }
 
-/// Parts of a data folder for an operation.
-struct OpenFolder<'a> {
-    /// Folder of the agent, with the data folder and the record.
-    place: &'a Path,
-    record: &'a mut FolderRecord,
-    last: &'a mut Option<ContentId>,
+/// Data of one agent. The locks are taken in the order of the fields.
+#[derive(Debug, Default)]
+struct Place {
+    folder: Mutex<FolderUse>,
+    /// Held while the staged files change.
+    staging: Mutex<()>,
+    /// Held while the catalog is written.
+    writing: Mutex<()>,
+    /// Catalog as it is on the disk.
+    catalog: RwLock<Arc<Catalog>>,
 }
 
-/// File beside a data folder.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-struct FolderRecord {
-    /// Latest instance that used the folder.
-    epoch: Epoch,
-    recovered: Vec<RecoveredCopy>,
-    /// Copy from which the folder was restored.
-    base: Option<ContentId>,
-    /// Copy after the end of that instance: an agent that continues from it has lost no changes.
-    last: Option<ContentId>,
+#[derive(Debug, Default)]
+struct FolderUse {
+    /// `true` from the start of an instance to its last snapshot.
+    has_instance: bool,
+    /// Files of the last scan: the next one reads only changed files.
+    scanned: Option<ContentId>,
 }
 
-/// Copy of a folder without which the agent continues.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct RecoveredCopy {
-    /// Owner of the copy in the content store.
-    owner: String,
-    content: ContentId,
-    until: Wall,
+/// Circumstances of a snapshot.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Occasion {
+    pub(crate) cause: SnapshotCause,
+    pub(crate) pause: Option<Duration>,
+    pub(crate) has_served: bool,
 }
 
-/// Name of the data folder itself, in the folder of its agent.
+impl Occasion {
+    /// Returns the circumstances of a snapshot that no instance takes.
+    pub(crate) fn of(cause: SnapshotCause) -> Self {
+        Self { cause, pause: None, has_served: false }
+    }
+}
+
+/// Name of the data folder itself, in the place of its agent.
 const FILES: &str = "files";
-/// Name of a folder that is being restored.
-const RESTORED: &str = "restored";
+/// Name of the files that are ready to become the folder.
+const STAGED: &str = "staged";
 /// Name of a folder that is being deleted.
 const DISCARDED: &str = "discarded";
-const RECORD: &str = "record.json";
-/// Time for which a recovered copy is kept, equal to the retention of the event that announces it.
-const RECOVERED_TIME: Duration = Duration::from_hours(30 * 24);
+const CATALOG: &str = "catalog.json";
 
 impl DataFolders {
+    /// Reads the catalogs below `root`.
     pub(crate) fn new(
-        (node, wall): (NodeId, fn() -> Wall),
+        node: NodeId,
+        wall: fn() -> Wall,
         root: &Path,
         content: ContentStore,
     ) -> Self {
         // Programs work in other folders.
         let root = std::path::absolute(root).unwrap_or_else(|_| root.to_owned());
-        Self { root, content, node, wall, last: Mutex::default() }
+        let load = |entry: DirEntry| {
+            let name = Name::new(&entry.file_name().to_string_lossy().replace('+', "/")).ok()?;
+            let catalog = RwLock::new(Arc::new(read_catalog(&entry.path())?));
+            Some((name, Arc::new(Place { catalog, ..Place::default() })))
+        };
+        let places = fs::read_dir(&root).into_iter().flatten().flatten().filter_map(load).collect();
+        Self { root, content, node, wall, places: Mutex::new(places) }
     }
 
     /// Returns the path of an agent's data folder.
     pub(super) fn path(&self, name: &Name) -> PathBuf {
-        self.place(name).join(FILES)
+        self.place_path(name).join(FILES)
     }
 
-    fn place(&self, name: &Name) -> PathBuf {
-        self.root.join(name.as_str().replace('/', "+"))
+    /// Returns the catalog of an agent, which is empty if this node has nothing of it.
+    pub(crate) fn catalog(&self, name: &Name) -> Arc<Catalog> {
+        let place = self.places.lock().get(name).cloned();
+        place.map(|place| Arc::clone(&place.catalog.read())).unwrap_or_default()
     }
 
-    /// Returns `true` if a new instance needs the files of `copy`: the folder here is older or missing.
-    pub(super) fn needs(&self, name: &Name, copy: &DataCopy) -> bool {
-        !self.path(name).is_dir() || read_record(&self.place(name)).epoch < copy.epoch
+    /// Returns the catalogs of all agents.
+    pub(crate) fn catalogs(&self) -> Vec<(Name, Arc<Catalog>)> {
+        let places = self.places.lock();
+        places.iter().map(|(name, it)| (name.clone(), Arc::clone(&it.catalog.read()))).collect()
     }
 
-    /// Returns `true` if a part of `copy` is missing in the content store.
-    pub(super) fn lacks(&self, copy: &DataCopy) -> io::Result<bool> {
-        Ok(!self.content.missing(copy.content).map_err(failure)?.is_empty())
-    }
-
-    /// Makes the folder ready for a new instance: as it is, or from `copy` if that is newer. Returns events
-    /// about the change.
-    pub(super) fn prepare(
-        &self,
-        (name, epoch): (&Name, Epoch),
-        copy: Option<DataCopy>,
-    ) -> io::Result<Vec<EventKind>> {
-        self.change(name, |mut open| {
-            let files = open.place.join(FILES);
-            let is_old = |copy: &DataCopy| !files.is_dir() || open.record.epoch < copy.epoch;
-            let copy = copy.filter(is_old);
-            let mut events = Vec::new();
-            if let Some(copy) = copy {
-                let restored = open.place.join(RESTORED);
-                remove(&restored)?;
-                create_private(&restored)?;
-                self.content.update_folder(copy.content, &restored).map_err(failure)?;
-                if copy.base.is_some() && copy.base == open.record.last {
-                    discard(open.place)?;
-                } else {
-                    events.extend(self.recover(name, &mut open)?);
-                }
-                open.record.base = Some(copy.content);
-                fs::rename(&restored, &files)?;
-                if copy.pause_us.is_some() {
-                    let age_ms = self.now().0.saturating_sub(copy.taken.0);
-                    let (name, node) = (name.clone(), copy.node);
-                    events.push(EventKind::DataRestored { name, node, age_ms });
-                }
-            }
-            create_private(&files)?;
-            (open.record.epoch, open.record.last) = (epoch, None);
-            Ok(events)
-        })
-    }
-
-    /// Copies the folder into the content store; files that have not changed since the last copy are not
-    /// read again.
-    pub(super) fn copy(&self, name: &Name, folder: &DataFolder) -> io::Result<ContentId> {
-        self.change(name, |mut open| self.put(name, &mut open, &folder.exclude))
-    }
-
-    /// Describes a copy, and keeps it in place of the last one.
-    pub(super) fn keep(
-        &self,
-        (name, epoch): (&Name, Epoch),
-        content: ContentId,
-        (taken, pause): (Wall, Option<Duration>),
-    ) -> io::Result<DataCopy> {
-        self.content.keep(&DataCopy::owner(name), &[content]).map_err(failure)?;
-        let pause_us = pause.map(|pause| u64::try_from(pause.as_micros()).unwrap_or(u64::MAX));
-        let size = self.size(content)?;
-        let base = self.change(name, |open| {
-            open.record.last = Some(content).filter(|_| pause.is_none());
-            Ok(open.record.base)
-        })?;
-        Ok(DataCopy { content, node: self.node, epoch, taken, size, pause_us, base })
-    }
-
-    /// Returns `true` if `content` has all files that the instance `epoch` left in the folder of an agent.
-    pub(crate) fn is_last_copy(&self, (name, epoch): (&Name, Epoch), content: ContentId) -> bool {
-        let record = read_record(&self.place(name));
-        record.epoch == epoch && record.last == Some(content)
-    }
-
-    /// Protects the parts of copies that begin from now on, until the result is dropped.
-    pub(super) fn guard(&self) -> EvictionGuard {
+    /// Protects the objects that are stored from now on, until the result is dropped.
+    pub(crate) fn guard(&self) -> EvictionGuard {
         self.content.guard()
     }
 
-    /// Returns the current time, for a copy that begins.
-    pub(super) fn now(&self) -> Wall {
-        (self.wall)()
+    /// Returns `true` if an instance with this start continues with the folder as it is.
+    pub(crate) fn has_folder_for(&self, name: &Name, start: &DataStart) -> bool {
+        self.catalog(name).has_folder_for(start) && self.path(name).is_dir()
     }
 
-    /// Returns all agents with a data folder here, each with the latest instance that used the folder.
-    pub(crate) fn all(&self) -> Vec<(Name, Epoch)> {
-        let epoch = |name: &Name| {
-            let place = self.place(name);
-            place.join(FILES).is_dir().then(|| read_record(&place).epoch)
-        };
-        self.agents().filter_map(|name| epoch(&name).map(|epoch| (name, epoch))).collect()
-    }
-
-    /// Returns all agents with a data folder or a recovered copy here.
-    fn agents(&self) -> impl Iterator<Item = Name> {
-        fs::read_dir(&self.root).into_iter().flatten().flatten().filter_map(|entry| {
-            Name::new(&entry.file_name().to_string_lossy().replacen('+', "/", 1)).ok()
-        })
-    }
-
-    /// Releases recovered copies whose time is over, and forgets those that the full content store has
-    /// deleted. Returns an event for each of the latter.
-    pub(crate) fn forget_copies(&self) -> Vec<EventKind> {
-        let forget = |name: Name| {
-            self.change(&name, |open| {
-                let (now, owners) = (self.now(), self.content.owners().map_err(failure)?);
-                let mut events = Vec::new();
-                open.record.recovered.retain(|RecoveredCopy { owner, content, until }| {
-                    let is_kept = owners.contains_key(owner);
-                    if !is_kept {
-                        let (name, content) = (name.clone(), *content);
-                        events.push(EventKind::DataDeleted { name, content, for_room: true });
-                    }
-                    is_kept && (*until > now || self.content.release(owner).is_err())
-                });
-                Ok(events)
-            })
-        };
-        // After an error, the record is unchanged, and the next call repeats the search.
-        self.agents().filter_map(|name| forget(name).ok()).flatten().collect()
-    }
-
-    /// Deletes a recovered copy; returns the event about that, or `None` if there is no such copy.
-    pub(crate) fn delete_copy(
+    /// Makes the folder ready for an instance: as it is if it descends from `start`, and else with the
+    /// files of `start`, which are in the store. The former files are snapshotted first.
+    ///
+    /// # Errors
+    ///
+    /// The former files cannot be snapshotted, or the new ones cannot be written. No file is lost.
+    pub(crate) fn open(
         &self,
         name: &Name,
-        content: ContentId,
-    ) -> io::Result<Option<EventKind>> {
-        self.change(name, |open| {
-            let recovered = &mut open.record.recovered;
-            let Some(copy) = recovered.iter().find(|copy| copy.content == content).cloned() else {
-                return Ok(None);
-            };
-            self.content.release(&copy.owner).map_err(failure)?;
-            recovered.retain(|other| *other != copy);
-            Ok(Some(EventKind::DataDeleted { name: name.clone(), content, for_room: false }))
-        })
-    }
-
-    /// Deletes the folder of an agent that continues without it, if `epoch` is the last instance that used
-    /// the folder. Unless the agent took all files along, they are kept as a recovered copy; returns the
-    /// event about that.
-    pub(crate) fn retire(
-        &self,
-        (name, epoch): (&Name, Epoch),
-        is_handed_over: bool,
-    ) -> io::Result<Option<EventKind>> {
-        self.change(name, |mut open| {
-            if open.record.epoch != epoch {
-                return Ok(None);
+        start: &DataStart,
+        exclude: &[String],
+    ) -> io::Result<DataOutcome> {
+        let (place, path) = (self.place(name), self.place_path(name));
+        let mut folder = place.folder.lock();
+        let has_files = path.join(FILES).is_dir();
+        let before = self.update(name, |catalog| match (&catalog.folder, has_files) {
+            (Some(_), false) => catalog.folder = None,
+            (None, true) => catalog.adopt_folder(self.node, start.set),
+            (Some(_), true) | (None, false) => {}
+        })?;
+        let open = |catalog: &mut Catalog| {
+            catalog.open(self.node, start);
+            catalog.exclude = exclude.to_vec();
+        };
+        let mut outcome = DataOutcome::Verified;
+        if before.has_folder_for(start) {
+            let opened = self.update(name, open);
+            if before.folder.as_ref().is_some_and(|folder| folder.is_open()) {
+                // The disk may be full; the catalog on it already states that the folder is open.
+                outcome = DataOutcome::Done;
+            } else {
+                opened?;
             }
-            let event = if is_handed_over { None } else { self.recover(name, &mut open)? };
-            discard(open.place)?;
-            Ok(event)
-        })
+        } else {
+            if has_files {
+                self.snapshot(name, &mut folder, Occasion::of(SnapshotCause::Stopped))?;
+            }
+            let _staging = place.staging.lock();
+            let content = start.snapshot.as_ref().map(|snapshot| snapshot.files.content);
+            self.write_staged(name, content)?;
+            // After a crash between the renames, the catalog names a folder that is missing.
+            rename_away(&path, FILES)?;
+            self.update(name, open)?;
+            fs::rename(path.join(STAGED), path.join(FILES))?;
+            File::open(&path)?.sync_all()?;
+            folder.scanned = content;
+            remove(&path.join(DISCARDED))?;
+        }
+        folder.has_instance = true;
+        Ok(outcome)
     }
 
-    /// Moves the files of a folder into a recovered copy, unless there are none.
-    fn recover(&self, name: &Name, open: &mut OpenFolder<'_>) -> io::Result<Option<EventKind>> {
-        let files = open.place.join(FILES);
-        if !files.is_dir() || fs::read_dir(&files)?.next().is_none() {
-            return discard(open.place).map(|()| None);
+    /// Stores the files of the folder, without recording a snapshot.
+    pub(crate) fn scan(&self, name: &Name) -> io::Result<SnapshotFiles> {
+        self.scan_folder(name, &mut self.place(name).folder.lock())
+    }
+
+    /// Records files that [`scan`](Self::scan) returned as a snapshot, unless they have not changed.
+    pub(crate) fn record(
+        &self,
+        name: &Name,
+        files: SnapshotFiles,
+        occasion: Occasion,
+    ) -> io::Result<()> {
+        let capture = self.capture(files, occasion)?;
+        self.update(name, |catalog| catalog.capture(&capture)).map(drop)
+    }
+
+    /// Records that the folder may have changes that are in no snapshot, if the disk has room for that.
+    pub(crate) fn mark_behind(&self, name: &Name) {
+        let mark =
+            |catalog: &mut Catalog| catalog.folder.iter_mut().for_each(|it| it.is_behind = true);
+        if let Err(error) = self.update(name, mark) {
+            tracing::debug!(agent = %name, %error, "catalog does not record a failed snapshot");
+        }
+    }
+
+    /// Takes the last snapshot of an instance.
+    pub(crate) fn close(&self, name: &Name, occasion: Occasion) -> io::Result<()> {
+        let place = self.place(name);
+        let mut folder = place.folder.lock();
+        folder.has_instance = false;
+        self.snapshot(name, &mut folder, occasion)
+    }
+
+    /// Takes the last snapshot of the folder that `holder` left open; returns `false` if a later
+    /// instance has opened the folder since.
+    pub(crate) fn close_abandoned(&self, name: &Name, holder: &Holder) -> io::Result<bool> {
+        let place = self.place(name);
+        let mut folder = place.folder.lock();
+        let is_same = self.catalog(name).folder.as_ref().is_some_and(|it| it.holder == *holder);
+        if folder.has_instance || !is_same {
+            return Ok(false);
+        }
+        self.snapshot(name, &mut folder, Occasion::of(SnapshotCause::Crashed)).map(|()| true)
+    }
+
+    /// Turns a closed folder into the staged files, provided that it still equals `version`.
+    pub(crate) fn retire(&self, name: &Name, version: &Version) -> io::Result<()> {
+        let (place, path) = (self.place(name), self.place_path(name));
+        let mut folder = place.folder.lock();
+        let is_spare = || {
+            let catalog = self.catalog(name);
+            catalog.folder.as_ref().is_some_and(|it| !it.is_open() && it.version == *version)
+        };
+        if folder.has_instance || !is_spare() {
+            return Ok(());
+        }
+        self.snapshot(name, &mut folder, Occasion::of(SnapshotCause::Stopped))?;
+        if is_spare() {
+            let _staging = place.staging.lock();
+            remove(&path.join(STAGED))?;
+            fs::rename(path.join(FILES), path.join(STAGED))?;
+            File::open(&path)?.sync_all()?;
+            self.update(name, |catalog| catalog.folder = None)?;
+        }
+        Ok(())
+    }
+
+    /// Adds a snapshot of another node, all of whose files are in the store.
+    pub(crate) fn add(&self, name: &Name, snapshot: DataSnapshot) -> io::Result<()> {
+        self.update(name, |catalog| catalog.add(snapshot)).map(drop)
+    }
+
+    /// Records stored files of a person as the child of `start`.
+    pub(crate) fn put(
+        &self,
+        name: &Name,
+        start: &DataStart,
+        content: ContentId,
+        cause: SnapshotCause,
+    ) -> io::Result<()> {
+        let (place, _guard) = (self.place(name), self.guard());
+        let folder = place.folder.lock();
+        if folder.has_instance {
+            return Err(io::Error::other(format!("{name} has started again")));
+        }
+        let files = files_of(self.content.put_as_data(name, content).map_err(io::Error::other)?);
+        let capture = self.capture(files, Occasion::of(cause))?;
+        self.update(name, |catalog| catalog.put(self.node, start, &capture)).map(drop)
+    }
+
+    /// Keeps the files of a snapshot ready, so that a start writes only later changes. Does nothing
+    /// while the folder is in use, or if the files would take the last tenth of the disk.
+    pub(crate) fn stage(&self, name: &Name, files: SnapshotFiles) -> io::Result<()> {
+        let (place, staged) = (self.place(name), self.place_path(name).join(STAGED));
+        let _staging = place.staging.lock();
+        if self.catalog(name).folder.as_ref().is_some_and(|folder| folder.is_open()) {
+            return Ok(());
+        }
+        let needed = if staged.is_dir() { 0 } else { files.size };
+        let has_room = |needed: u64| {
+            let room = volume::usable_room(&self.root);
+            room.is_none_or(|(free, total)| free.saturating_sub(needed) > total / 10)
+        };
+        let written =
+            if has_room(needed) { self.write_staged(name, Some(files.content)) } else { Ok(()) };
+        if written.is_err() || !has_room(0) {
+            remove(&staged)?;
+        }
+        written
+    }
+
+    /// Deletes the staged files.
+    pub(crate) fn unstage(&self, name: &Name) -> io::Result<()> {
+        let place = self.place(name);
+        let _staging = place.staging.lock();
+        remove(&self.place_path(name).join(STAGED))
+    }
+
+    /// Deletes the oldest history of the agent with the most snapshots, so that a snapshot of `size`
+    /// bytes may fit. Returns `false` if there is none, and if the quota is below `size`.
+    pub(crate) fn shed_history(&self, size: u64) -> io::Result<bool> {
+        let expendable = |(name, catalog): (Name, Arc<Catalog>)| {
+            Some((catalog.snapshots.len(), catalog.expendable()?.id(), name))
+        };
+        let most = self.catalogs().into_iter().filter_map(expendable).max();
+        let Some((_, id, name)) = most.filter(|_| size <= self.content.quota()) else {
+            return Ok(false);
+        };
+        tracing::info!(agent = %name, snapshot = %id, "history gives way to a newer snapshot");
+        self.update(&name, |catalog| catalog.forget(&[id])).map(|_| true)
+    }
+
+    /// Changes the catalog of an agent, durably. The store keeps the files of a snapshot from before the
+    /// catalog names it until after the catalog has dropped it.
+    pub(crate) fn update(
+        &self,
+        name: &Name,
+        change: impl FnOnce(&mut Catalog),
+    ) -> io::Result<Arc<Catalog>> {
+        let (place, path) = (self.place(name), self.place_path(name));
+        let _writing = place.writing.lock();
+        let before = Arc::clone(&place.catalog.read());
+        let mut catalog = Catalog::clone(&before);
+        change(&mut catalog);
+        if catalog == *before {
+            return Ok(before);
+        }
+        catalog.revision += 1;
+        let (owner, old, new) = (format!("data/{name}"), contents(&before), contents(&catalog));
+        let both: Vec<ContentId> =
+            old.iter().chain(new.iter().filter(|it| !old.contains(it))).copied().collect();
+        if both != old {
+            self.content.keep(&owner, &both).map_err(io::Error::other)?;
+        }
+        create_private(&path)?;
+        volume::replace(&path.join(CATALOG), &serde_json::to_vec(&catalog)?)?;
+        let catalog = Arc::new(catalog);
+        *place.catalog.write() = Arc::clone(&catalog);
+        if both.iter().any(|content| !new.contains(content))
+            && let Err(error) = self.content.keep(&owner, &new)
+        {
+            tracing::warn!(agent = %name, %error, "files of a deleted snapshot stay until the next one");
+        }
+        Ok(catalog)
+    }
+
+    /// Snapshots a folder that no program uses. A folder that is gone counts as none, not as empty.
+    fn snapshot(&self, name: &Name, folder: &mut FolderUse, occasion: Occasion) -> io::Result<()> {
+        if !self.path(name).try_exists()? {
+            return self.update(name, |catalog| catalog.folder = None).map(drop);
         }
         let _guard = self.guard();
-        let content = self.put(name, open, &[])?;
-        let owner = DataCopy::recovered_owner(name, open.record.epoch);
-        self.content.keep(&owner, &[content]).map_err(failure)?;
-        let kept_ms = u64::try_from(RECOVERED_TIME.as_millis()).unwrap_or(u64::MAX);
-        let until = Wall(self.now().0.saturating_add(kept_ms));
-        open.record.recovered.push(RecoveredCopy { owner, content, until });
-        write_record(open.place, open.record)?;
-        discard(open.place)?;
-        let size = self.size(content)?;
-        Ok(Some(EventKind::DataRecovered { name: name.clone(), content, size }))
+        let files = self.scan_folder(name, folder);
+        files.and_then(|it| self.record(name, it, occasion)).inspect_err(|_| self.mark_behind(name))
     }
 
-    /// Stores the files of a folder. While the store is full, the oldest recovered copies are deleted.
-    fn put(
-        &self,
-        name: &Name,
-        open: &mut OpenFolder<'_>,
-        exclude: &[String],
-    ) -> io::Result<ContentId> {
-        let (files, _guard) = (open.place.join(FILES), self.guard());
-        let release = || self.content.release_first(DataCopy::RECOVERED, size_of(&files));
+    fn scan_folder(&self, name: &Name, folder: &mut FolderUse) -> io::Result<SnapshotFiles> {
+        let (path, catalog) = (self.path(name), self.catalog(name));
+        let last = folder.scanned.or(catalog.folder_snapshot().map(|it| it.files.content));
         loop {
-            match self.content.put_data(name, &files, exclude, *open.last) {
-                Err(error) if error.is_full() && release().map_err(failure)? => {}
+            match self.content.put_data(name, &path, &catalog.exclude, last) {
+                Err(error) if error.is_full() && self.shed_history(size_of(&path))? => {}
                 stored => {
-                    let content = stored.map_err(failure)?.content;
-                    *open.last = Some(content);
-                    return Ok(content);
+                    let stored = stored.map_err(io::Error::other)?;
+                    folder.scanned = Some(stored.content);
+                    return Ok(files_of(stored));
                 }
             }
         }
     }
 
-    fn size(&self, content: ContentId) -> io::Result<u64> {
-        Ok(self.content.summary(content).map_err(failure)?.size)
+    /// Makes the staged files equal to `content`, or empty.
+    fn write_staged(&self, name: &Name, content: Option<ContentId>) -> io::Result<()> {
+        let staged = self.place_path(name).join(STAGED);
+        if content.is_none() {
+            remove(&staged)?;
+        }
+        create_private(&staged)?;
+        match content.map_or(Ok(()), |content| self.content.update_folder(content, &staged)) {
+            Err(error @ ContentError::Missing(_)) => {
+                Err(io::Error::new(io::ErrorKind::InvalidData, error))
+            }
+            written => written.map_err(io::Error::other),
+        }
     }
 
-    /// Runs one operation on the folder of an agent, and writes the changed record.
-    fn change<T>(
-        &self,
-        name: &Name,
-        operation: impl FnOnce(OpenFolder<'_>) -> io::Result<T>,
-    ) -> io::Result<T> {
-        let last = {
-            let mut folders = self.last.lock();
-            Arc::clone(folders.entry(name.clone()).or_default())
-        };
-        let mut last = last.lock();
-        let place = self.place(name);
-        create_private(&place)?;
-        let before = read_record(&place);
-        let mut record = before.clone();
-        let open = OpenFolder { place: &place, record: &mut record, last: &mut last };
-        let result = operation(open);
-        if record.recovered.is_empty() && !place.join(FILES).is_dir() {
-            remove(&place)?;
-        } else if record != before {
-            write_record(&place, &record)?;
-        }
-        result
+    fn capture(&self, files: SnapshotFiles, occasion: Occasion) -> io::Result<Capture> {
+        let Occasion { cause, pause, has_served } = occasion;
+        let writer = u64::from_le_bytes(entropy::bytes().map_err(io::Error::other)?);
+        Ok(Capture { files, taken: (self.wall)(), cause, pause, has_served, writer })
     }
+
+    fn place(&self, name: &Name) -> Arc<Place> {
+        Arc::clone(self.places.lock().entry(name.clone()).or_default())
+    }
+
+    fn place_path(&self, name: &Name) -> PathBuf {
+        self.root.join(name.as_str().replace('/', "+"))
+    }
+}
+
+fn contents(catalog: &Catalog) -> Vec<ContentId> {
+    catalog.snapshots.iter().map(|snapshot| snapshot.files.content).collect()
+}
+
+fn files_of(stored: StoredFolder) -> SnapshotFiles {
+    let StoredFolder { content, digest, size, files } = stored;
+    SnapshotFiles { content, digest, size, count: files }
 }
 
 /// Returns the size of all files in a folder, in bytes.
@@ -334,69 +420,23 @@ fn size_of(folder: &Path) -> u64 {
     fs::read_dir(folder).into_iter().flatten().flatten().map(size).sum()
 }
 
-/// Reads a record; a damaged one counts as that of an old folder, which any copy replaces.
-fn read_record(place: &Path) -> FolderRecord {
-    let text = fs::read(place.join(RECORD)).unwrap_or_default();
-    serde_json::from_slice(&text).unwrap_or_default()
+/// Reads the catalog in a place. Without one, a folder there has an unknown lineage, and the next
+/// instance adopts it.
+fn read_catalog(place: &Path) -> Option<Catalog> {
+    let text = fs::read(place.join(CATALOG)).ok()?;
+    let damaged = |error: &serde_json::Error| {
+        tracing::error!(path = %place.display(), %error, "catalog of a data folder is damaged");
+    };
+    let mut catalog: Catalog = serde_json::from_slice(&text).inspect_err(damaged).ok()?;
+    catalog.folder.take_if(|_| matches!(place.join(FILES).try_exists(), Ok(false)));
+    Some(catalog)
 }
 
-fn write_record(place: &Path, record: &FolderRecord) -> io::Result<()> {
-    let new = place.join("record.new");
-    let mut file = File::create(&new)?;
-    file.write_all(&serde_json::to_vec(record)?)?;
-    // An older copy would replace a folder whose record a power failure has emptied.
-    file.sync_all()?;
-    fs::rename(new, place.join(RECORD))
-}
-
-/// Deletes a data folder. What a crash leaves of it counts as no folder.
-fn discard(place: &Path) -> io::Result<()> {
-    let discarded = place.join(DISCARDED);
-    remove(&discarded)?;
-    match fs::rename(place.join(FILES), &discarded) {
+/// Moves a folder out of the way, durably, unless there is none.
+fn rename_away(place: &Path, folder: &str) -> io::Result<()> {
+    remove(&place.join(DISCARDED))?;
+    match fs::rename(place.join(folder), place.join(DISCARDED)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        renamed => renamed.and_then(|()| remove(&discarded)),
-    }
-}
-
-fn failure(error: impl Display) -> io::Error {
-    io::Error::other(error.to_string())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn oldest_recovered_copy_gives_way_to_a_new_copy() {
-        let disk = tempfile::tempdir().unwrap();
-        let content = ContentStore::open(disk.path().join("content"), 1 << 20).unwrap();
-        let wall: fn() -> Wall = || Wall(1);
-        let folders = DataFolders::new((NodeId([1; 32]), wall), disk.path(), content.clone());
-        // Of three folders, two fit into the store.
-        let [first, second, third] =
-            ["first", "second", "third"].map(|name| Name::new(name).unwrap());
-
-        let oldest = recover(&folders, (&first, Epoch(1)));
-        let copy = recover(&folders, (&second, Epoch(2)));
-        recover(&folders, (&third, Epoch(3)));
-
-        let deleted = |name, content, for_room| EventKind::DataDeleted { name, content, for_room };
-        assert_eq!(folders.forget_copies(), [deleted(first, oldest, true)]);
-        let event = folders.delete_copy(&second, copy).unwrap();
-        assert_eq!(event, Some(deleted(second.clone(), copy, false)));
-        assert_eq!(folders.delete_copy(&second, copy).unwrap(), None);
-        let owners: Vec<String> = content.owners().unwrap().into_keys().collect();
-        assert_eq!(owners, [DataCopy::recovered_owner(&third, Epoch(3))]);
-    }
-
-    /// Turns a folder with 400 kB into a recovered copy.
-    fn recover(folders: &DataFolders, (name, epoch): (&Name, Epoch)) -> ContentId {
-        drop(folders.prepare((name, epoch), None).unwrap());
-        let numbers = (0..50_000).flat_map(|number: u64| (epoch.0 << 32 | number).to_be_bytes());
-        fs::write(folders.path(name).join("file"), numbers.collect::<Vec<u8>>()).unwrap();
-        let event = folders.retire((name, epoch), false).unwrap();
-        let Some(EventKind::DataRecovered { content, .. }) = event else { panic!("{event:?}") };
-        content
+        renamed => renamed.and_then(|()| File::open(place)?.sync_all()),
     }
 }

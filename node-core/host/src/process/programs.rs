@@ -48,7 +48,7 @@ pub(crate) struct Programs {
     pub(super) work_dir: PathBuf,
     pub(super) node: NodeId,
     pub(super) guard: GuardProgram,
-    pub(super) agent_api: Arc<dyn NodeApi>,
+    pub(crate) agent_api: Arc<dyn NodeApi>,
     pub(crate) folders: Arc<DataFolders>,
     spawner: io::Result<Spawner>,
     groups: Arc<ProcessGroups>,
@@ -124,8 +124,7 @@ impl Programs {
         tokio::spawn(watch(Arc::downgrade(&groups)));
         let swept = Arc::new(OnceCell::new());
         tokio::spawn(container::sweep_at_start(Arc::clone(&swept), config.node));
-        let clock = (config.node, config.wall);
-        let folders = DataFolders::new(clock, &config.data_dir, config.content);
+        let folders = DataFolders::new(config.node, config.wall, &config.data_dir, config.content);
         Self {
             folders: Arc::new(folders),
             home: config.home,

@@ -75,6 +75,7 @@ impl From<CommandError> for ApiError {
             CommandError::TooManySecrets { max } => ErrorCode::TooManySecrets { max },
             CommandError::NoPlan => ErrorCode::NoActiveRebalance,
             CommandError::Frozen => ErrorCode::PlacementFrozen,
+            CommandError::Data(error) => ErrorCode::Unavailable { reason: error.to_string() },
             CommandError::NoAlert => ErrorCode::NoActiveAlert,
             CommandError::Report(ReportError::UnknownParent { parent }) => {
                 ErrorCode::UnknownParent { parent }

@@ -1,13 +1,13 @@
-//! Data folder of an agent, and its copies.
+//! Data folder of an agent, and the operations of a host on it.
+
+use std::{sync::Arc, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
-    ContentId,
-    agent::AgentState,
-    ids::{Epoch, Name, NodeId},
-    time::Wall,
+    agent::{AgentState, Catalog, DataSetId, DataSnapshot, Holder, SnapshotId, Version},
+    ids::NodeId,
 };
 
 /// Folder that an agent keeps: it stays on its node when the agent restarts, and is on the next node
@@ -15,11 +15,19 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields, default, rename_all = "snake_case")]
 pub struct DataFolder {
-    /// Interval of the copies to a second node, in seconds; after a crash the agent continues from the
-    /// latest copy.
+    /// Interval of the snapshots of a changing folder, in seconds; longer for a folder whose snapshot
+    /// takes more than a tenth of it.
     pub copy_every_s: u64,
     /// Patterns of files that are not copied, relative to the folder, such as `cache/**`.
     pub exclude: Vec<String>,
+    /// Time from the last message of the agent's node until another node takes over, in seconds.
+    pub takeover_after_s: u64,
+    /// Maximum age of the changes that a takeover may lose, in seconds; at least three intervals
+    /// count. Older changes on one computer alone are a problem.
+    pub max_loss_s: u64,
+    /// `true` if the agent continues from any snapshot, without a person, a minute after its node is
+    /// missed.
+    pub unattended: bool,
 }
 
 impl DataFolder {
@@ -29,63 +37,106 @@ impl DataFolder {
     pub const CONTAINER_PATH: &str = "/covey-data";
     /// Maximum number of patterns: each is compared with each file.
     pub(super) const MAX_PATTERNS: u64 = 64;
+
+    /// Returns the maximum age of the changes that a current snapshot lacks.
+    #[must_use]
+    pub fn max_loss(&self) -> Duration {
+        Duration::from_secs(self.max_loss_s.max(self.copy_every_s.saturating_mul(3)))
+    }
+
+    /// Returns the time until the next snapshot, after one that took `cost`. Snapshots take at most a
+    /// tenth of the time, as long as three of them fit into [`Self::max_loss`].
+    #[must_use]
+    pub fn interval(&self, cost: Duration) -> Duration {
+        let thrifty = cost.saturating_mul(9).min(self.max_loss() / 3);
+        thrifty.max(Duration::from_secs(self.copy_every_s))
+    }
 }
 
 impl Default for DataFolder {
     fn default() -> Self {
-        Self { copy_every_s: 60, exclude: Vec::new() }
+        Self {
+            copy_every_s: 5,
+            exclude: Vec::new(),
+            takeover_after_s: 30,
+            max_loss_s: 60,
+            unattended: false,
+        }
     }
 }
 
-/// Copy of a data folder: all files as of one instant. It is the state that the agent hands over.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DataCopy {
-    /// Files in the content store.
-    pub content: ContentId,
-    /// Node on which the folder was copied.
-    pub node: NodeId,
-    /// Instance that used the folder.
-    pub epoch: Epoch,
-    pub taken: Wall,
-    /// Size of all files, in bytes.
-    pub size: u64,
-    /// Time for which the program stood still, in microseconds; `None` if the program had ended, so
-    /// that no later change is missing.
-    pub pause_us: Option<u64>,
-    /// Files of the copy from which the folder was restored; `None` if it began empty.
-    #[serde(default)]
-    pub base: Option<ContentId>,
+/// Data with which an instance begins; the state of an agent with a data folder.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataStart {
+    pub set: DataSetId,
+    /// Snapshot to continue from; `None` if the data set has none yet.
+    pub snapshot: Option<DataSnapshot>,
+    /// Nodes that store the snapshot.
+    pub sources: Vec<NodeId>,
+    /// Holder that the instance succeeds.
+    pub predecessor: Option<Holder>,
 }
 
-impl DataCopy {
-    /// Beginning of the names under which the content store keeps recovered copies.
-    pub const RECOVERED: &str = "recovered/";
-
-    /// Returns the owner of an agent's newest copy in the content store.
-    #[must_use]
-    pub fn owner(agent: &Name) -> String {
-        format!("data/{agent}")
-    }
-
-    /// Returns the owner of a recovered copy in the content store. The names of earlier instances
-    /// precede those of later ones.
-    #[must_use]
-    pub fn recovered_owner(agent: &Name, epoch: Epoch) -> String {
-        format!("{}{:020}/{agent}", Self::RECOVERED, epoch.0)
-    }
-
-    /// Reads a copy from the state of an agent; `None` for any other state.
+impl DataStart {
+    /// Reads the state of an agent; `None` for the state of an agent without a data folder.
     #[must_use]
     pub fn of(state: &AgentState) -> Option<Self> {
         serde_json::from_slice(&state.0).ok()
     }
+
+    /// Returns the version to continue from.
+    #[must_use]
+    pub fn version(&self) -> Version {
+        self.snapshot.as_ref().map_or_else(|| Version::empty(self.set), |it| it.version.clone())
+    }
 }
 
-impl From<&DataCopy> for AgentState {
-    fn from(copy: &DataCopy) -> Self {
-        // Cannot fail: no part of a copy lacks a form in JSON.
-        serde_json::to_vec(copy).unwrap_or_default().into()
+impl From<&DataStart> for AgentState {
+    fn from(start: &DataStart) -> Self {
+        // Cannot fail: every part has a form in JSON.
+        serde_json::to_vec(start).unwrap_or_default().into()
     }
+}
+
+/// Operation of a host on the data of one agent; ends in a [`DataReport`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DataOperation {
+    /// Fetches and stores a snapshot. With `is_standby`, the host also keeps its files ready.
+    Fetch { snapshot: DataSnapshot, sources: Vec<NodeId>, is_standby: bool },
+    /// Records a later holder.
+    RecordHolder(Holder),
+    /// Takes the last snapshot of the folder that this holder left open.
+    Close(Holder),
+    /// Deletes the closed folder, provided that it still equals this version.
+    Retire(Version),
+    /// Deletes the files that were kept ready for a takeover.
+    EndStandby,
+    /// Deletes snapshots.
+    Forget(Vec<SnapshotId>),
+}
+
+/// State of the data of one agent on a host, after a change. All of it is on the disk.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DataReport {
+    pub catalog: Arc<Catalog>,
+    pub outcome: DataOutcome,
+}
+
+/// Occasion of a [`DataReport`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DataOutcome {
+    /// The folder equals its version: it was restored, snapshotted, or found unchanged.
+    Verified,
+    /// The folder may have changes that are in no snapshot, for this reason.
+    SnapshotFailed(String),
+    /// The snapshot of [`DataOperation::Fetch`] is stored.
+    Fetched,
+    /// No source delivered all of the snapshot.
+    Unavailable,
+    /// This node cannot store the snapshot, for this reason.
+    Refused(String),
+    /// Any other operation has ended.
+    Done,
 }
 
 #[cfg(test)]
@@ -93,18 +144,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn copy_is_read_from_its_state_and_from_no_other() {
-        let copy = DataCopy {
-            content: ContentId([7; 32]),
-            node: NodeId([1; 32]),
-            epoch: Epoch(9),
-            taken: Wall(5),
-            size: 1 << 40,
-            pause_us: Some(300),
-            base: Some(ContentId([8; 32])),
-        };
+    fn start_is_read_from_its_state_and_from_no_other() {
+        let set = DataSetId(u64::MAX);
+        let start = DataStart { set, snapshot: None, sources: Vec::new(), predecessor: None };
 
-        assert_eq!(DataCopy::of(&AgentState::from(&copy)), Some(copy));
-        assert_eq!(DataCopy::of(&AgentState::from(b"{\"count\": 3}".to_vec())), None);
+        assert_eq!(DataStart::of(&AgentState::from(&start)), Some(start));
+        assert_eq!(DataStart::of(&AgentState::from(b"{\"count\": 3}".to_vec())), None);
+    }
+
+    #[test]
+    fn costly_snapshots_are_rarer_but_stay_current() {
+        let interval = |cost| DataFolder::default().interval(Duration::from_millis(cost)).as_secs();
+
+        assert_eq!([10, 1_000, 60_000].map(interval), [5, 9, 20]);
     }
 }

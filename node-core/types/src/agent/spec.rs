@@ -443,6 +443,8 @@ impl AgentSpec {
         let patterns = data.exclude.len() as u64;
         for (field, value, min, max) in [
             ("data.copy_every_s", data.copy_every_s, 1, 86_400),
+            ("data.takeover_after_s", data.takeover_after_s, 0, 30 * 86_400),
+            ("data.max_loss_s", data.max_loss_s, 1, 30 * 86_400),
             ("data.exclude", patterns, 0, DataFolder::MAX_PATTERNS),
         ] {
             if !(min..=max).contains(&value) {

@@ -49,6 +49,14 @@ pub enum AgentPhase {
     Failed,
 }
 
+impl AgentPhase {
+    /// Returns `true` if the host executes an instance in this phase.
+    #[must_use]
+    pub fn is_active(self) -> bool {
+        matches!(self, Self::Starting | Self::Running | Self::Migrating | Self::Stopping)
+    }
+}
+
 /// Exit of an agent instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct AgentExit {

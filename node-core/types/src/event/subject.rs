@@ -40,8 +40,9 @@ impl EventKind {
             | Self::BreakerChanged { name, .. }
             | Self::AgentUnpaid { name, .. }
             | Self::DataRestored { name, .. }
-            | Self::DataRecovered { name, .. }
-            | Self::DataDeleted { name, .. }
+            | Self::DataConflicted { name, .. }
+            | Self::DataDiscarded { name, .. }
+            | Self::DataLossAccepted { name, .. }
             | Self::ClaimLost { name, .. }
             | Self::Reported(AppEvent { source: Some(name), .. }) => {
                 Some(Subject::Agent(name.clone()))

@@ -5,13 +5,13 @@ use std::time::Duration;
 use covey_core::Input;
 use covey_types::{
     Epoch, Name,
-    agent::{AgentSpec, AgentState, ExitReason},
+    agent::{AgentSpec, AgentState, DataStart, ExitReason},
 };
 
 use crate::{
     dice::micros,
     host::Begun,
-    world::{Start, World, shell::Happening},
+    world::{Start, World, data::DataStep, shell::Happening},
 };
 
 impl World {
@@ -23,6 +23,9 @@ impl World {
         let (at, name) = (self.now(), spec.name.clone());
         if let Some(process) = &mut self.machine_mut(machine).process {
             process.host.start(&name, epoch, spec.keeps_state());
+        }
+        if spec.data.is_some() {
+            self.begin_data_instance(machine, &name, epoch);
         }
         self.starts.push(Start { at, machine, name: name.clone(), epoch });
         let usual = self.dice.log_micros(1_000, 30_000);
@@ -55,6 +58,18 @@ impl World {
         (name, epoch): (Name, Epoch),
         state: Option<AgentState>,
     ) {
+        match state.as_ref().and_then(DataStart::of) {
+            Some(start) => self.schedule_data_step(machine, name, DataStep::Open(epoch, start)),
+            None => self.give_state(machine, (name, epoch), state),
+        }
+    }
+
+    pub(super) fn give_state(
+        &mut self,
+        machine: usize,
+        (name, epoch): (Name, Epoch),
+        state: Option<AgentState>,
+    ) {
         let life = self.machine(machine).life;
         let given = state.is_some();
         let Some(process) = &mut self.machine_mut(machine).process else { return };
@@ -71,6 +86,10 @@ impl World {
     }
 
     pub(super) fn suspend_agent(&mut self, machine: usize, name: Name, epoch: Epoch) {
+        if self.has_data(machine, &name, epoch) {
+            self.move_data(machine, &name);
+            return self.stop_agent(machine, (name, epoch), Duration::from_secs(1));
+        }
         let life = self.machine(machine).life;
         let Some(process) = &mut self.machine_mut(machine).process else { return };
         let Some(nth) = process.host.suspend(&name, epoch) else { return };
@@ -97,7 +116,10 @@ impl World {
         if !process.host.lives().any(|(other, at, _)| *other == name && at == epoch) {
             return;
         }
-        if let Some(state) = process.host.snapshot(&name, epoch) {
+        let state = process.host.snapshot(&name, epoch);
+        if self.has_data(machine, &name, epoch) {
+            self.check_data(machine, &name);
+        } else if let Some(state) = state {
             let name = name.clone();
             self.deliver(machine, life, Input::AgentSnapshot { name, epoch, state });
         }
@@ -116,7 +138,7 @@ impl World {
         let delay = self.dice.log_micros(500, slow.max(1_000));
         let Some(process) = &mut self.machine_mut(machine).process else { return };
         let (stops, last) = process.host.stop(&name, epoch);
-        if let Some(state) = last {
+        if let Some(state) = last.filter(|_| !self.has_data(machine, &name, epoch)) {
             let input = Input::AgentSnapshot { name: name.clone(), epoch, state };
             self.after(delay / 2, Happening::Deliver { machine, life, input });
         }
@@ -137,7 +159,9 @@ impl World {
             .process
             .as_mut()
             .filter(|process| reached && !process.frozen())?;
-        process.host.call(name, route.epoch)
+        let count = process.host.call(name, route.epoch)?;
+        self.write_data(holder, name, route.epoch);
+        Some(count)
     }
 
     /// Count of an agent with exactly one running instance.

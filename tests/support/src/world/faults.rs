@@ -57,7 +57,7 @@ impl World {
         let seed = self.dice.bytes();
         let pairing = self.setup.pairing.clone();
         let retention = self.setup.retention;
-        let usual = MachineFacts::default();
+        let (usual, catalogs) = (MachineFacts::default(), self.catalogs(index));
         let share = self.setup.shares.get(&index).copied();
         let (weight, max_agents) = share.unwrap_or((usual.weight, usual.max_agents));
         let machine = self.machine_mut(index);
@@ -75,6 +75,7 @@ impl World {
                     .map(|(key, (stamp, value))| (key.clone(), *stamp, value.clone()))
                     .collect(),
                 snapshots: disk.snapshots.clone().into_iter().collect(),
+                catalogs,
                 writes_since: disk.writes_since,
                 locals: disk.locals.clone().into_iter().collect(),
                 event_extents: disk.event_extents.clone(),

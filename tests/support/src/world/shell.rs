@@ -15,11 +15,10 @@ use covey_types::{
 };
 
 use crate::{
-    dice::micros,
     host::count_of,
     network::{ConnectionId, Frame},
     planted::Planted,
-    world::{Dial, World, faults::Relief, group::Turn},
+    world::{Dial, World, data::DataStep, faults::Relief, group::Turn},
 };
 
 /// Requested start of an agent.
@@ -60,6 +59,7 @@ pub(crate) enum Happening {
     Suspended { machine: usize, life: u64, name: Name, epoch: Epoch, nth: u64 },
     Checkpoint { machine: usize, life: u64, name: Name, epoch: Epoch },
     Ended { machine: usize, life: u64, name: Name, epoch: Epoch, reason: ExitReason },
+    Data { machine: usize, life: u64, name: Name, step: DataStep },
     Arrive { connection: ConnectionId, side: usize, frame: Frame },
     DialArrives(Dial),
     DialReturns { dial: Dial, result: Result<ConnectionId, DialFailure> },
@@ -103,9 +103,13 @@ impl World {
             Happening::Ended { machine, life, name, epoch, reason } => {
                 let host = self.process_mut(machine, life).map(|process| &mut process.host);
                 if host.is_some_and(|host| host.ended(&name, epoch)) {
+                    self.end_data_instance(machine, &name, epoch);
                     let exit = AgentExit { reason, tail: Vec::new(), handling: false };
                     self.deliver(machine, life, Input::AgentExited { name, epoch, exit });
                 }
+            }
+            Happening::Data { machine, life, name, step } => {
+                self.data_step(machine, life, name, step)
             }
             Happening::Arrive { connection, side, frame } => self.arrive(connection, side, frame),
             Happening::DialArrives(dial) => self.dial_arrives(dial),
@@ -307,16 +311,8 @@ impl World {
                 let (at, count) = (self.now(), count_of(&state));
                 self.merges.push(Merge { at, machine, name, epoch, count });
             }
-            Effect::DropFolder { .. } => {}
-            Effect::FetchCopy { from, name, snapshot } => {
-                let usual = self.dice.log_micros(1_000, 500_000);
-                let delay = self.slow_copies.map_or(usual, micros);
-                let input = if self.full.contains(&machine) {
-                    Input::CopyRefused { from, name }
-                } else {
-                    Input::CopyFetched { name, snapshot }
-                };
-                self.after(delay, Happening::Deliver { machine, life, input });
+            Effect::Data { name, operation } => {
+                self.schedule_data_step(machine, name, DataStep::Operate(operation));
             }
             Effect::StopAgent { name, epoch, grace } => {
                 self.stop_agent(machine, (name, epoch), grace);

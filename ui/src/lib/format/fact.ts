@@ -22,7 +22,7 @@ import {
   auctionOpened,
   creditsIssued,
 } from "./market";
-import { bytes, count } from "./number";
+import { count } from "./number";
 import { personAnswered, personAsked } from "./question";
 import { scheduleFailed, scheduleMissed } from "./schedule";
 import { sessionEnded, sessionStarted } from "./session";
@@ -519,24 +519,30 @@ const SPEECH = {
       { node },
     ],
   },
-  data_recovered: {
+  data_conflicted: {
     group: "placement",
-    tone: "idle",
-    say: ({ name, size }, origin) => [
+    tone: "warn",
+    say: ({ name }, origin) => [
       { node: origin },
-      " keeps the former data of ",
+      " keeps changes without which ",
       { agent: name },
-      ` for 30 days: ${bytes(size)}`,
+      " continued",
     ],
   },
-  data_deleted: {
+  data_discarded: {
     group: "placement",
     tone: "idle",
-    say: ({ name, for_room }, origin) => [
+    say: ({ name }, origin) => [{ node: origin }, " discarded a snapshot of ", { agent: name }],
+  },
+  data_loss_accepted: {
+    group: "placement",
+    tone: "warn",
+    say: ({ name, node }, origin) => [
       { node: origin },
-      " deleted former data of ",
+      " let ",
       { agent: name },
-      for_room ? " to make room" : "",
+      " continue without the data on ",
+      { node },
     ],
   },
   person_asked: { group: "sessions", tone: "active", say: personAsked },

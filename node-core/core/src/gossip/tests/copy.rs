@@ -144,6 +144,7 @@ impl Copy {
                 | NodeRecordKey::StartFailure(_)
                 | NodeRecordKey::Moved(_)
                 | NodeRecordKey::Kept(_)
+                | NodeRecordKey::Data(_)
                 | NodeRecordKey::Moves
                 | NodeRecordKey::Agent(_)
                 | NodeRecordKey::Joined { .. } => None,

@@ -8,7 +8,7 @@ use covey_types::{
     ids::{Epoch, Name, NodeId},
 };
 
-use super::{SnapshotCopies, SnapshotFetch, has_data_folder, snapshot_holders};
+use super::{SnapshotCopies, SnapshotFetch, snapshot_holders};
 use crate::{
     message::MigrationMessage,
     migration::transfer::{IncomingTransfer, send, transfer},
@@ -39,11 +39,9 @@ impl SnapshotCopies {
     ) {
         let now = tables.now;
         let generation = status_of(tables.gossip, self.me, name).map(|status| status.generation);
-        let is_folder = has_data_folder(name, tables);
-        let fits = |kept: &SnapshotVersion| is_folder || Some(kept.generation) == generation;
+        let fits = |kept: &SnapshotVersion| Some(kept.generation) == generation;
         let mut known = snapshot_holders(name, tables);
         known.retain(|(kept, node)| fits(kept) && *node != self.me);
-        let newest = known.iter().max().copied().filter(|_| is_folder);
         known.retain(|(_, node)| !failed.contains(node));
         let own = self.snapshots.get(name).filter(|own| fits(&own.kept));
         let present = known.iter().filter(|(_, node)| tables.membership.is_present(*node));
@@ -51,9 +49,9 @@ impl SnapshotCopies {
         if let Some(own) = own
             && best.is_none_or(|(kept, _)| kept <= own.kept)
         {
-            return restore((name, epoch), (self.me, own.state.clone()), tables, out);
+            return restore((name, epoch), (self.me, own.state.clone()), out);
         }
-        let Some((_, from)) = best.or(newest) else {
+        let Some((_, from)) = best else {
             let keeper = known.iter().max().map(|(_, keeper)| keeper).or(failed.first());
             if let Some(keeper) = keeper {
                 out.fact(EventKind::StateLost { name: name.clone(), keeper: *keeper });
@@ -61,13 +59,7 @@ impl SnapshotCopies {
             return out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: None });
         };
         let (id, state, last_message) = (transfer(out), IncomingTransfer::default(), now.at);
-        let (failed, timeouts) = if best.is_some() {
-            send(from, MigrationMessage::Fetch { id, name: name.clone() }, out);
-            (failed, timeouts)
-        } else {
-            // Without its folder, the agent would begin with an empty one: the node is asked again.
-            (BTreeSet::new(), 0)
-        };
+        send(from, MigrationMessage::Fetch { id, name: name.clone() }, out);
         let fetching = SnapshotFetch { epoch, from, id, state, last_message, failed, timeouts };
         self.fetching.insert(name.clone(), fetching);
     }
@@ -83,12 +75,8 @@ impl SnapshotCopies {
 pub(super) fn restore(
     (name, epoch): (&Name, Epoch),
     (keeper, state): (NodeId, AgentState),
-    tables: Tables<'_>,
     out: &mut Outbox,
 ) {
-    // The folder on the disk of this node may be newer than every copy: the host reports the choice.
-    if !has_data_folder(name, tables) {
-        out.fact(EventKind::StateRestored { name: name.clone(), keeper });
-    }
+    out.fact(EventKind::StateRestored { name: name.clone(), keeper });
     out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: Some(state) });
 }

@@ -16,6 +16,7 @@ use ed25519_dalek::SigningKey;
 use super::tables;
 use crate::{
     crdt::CrdtState,
+    data::DataService,
     event_store::EventStore,
     gossip::GossipState,
     membership::{Membership, Roster},
@@ -70,6 +71,7 @@ impl Node {
             pairing: Pairing::new(now, me, &restore.pairing, seed),
             registry: Registry::new(me),
             supervision: Supervision::new(now, me, alone),
+            data: DataService::new(now, me, stored.catalogs),
             migration: Migration::new(now, me, stored.snapshots),
             crdt: CrdtState::new(me, stored.writes_since, stored.locals),
             monitor: AlertMonitor::new(me),
@@ -113,6 +115,7 @@ impl Node {
             self.share_own_certificate(now);
         }
         self.out.fact(EventKind::NodeStarted { version: self.machine.version.clone() });
+        self.data.begin(&mut self.out);
         self.supervision.schedule_all_evaluations(&self.gossip);
         self.registry.apply_all_backends(&self.gossip, &mut self.out);
         self.crdt.rebuild_index(&self.gossip);

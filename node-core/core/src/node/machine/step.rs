@@ -65,6 +65,10 @@ impl Node {
             self.take_pairing_outputs(now);
             let tables = tables!(self);
             self.supervision.reconcile(now, tables, &mut self.out);
+            // The data service reads the published status of the agents here.
+            if self.out.is_settled() {
+                self.data.advance(&self.supervision, tables, &mut self.out);
+            }
             if self.supervision.is_settled() {
                 self.secrets.distribute(&self.key, tables, &mut self.out);
             }
@@ -120,6 +124,7 @@ impl Node {
         self.registry.on_internal_event(now, &event, &self.gossip, &mut self.out);
         let tables = tables!(self);
         self.supervision.on_internal_event(now, &event, tables, &mut self.out);
+        self.data.on_internal_event(&event, tables, &mut self.out);
         self.migration.on_internal_event(now, &event, tables, &mut self.out);
         self.crdt.on_internal_event(now, &event, &self.gossip, &mut self.out);
         self.secrets.on_internal_event(&event, tables);

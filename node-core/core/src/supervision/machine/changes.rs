@@ -82,7 +82,7 @@ impl Supervision {
                 self.assignments.sampled(origin);
                 self.dirty.append(&mut self.waiting);
             }
-            NodeRecordKey::StartFailure(name) => {
+            NodeRecordKey::StartFailure(name) | NodeRecordKey::Data(name) => {
                 self.dirty.insert(name.clone());
             }
             NodeRecordKey::Claim(_)

@@ -239,7 +239,9 @@ impl Supervision {
         self.tcp_ports.close(&hosted.spec, out);
         out.effect(Effect::StartAgent { spec: Arc::clone(&hosted.spec), epoch, token });
         set_phase(now, hosted, AgentPhase::Starting, out);
-        if hosted.spec.keeps_state() {
+        if hosted.spec.data.is_some() {
+            out.internal_event(InternalEvent::AgentAwaitsData(name.clone(), epoch));
+        } else if hosted.spec.keeps_state() {
             out.internal_event(InternalEvent::AgentAwaitsState(name.clone(), epoch));
         }
     }

@@ -41,10 +41,6 @@ pub(super) async fn agents(person: &Person<'_>) {
     let methods = person.run("agent.methods", name.clone()).await;
     assert_eq!((&methods[0]["method"], &methods[0]["calls"]), (&json!("add"), &json!(1)));
 
-    let copy = json!({ "name": "adder", "content": "0".repeat(64), "node": person.me() });
-    let refusal = person.refuses("agent.delete_copy", copy).await;
-    assert!(matches!(refusal, ErrorCode::Unavailable { .. }), "no data is here: {refusal:?}");
-
     person.run("agent.stop", name.clone()).await;
     person.sees(("agent.list", none.clone()), "/0/should_run", false).await;
     person.run("agent.resume", name.clone()).await;

@@ -1,0 +1,99 @@
+//! Decisions of people about data.
+
+use std::sync::Arc;
+
+use covey_types::{
+    agent::{DataStart, HolderState, SnapshotId},
+    event::EventKind,
+    ids::{Name, NodeId},
+};
+
+use crate::{
+    data::{DataError, DataService, takeover::restate},
+    outbox::Outbox,
+    records::{Discarded, SharedKey, SharedValue},
+    supervision::{DataGate, Lineage, Tables, desired_state, discarded, status_of, summary_of},
+};
+
+impl DataService {
+    /// Gives up the absent holder for which an agent waits: the agent continues from the newest
+    /// snapshot of a present member. Later data of the holder becomes a conflict when it returns.
+    ///
+    /// # Errors
+    ///
+    /// [`DataError::NotWaiting`].
+    pub fn accept_loss(
+        &mut self,
+        actor: NodeId,
+        name: Name,
+        tables: Tables<'_>,
+        out: &mut Outbox,
+    ) -> Result<(), DataError> {
+        let lineage = Lineage::of(&name, tables);
+        let (DataGate::Awaits(node), Some(holder), Some(version)) =
+            (lineage.gate(), lineage.holder(), lineage.head_version())
+        else {
+            return Err(DataError::NotWaiting { name });
+        };
+        self.touch(tables.now, &name).holder = Some(restate(holder, HolderState::Lost(version)));
+        out.fact_by(actor, EventKind::DataLossAccepted { name, node });
+        Ok(())
+    }
+
+    /// Has every member delete one side of a conflict, or the data of a removed agent.
+    ///
+    /// # Errors
+    ///
+    /// [`DataError::NotDiscardable`].
+    pub fn discard(
+        actor: NodeId,
+        name: Name,
+        id: SnapshotId,
+        tables: Tables<'_>,
+        out: &mut Outbox,
+    ) -> Result<(), DataError> {
+        let lineage = Lineage::of(&name, tables);
+        let Some(tip) = lineage.conflicts().chain(lineage.earlier()).find(|tip| tip.id() == id)
+        else {
+            return Err(DataError::NotDiscardable { name, id });
+        };
+        let kept = lineage.head_version().filter(|_| lineage.is_current(&tip.version));
+        let mut all = discarded(tables.gossip, &name).to_vec();
+        all.drain(..all.len().saturating_sub(Discarded::CAPACITY - 1));
+        all.push(Discarded { version: tip.version.clone(), kept });
+        out.write_shared(SharedKey::Discarded(name.clone()), SharedValue::Discarded(Arc::new(all)));
+        out.fact_by(actor, EventKind::DataDiscarded { name, snapshot: id });
+        Ok(())
+    }
+
+    /// Returns the present state of a stopped agent, of which files of a person become the child.
+    ///
+    /// # Errors
+    ///
+    /// The agent has no folder, has not stopped, or its present state is in no reachable snapshot.
+    pub fn base(name: &Name, tables: Tables<'_>) -> Result<DataStart, DataError> {
+        let (lineage, owned) = (Lineage::of(name, tables), || name.clone());
+        let start = lineage.start().ok_or_else(|| DataError::NoFolder { name: owned() })?;
+        let runs_on = |node| {
+            let status = status_of(tables.gossip, node, name);
+            tables.membership.is_present(node) && status.is_some_and(|it| it.phase.is_active())
+        };
+        let should_run = desired_state(tables.gossip, name).is_some_and(|it| it.intent.run);
+        if should_run || tables.roster.iter().any(|(node, _)| runs_on(node)) {
+            return Err(DataError::InUse { name: owned() });
+        }
+        match lineage.gate() {
+            DataGate::Open => Ok(start),
+            DataGate::Closing(_) => Err(DataError::InUse { name: owned() }),
+            DataGate::Only(node) => {
+                let reason = lineage.record(node).and_then(|record| record.failure.clone());
+                Err(DataError::SnapshotFailed { name: owned(), reason: reason.unwrap_or_default() })
+            }
+            DataGate::Awaits(node) => {
+                let summary = summary_of(tables.gossip, node);
+                let node = summary.map_or_else(|| node.short(), |summary| summary.name.clone());
+                Err(DataError::HolderAbsent { name: owned(), node })
+            }
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! Data of one agent on this node.
+
+use std::{collections::VecDeque, sync::Arc, time::Duration};
+
+use covey_types::{
+    agent::{Catalog, DataOperation, DataOutcome, DataReport, Holder, Version},
+    time::Instant,
+};
+
+use crate::records::DataRecord;
+
+/// Catalog of one agent as the host reported it, and the state of this node's work on it.
+#[derive(Debug, Default)]
+pub(super) struct LocalData {
+    pub(super) catalog: Arc<Catalog>,
+    /// Latest known holder; ahead of the catalog until the host has written it.
+    pub(super) holder: Option<Holder>,
+    /// Versions of the open folder, oldest first, each with the last time that the folder equalled it.
+    verified: VecDeque<(Version, Instant)>,
+    failure: Option<String>,
+    /// Reason why no snapshot is fetched, and its end.
+    refusal: Option<(String, Instant)>,
+    /// Earliest time of the next fetch; `None` during a fetch.
+    fetch_at: Option<Instant>,
+    /// Recent operations, each with the time from which it may be repeated.
+    requested: Vec<(DataOperation, Instant)>,
+    /// `true` if the host may keep files ready for a takeover.
+    pub(super) is_standby: bool,
+    /// Start of the wait for an absent holder.
+    pub(super) waiting_since: Option<Instant>,
+    /// Start of the lack of a second copy.
+    pub(super) uncopied_since: Option<Instant>,
+}
+
+impl LocalData {
+    /// Interval at which an operation without effect is repeated; a snapshot may read every file.
+    const RETRY_INTERVAL: Duration = Duration::from_secs(30);
+    /// Pause after a fetch that no source completed.
+    const FETCH_PAUSE: Duration = Duration::from_secs(1);
+    /// Duration of a refusal: a node without room may fetch many files before it refuses again.
+    const REFUSAL_TIME: Duration = Duration::from_mins(2);
+
+    pub(super) fn new(now: Instant, catalog: Arc<Catalog>) -> Self {
+        let (holder, is_standby) = (catalog.holder.clone(), !catalog.snapshots.is_empty());
+        Self { catalog, holder, is_standby, fetch_at: Some(now), ..Self::default() }
+    }
+
+    /// Applies a report of the host. Reports of concurrent operations arrive in any order.
+    pub(super) fn on_report(&mut self, now: Instant, report: DataReport) {
+        let DataReport { catalog, outcome } = report;
+        match outcome {
+            DataOutcome::Verified => {
+                self.failure = None;
+                if let Some(folder) = &catalog.folder {
+                    let version = &folder.version;
+                    self.verified.retain(|(it, _)| it != version && version.descends_from(it));
+                    self.verified.push_back((version.clone(), now));
+                }
+            }
+            DataOutcome::SnapshotFailed(reason) => self.failure = Some(reason),
+            DataOutcome::Fetched => self.fetch_at = Some(now),
+            DataOutcome::Unavailable => self.fetch_at = Some(now + Self::FETCH_PAUSE),
+            DataOutcome::Refused(reason) => {
+                let until = now + Self::REFUSAL_TIME;
+                (self.refusal, self.fetch_at) = (Some((reason, until)), Some(until));
+            }
+            DataOutcome::Done => {}
+        }
+        if catalog.revision >= self.catalog.revision {
+            if let Some(holder) = &catalog.holder {
+                self.raise_holder(holder);
+            }
+            self.catalog = catalog;
+        }
+        if self.catalog.folder.is_none() {
+            self.failure = None;
+        }
+    }
+
+    fn raise_holder(&mut self, holder: &Holder) {
+        let is_new = Some(holder) != self.catalog.holder.as_ref();
+        if self
+            .holder
+            .as_ref()
+            .is_none_or(|it| holder.supersedes(it) || is_new && it.set != holder.set)
+        {
+            self.holder = Some(holder.clone());
+        }
+    }
+
+    /// Forgets what has expired; a version is current for `max_loss`.
+    pub(super) fn expire(&mut self, now: Instant, max_loss: Duration) {
+        self.verified.retain(|(_, at)| now.since(*at) <= max_loss);
+        self.refusal.take_if(|(_, until)| *until <= now);
+        self.requested.retain(|(_, until)| now < *until);
+    }
+
+    /// Returns the record to publish; `None` if this node knows nothing about the data.
+    pub(super) fn record(&self) -> Option<DataRecord> {
+        let folder = self.catalog.folder.clone();
+        let is_watched = self.failure.is_none() && folder.as_ref().is_some_and(|it| it.is_open());
+        let record = DataRecord {
+            holder: self.holder.clone(),
+            tips: self.catalog.tips().cloned().collect(),
+            current: self.verified.front().filter(|_| is_watched).map(|(it, _)| it.clone()),
+            folder,
+            failure: self.failure.clone(),
+            refusal: self.refusal.as_ref().map(|(reason, _)| reason.clone()),
+        };
+        (record != DataRecord::default()).then_some(record)
+    }
+
+    /// Begins a fetch; returns `false` if one is in progress, or failed a moment ago.
+    pub(super) fn begin_fetch(&mut self, now: Instant) -> bool {
+        self.fetch_at.take_if(|at| *at <= now).is_some()
+    }
+
+    /// Returns `true` during a fetch.
+    pub(super) fn is_fetching(&self) -> bool {
+        self.fetch_at.is_none()
+    }
+
+    /// Records the request of an operation; returns `false` if it was requested recently.
+    pub(super) fn begin(&mut self, now: Instant, operation: &DataOperation) -> bool {
+        let is_new = self.requested.iter().all(|(requested, _)| requested != operation);
+        if is_new {
+            self.requested.push((operation.clone(), now + Self::RETRY_INTERVAL));
+        }
+        is_new
+    }
+}

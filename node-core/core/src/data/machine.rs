@@ -1,0 +1,401 @@
+//! State machine of the data service: reconciles the catalogs of this node with those of the members.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use covey_types::{
+    agent::{
+        AgentPhase, AgentState, Catalog, DataFolder, DataOperation, DataReport, Holder, HolderState,
+    },
+    event::EventKind,
+    ids::{Epoch, Name, NodeId},
+    time::{Instant, Now},
+};
+
+use crate::{
+    data::{
+        DataRisk, DataStatus, DataWait,
+        local::LocalData,
+        standby::{keepers, obsolete, spare_folder},
+        status::is_only_on,
+        takeover::{Evidence, refutation, restate, takeover_wait, verdict},
+    },
+    membership::Loss,
+    outbox::{Effect, InternalEvent, Liveness, Outbox},
+    records::{NodeRecord, NodeRecordKey, SharedKey},
+    supervision::{
+        DataGate, DesiredState, Lineage, Supervision, Tables, data_record, desired_state,
+        placement::PlacementCandidate, status_of,
+    },
+};
+
+/// Data of all agents that this node stores or knows of.
+#[derive(Debug)]
+pub struct DataService {
+    me: NodeId,
+    agents: BTreeMap<Name, LocalData>,
+    /// Agents to evaluate.
+    dirty: BTreeSet<Name>,
+    /// Members whose records this node has compared since they became present, and since it woke.
+    synced: BTreeSet<NodeId>,
+    /// `true` from a sweep until its evaluations are done.
+    is_sweeping: bool,
+    sweep_at: Instant,
+}
+
+/// Inputs of the evaluation of one agent.
+struct Evaluation<'a> {
+    me: NodeId,
+    name: &'a Name,
+    /// Desired state; `None` for an agent that was removed, or has no data folder.
+    wanted: Option<DesiredState<'a>>,
+    lineage: Lineage<'a>,
+    /// See [`Evidence::is_informed`].
+    is_informed: bool,
+    candidates: &'a [PlacementCandidate<'a>],
+    tables: Tables<'a>,
+}
+
+impl DataService {
+    /// Interval at which all agents are evaluated: waits and ages have the precision of a second.
+    const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
+    /// Time that the last snapshot of a stopped agent has to reach a second node, before its lack is a
+    /// risk.
+    const COPY_TIME: Duration = Duration::from_secs(30);
+    /// Time after the takeover wait in which a takeover by evidence has begun.
+    const VERDICT_TIME: Duration = Duration::from_secs(5);
+
+    /// Creates the service with the catalogs on the disk.
+    #[must_use]
+    pub fn new(now: Now, me: NodeId, catalogs: Vec<(Name, Arc<Catalog>)>) -> Self {
+        let local = |(name, catalog)| (name, LocalData::new(now.at, catalog));
+        let agents: BTreeMap<Name, LocalData> = catalogs.into_iter().map(local).collect();
+        let dirty = agents.keys().cloned().collect();
+        Self { me, agents, dirty, synced: BTreeSet::new(), is_sweeping: false, sweep_at: now.at }
+    }
+
+    /// Publishes the catalogs on the disk, before any agent is placed.
+    pub fn begin(&self, out: &mut Outbox) {
+        self.agents.iter().for_each(|(name, local)| publish(name, local, out));
+    }
+
+    /// Handles a report of the host.
+    pub fn on_report(&mut self, now: Now, name: &Name, report: DataReport, out: &mut Outbox) {
+        let local = self.touch(now, name);
+        local.on_report(now.at, report);
+        publish(name, local, out);
+    }
+
+    /// Returns the data of an agent, and marks it for evaluation.
+    pub(super) fn touch(&mut self, now: Now, name: &Name) -> &mut LocalData {
+        self.dirty.insert(name.clone());
+        self.agents.entry(name.clone()).or_insert_with(|| LocalData::new(now.at, Arc::default()))
+    }
+
+    /// Handles an event of another service.
+    pub fn on_internal_event(
+        &mut self,
+        event: &InternalEvent,
+        tables: Tables<'_>,
+        out: &mut Outbox,
+    ) {
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "a service follows only what concerns it"
+        )]
+        match event {
+            InternalEvent::RecordChanged(node, NodeRecordKey::Data(name))
+                if *node != self.me || self.agents.contains_key(name) =>
+            {
+                self.touch(tables.now, name);
+            }
+            InternalEvent::RecordChanged(_, NodeRecordKey::Agent(name))
+            | InternalEvent::SharedChanged(SharedKey::Intent(name) | SharedKey::Discarded(name))
+                if self.agents.contains_key(name) =>
+            {
+                self.dirty.insert(name.clone());
+            }
+            InternalEvent::AgentAwaitsData(name, epoch) => {
+                self.give_data(name, *epoch, tables, out)
+            }
+            InternalEvent::Synced(node) => drop(self.synced.insert(*node)),
+            InternalEvent::LivenessChanged(node, liveness) => {
+                if *liveness == Liveness::Present {
+                    self.synced.remove(node);
+                }
+                self.dirty.extend(self.agents.keys().cloned());
+            }
+            InternalEvent::Resumed => {
+                self.synced.clear();
+                self.agents.values_mut().for_each(|local| local.waiting_since = None);
+            }
+            _ => {}
+        }
+    }
+
+    /// Passes its data to an instance that starts here. A restart is not placed again, so its
+    /// precondition may have ended: the instance is then released.
+    fn give_data(&self, name: &Name, epoch: Epoch, tables: Tables<'_>, out: &mut Outbox) {
+        let lineage = Lineage::of(name, tables);
+        let Some(start) = lineage.start_on(self.me) else {
+            return out.internal_event(InternalEvent::AgentReleased(name.clone()));
+        };
+        let is_lost = |holder: &Holder| {
+            matches!(holder.state, HolderState::Open | HolderState::Lost(_))
+                && !tables.membership.is_present(holder.node)
+        };
+        if let Some(snapshot) = &start.snapshot
+            && lineage.holder().is_some_and(is_lost)
+        {
+            let age_ms = tables.now.wall.0.saturating_sub(snapshot.taken.0);
+            out.fact(EventKind::DataRestored { name: name.clone(), node: snapshot.node, age_ms });
+        }
+        let state = Some(AgentState::from(&start));
+        out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state });
+    }
+
+    /// Marks all agents for evaluation when a sweep is due.
+    pub fn on_timeout(&mut self, now: Now) {
+        if self.sweep_at <= now.at {
+            self.sweep_at = now.at + Self::SWEEP_INTERVAL;
+            self.is_sweeping = true;
+            self.dirty.extend(self.agents.keys().cloned());
+        }
+    }
+
+    /// Returns the time at which [`Self::on_timeout`] is due.
+    #[must_use]
+    pub fn next_timeout(&self) -> Option<Instant> {
+        (!self.agents.is_empty()).then_some(self.sweep_at)
+    }
+
+    /// Evaluates the agents whose data may have changed.
+    pub fn advance(&mut self, supervision: &Supervision, tables: Tables<'_>, out: &mut Outbox) {
+        let is_sweeping = std::mem::take(&mut self.is_sweeping);
+        if self.dirty.is_empty() {
+            return;
+        }
+        let candidates = supervision.candidates(tables);
+        let mut unsynced = BTreeSet::new();
+        for name in std::mem::take(&mut self.dirty) {
+            let Some(local) = self.agents.get_mut(&name) else { continue };
+            let wanted = desired_state(tables.gossip, &name).filter(|it| it.spec.data.is_some());
+            let lineage = Lineage::of(&name, tables);
+            let (me, name, candidates) = (self.me, &name, &candidates[..]);
+            let holder = lineage.holder().map(|holder| holder.node);
+            let is_informed = holder.is_some_and(|node| self.synced.contains(&node));
+            unsynced.extend(holder.filter(|it| is_sweeping && !is_informed && *it != me));
+            let evaluation =
+                Evaluation { me, name, wanted, lineage, is_informed, candidates, tables };
+            evaluation.follow(local);
+            if supervision.is_settled() && !supervision.is_leaving() {
+                evaluation.judge(local, is_sweeping);
+            }
+            evaluation.operate(local, supervision, out);
+            let record = local.record();
+            if record.as_ref() != data_record(tables.gossip, me, name) {
+                publish(name, local, out);
+            } else if record.is_none()
+                && !local.is_fetching()
+                && evaluation.lineage.present().next().is_none()
+            {
+                self.agents.remove(name);
+            }
+        }
+        for node in unsynced.into_iter().filter(|node| tables.membership.is_present(*node)) {
+            out.internal_event(InternalEvent::Outdated(node));
+        }
+    }
+
+    /// Returns `true` if other members have all that they can get of this node's data, and know the
+    /// folders that it has closed.
+    #[must_use]
+    pub fn is_handed_over(&self, supervision: &Supervision, tables: Tables<'_>) -> bool {
+        let candidates = supervision.candidates(tables);
+        self.agents.iter().all(|(name, local)| {
+            let lineage = Lineage::of(name, tables);
+            let Some((wanted, head)) = desired_state(tables.gossip, name).zip(lineage.head())
+            else {
+                return true;
+            };
+            let others = keepers(head, &wanted, &lineage, &candidates, tables);
+            let mut others = others.into_iter().filter(|node| *node != self.me).peekable();
+            let sources = lineage.sources(&head.version);
+            let has_all = |node: NodeId| {
+                let known = lineage.record(node).and_then(|record| record.holder.as_ref());
+                sources.contains(&node) && known == local.holder.as_ref()
+            };
+            let is_own = local.holder.as_ref().is_some_and(|holder| holder.node == self.me);
+            !is_own && sources != [self.me] || others.peek().is_none() || others.any(has_all)
+        })
+    }
+
+    /// Returns the revision of an agent's catalog on this node.
+    #[must_use]
+    pub fn revision(&self, name: &Name) -> u64 {
+        self.agents.get(name).map_or(0, |local| local.catalog.revision)
+    }
+
+    /// Returns the agents of which any member reports data.
+    pub fn names(&self) -> impl Iterator<Item = &Name> {
+        self.agents.keys()
+    }
+
+    /// Returns the state of an agent's data; `None` if no member reports any.
+    #[must_use]
+    pub fn status(&self, name: &Name, tables: Tables<'_>) -> Option<DataStatus> {
+        let (local, lineage) = (self.agents.get(name)?, Lineage::of(name, tables));
+        let mut status = DataStatus::of(&lineage);
+        let lasts =
+            |since: Option<Instant>, time| since.is_some_and(|it| tables.now.at.since(it) >= time);
+        let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
+        status.risk.take_if(|risk| {
+            let is_copying = !is_running && !lasts(local.uncopied_since, Self::COPY_TIME);
+            matches!(risk, DataRisk::NoSecondCopy { .. }) && is_copying
+        });
+        let wanted = desired_state(tables.gossip, name).filter(|wanted| wanted.intent.run);
+        let folder = wanted.as_ref().and_then(|wanted| wanted.spec.data.as_ref());
+        if let (DataGate::Awaits(holder), Some(folder)) = (lineage.gate(), folder) {
+            let is_decided = match tables.membership.loss(tables.now, holder) {
+                Some(Loss::Announced) => lasts(local.waiting_since, Self::VERDICT_TIME),
+                Some(Loss::Seen { silent_for }) => {
+                    silent_for >= takeover_wait(folder) + Self::VERDICT_TIME
+                }
+                Some(Loss::Unseen) | None => lasts(local.waiting_since, Self::COPY_TIME),
+            };
+            status.wait = is_decided.then(|| DataWait { holder, offer: lineage.head().cloned() });
+        }
+        Some(status)
+    }
+
+    /// Returns the agents whose data the loss of `node` would destroy, or set back by more than the
+    /// changes that a takeover may lose.
+    #[must_use]
+    pub fn only_on(&self, node: NodeId, tables: Tables<'_>) -> Vec<Name> {
+        self.names().filter(|name| is_only_on(&Lineage::of(name, tables), node)).cloned().collect()
+    }
+}
+
+impl Evaluation<'_> {
+    /// Adopts the latest holder, and measures the waits.
+    fn follow(&self, local: &mut LocalData) {
+        let (now, lineage) = (self.tables.now.at, &self.lineage);
+        let folder = self.wanted.as_ref().and_then(|wanted| wanted.spec.data.as_ref());
+        local.expire(now, folder.map(DataFolder::max_loss).unwrap_or_default());
+        if let Some(latest) = lineage.holder()
+            && local.holder.as_ref().is_none_or(|it| it.set != latest.set || latest.supersedes(it))
+        {
+            local.holder = Some(latest.clone());
+        }
+        let waits = matches!(lineage.gate(), DataGate::Awaits(_));
+        local.waiting_since = waits.then(|| local.waiting_since.unwrap_or(now));
+        let is_uncopied = lineage.present().any(|(node, _)| is_only_on(lineage, node));
+        local.uncopied_since = is_uncopied.then(|| local.uncopied_since.unwrap_or(now));
+    }
+
+    /// Releases, gives up or defends the holder. Only a sweep repeats a verdict: members that reach
+    /// different snapshots would otherwise contradict each other without a pause.
+    fn judge(&self, local: &mut LocalData, is_sweeping: bool) {
+        let known = self.lineage.holder().filter(|known| Some(*known) == local.holder.as_ref());
+        let Some((wanted, known)) = self.wanted.as_ref().zip(known) else { return };
+        let Tables { now, membership, .. } = self.tables;
+        let own =
+            local.catalog.folder.as_ref().filter(|_| self.phase() == Some(AgentPhase::Running));
+        if let Some(refuted) = own.and_then(|folder| refutation(self.me, folder, known, membership))
+        {
+            local.holder = Some(refuted);
+        } else if let (HolderState::Closed(last), false) = (&known.state, wanted.intent.run) {
+            // No node opens the folder of a stopped agent without a person.
+            local.holder = Some(restate(known, HolderState::Released(last.clone())));
+        } else if let Some(since) = local.waiting_since
+            && (is_sweeping || !matches!(known.state, HolderState::Lost(_)))
+            && let Some(loss) = membership.loss(now, known.node)
+        {
+            let evidence =
+                Evidence { loss, waited: now.at.since(since), is_informed: self.is_informed };
+            let state = verdict(&self.lineage, wanted, evidence, self.tables);
+            if let Some(state) = state.filter(|state| *state != known.state) {
+                local.holder = Some(restate(known, state));
+            }
+        }
+    }
+
+    /// Requests the operations that the host has to perform.
+    fn operate(&self, local: &mut LocalData, supervision: &Supervision, out: &mut Outbox) {
+        let (now, catalog) = (self.tables.now, Arc::clone(&local.catalog));
+        let is_unused = self.phase().is_none_or(|it| !it.is_active() && it != AgentPhase::Arriving);
+        let mut operations = Vec::new();
+        if let Some(holder) =
+            local.holder.as_ref().filter(|it| Some(*it) != catalog.holder.as_ref())
+        {
+            operations.push(DataOperation::RecordHolder(holder.clone()));
+        }
+        if let Some(folder) = catalog.folder.as_ref().filter(|it| is_unused && it.is_open()) {
+            operations.push(DataOperation::Close(folder.holder.clone()));
+        }
+        let is_keeper = self.fetch(local, out);
+        if supervision.is_settled() {
+            let spare = spare_folder(self.me, &catalog, &self.lineage).filter(|_| is_unused);
+            operations.extend(spare.cloned().map(DataOperation::Retire));
+            let ids = obsolete(self.me, &catalog, &self.lineage, (!is_keeper).then_some(now.wall));
+            let is_forgotten = catalog.snapshots.is_empty() && catalog.folder.is_none();
+            if !ids.is_empty() {
+                operations.push(DataOperation::Forget(ids));
+            } else if is_forgotten && self.wanted.is_none() && local.holder.take().is_some() {
+                operations = vec![DataOperation::Forget(ids)];
+            }
+            // A folder that is retired, and the files of a move that failed, stay ready as well.
+            local.is_standby |= catalog.folder.is_some() || !is_unused;
+            let has_folder = catalog.folder.is_some() || local.is_fetching();
+            if local.is_standby && !is_keeper && is_unused && !has_folder {
+                local.is_standby = false;
+                let (name, operation) = (self.name.clone(), DataOperation::EndStandby);
+                out.effect(Effect::Data { name, operation });
+            }
+        }
+        for operation in operations.into_iter().filter(|it| local.begin(now.at, it)) {
+            if let DataOperation::Retire(version) = &operation
+                && let Some(conflict) = self.lineage.conflicts().find(|it| it.version == *version)
+            {
+                let (name, snapshot) = (self.name.clone(), conflict.id());
+                out.fact(EventKind::DataConflicted { name, snapshot });
+            }
+            out.effect(Effect::Data { name: self.name.clone(), operation });
+        }
+    }
+
+    /// Fetches the next snapshot that this node should store and lacks. Returns `true` if this node
+    /// should store the head.
+    fn fetch(&self, local: &mut LocalData, out: &mut Outbox) -> bool {
+        let Some(wanted) = &self.wanted else { return false };
+        let (lineage, head) = (&self.lineage, self.lineage.head());
+        let mut is_keeper = false;
+        for tip in head.into_iter().chain(lineage.conflicts()) {
+            if !keepers(tip, wanted, lineage, self.candidates, self.tables).contains(&self.me) {
+                continue;
+            }
+            let is_standby = Some(tip) == head;
+            is_keeper |= is_standby;
+            let is_stored = local.catalog.tips().any(|own| own.version.descends_from(&tip.version));
+            if !is_stored && local.begin_fetch(self.tables.now.at) {
+                local.is_standby |= is_standby;
+                let (snapshot, sources) = (tip.clone(), lineage.sources(&tip.version));
+                let operation = DataOperation::Fetch { snapshot, sources, is_standby };
+                out.effect(Effect::Data { name: self.name.clone(), operation });
+            }
+        }
+        is_keeper
+    }
+
+    fn phase(&self) -> Option<AgentPhase> {
+        status_of(self.tables.gossip, self.me, self.name).map(|status| status.phase)
+    }
+}
+
+fn publish(name: &Name, local: &LocalData, out: &mut Outbox) {
+    let record = local.record().map(|record| NodeRecord::Data(Arc::new(record)));
+    out.publish_record(NodeRecordKey::Data(name.clone()), record);
+}

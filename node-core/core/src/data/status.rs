@@ -1,0 +1,122 @@
+//! State of an agent's data in the cluster, for people.
+
+use covey_types::{
+    agent::{DataSnapshot, HolderState, SnapshotCause, Version},
+    ids::NodeId,
+};
+
+use crate::supervision::Lineage;
+
+/// State of an agent's data, as far as the reachable members report it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DataStatus {
+    /// Snapshot with which the agent continues; `None` before the first, and for a removed agent.
+    pub newest: Option<StoredSnapshot>,
+    /// Node that used the folder last.
+    pub holder: Option<NodeId>,
+    /// Sides without which the agent continued; each stays until a person discards it.
+    pub conflicts: Vec<DataConflict>,
+    /// Last snapshots of removed agents of this name, and of those of another cluster.
+    pub earlier: Vec<StoredSnapshot>,
+    /// Set while the agent waits for its holder or for a person.
+    pub wait: Option<DataWait>,
+    pub risk: Option<DataRisk>,
+}
+
+/// Snapshot, and the members that store it or a descendant.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoredSnapshot {
+    pub snapshot: DataSnapshot,
+    pub nodes: Vec<NodeId>,
+}
+
+/// Snapshot with changes that the newest one lacks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DataConflict {
+    pub snapshot: DataSnapshot,
+    pub nodes: Vec<NodeId>,
+    /// `true` if the changes are the last seconds of a crashed computer.
+    pub is_minor: bool,
+}
+
+/// Wait of an agent for the node that may have its newest data.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DataWait {
+    pub holder: NodeId,
+    /// Snapshot from which the agent starts if a person accepts the loss; `None` for an empty folder.
+    pub offer: Option<DataSnapshot>,
+}
+
+/// Danger to the data of an agent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DataRisk {
+    /// The folder on `node` has changes that are in no snapshot.
+    SnapshotsFail { node: NodeId, reason: String },
+    /// No second member has a current snapshot; `refusal` names a member without room, and its reason.
+    NoSecondCopy { node: NodeId, refusal: Option<(NodeId, String)> },
+    /// The newest snapshot is that of a program which `node` killed at its stop timeout.
+    Killed { node: NodeId },
+}
+
+impl DataStatus {
+    /// Returns the status without a wait, and with every lack of a second copy as a risk.
+    pub(super) fn of(lineage: &Lineage<'_>) -> Self {
+        let stored = |snapshot: &DataSnapshot| StoredSnapshot {
+            snapshot: snapshot.clone(),
+            nodes: lineage.members_with(&snapshot.version).collect(),
+        };
+        let head = lineage.head_version();
+        let conflict = |snapshot: &DataSnapshot| {
+            let is_one_change =
+                head.as_ref().map(|it| snapshot.version.changes_beyond(it)) == Some(1);
+            let is_minor = snapshot.cause == SnapshotCause::Crashed && is_one_change;
+            DataConflict { snapshot: snapshot.clone(), nodes: stored(snapshot).nodes, is_minor }
+        };
+        Self {
+            newest: lineage.head().map(stored),
+            holder: lineage.holder().map(|holder| holder.node),
+            conflicts: lineage.conflicts().map(conflict).collect(),
+            earlier: lineage.earlier().map(stored).collect(),
+            wait: None,
+            risk: risk(lineage),
+        }
+    }
+}
+
+fn risk(lineage: &Lineage<'_>) -> Option<DataRisk> {
+    let failure =
+        lineage.present().find_map(|(node, record)| Some((node, record.failure.clone()?)));
+    if let Some((node, reason)) = failure {
+        return Some(DataRisk::SnapshotsFail { node, reason });
+    }
+    if let Some(node) = lineage.present().map(|(node, _)| node).find(|it| is_only_on(lineage, *it))
+    {
+        let refusal = lineage.present().find_map(|(node, it)| Some((node, it.refusal.clone()?)));
+        return Some(DataRisk::NoSecondCopy { node, refusal });
+    }
+    let killed = lineage.head().filter(|head| head.cause == SnapshotCause::Killed)?;
+    Some(DataRisk::Killed { node: killed.node })
+}
+
+/// Returns `true` if `node` may have data of the agent that no other member has, beyond the changes
+/// within the bound of a running instance.
+pub(super) fn is_only_on(lineage: &Lineage<'_>, node: NodeId) -> bool {
+    let is_elsewhere = |version: &Version| {
+        version.is_empty() || lineage.members_with(version).any(|other| other != node)
+    };
+    let Some(record) = lineage.present().find(|(other, _)| *other == node).map(|(_, it)| it) else {
+        let holder = lineage.holder().filter(|holder| holder.node == node);
+        return holder.is_some_and(|holder| match &holder.state {
+            HolderState::Open => true,
+            HolderState::Closed(last) | HolderState::Released(last) => !is_elsewhere(last),
+            HolderState::Lost(_) => false,
+        });
+    };
+    let open = record.folder.as_ref().filter(|it| it.is_open() && lineage.is_current(&it.version));
+    if open.is_some() && !record.current.as_ref().is_some_and(is_elsewhere) {
+        return true;
+    }
+    let tips = record.tips.iter().map(|tip| &tip.version);
+    tips.filter(|tip| lineage.is_current(tip) && open.is_none_or(|folder| folder.version != **tip))
+        .any(|tip| !is_elsewhere(tip))
+}

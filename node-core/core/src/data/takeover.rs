@@ -1,0 +1,88 @@
+//! Statements about a holder: its release, its loss, and its own reply to both.
+
+use std::time::Duration;
+
+use covey_types::{
+    agent::{DataFolder, FolderState, Holder, HolderState, PartitionClass},
+    ids::NodeId,
+};
+
+use crate::{
+    membership::{Loss, Membership},
+    supervision::{DesiredState, Lineage, Tables},
+};
+
+/// Evidence of this node about the absent holder for which an agent waits.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Evidence {
+    pub(super) loss: Loss,
+    /// Time for which this node has been awake and waiting.
+    pub(super) waited: Duration,
+    /// `true` if this node had compared its records with the holder's: those of a node that woke a
+    /// moment before the loss may be days old.
+    pub(super) is_informed: bool,
+}
+
+/// Returns the state that lets another node continue without the absent holder, if the evidence
+/// permits it (D1).
+pub(super) fn verdict(
+    lineage: &Lineage<'_>,
+    wanted: &DesiredState<'_>,
+    evidence: Evidence,
+    tables: Tables<'_>,
+) -> Option<HolderState> {
+    let (holder, folder) = (lineage.holder()?, wanted.spec.data.as_ref()?);
+    let is_unattended = folder.unattended && evidence.waited >= Membership::RETURN_TIME;
+    if is_unattended || wanted.spec.class == PartitionClass::AnyPartition {
+        return lineage.head().map(|head| HolderState::Lost(head.version.clone()));
+    }
+    let _ = tables; // TRAVELS
+    let least = match (evidence.loss, &holder.state) {
+        (Loss::Announced, HolderState::Closed(last)) => {
+            return Some(HolderState::Released(last.clone()));
+        }
+        // A holder that left in order without a last snapshot is known to have later data.
+        (Loss::Announced | Loss::Unseen, _) => return None,
+        (Loss::Seen { silent_for }, _) if silent_for < takeover_wait(folder) => return None,
+        (Loss::Seen { .. }, HolderState::Closed(last) | HolderState::Released(last)) => last,
+        (Loss::Seen { .. }, HolderState::Open | HolderState::Lost(_)) => {
+            let record = lineage.record(holder.node).filter(|_| evidence.is_informed)?;
+            let own = record.folder.as_ref().filter(|it| it.holder.term == holder.term)?;
+            if own.is_open() { record.current.as_ref()? } else { &own.version }
+        }
+    };
+    lineage.latest_from(least).map(HolderState::Lost)
+}
+
+/// Returns the time from the last message of a holder until its takeover.
+pub(super) fn takeover_wait(folder: &DataFolder) -> Duration {
+    Duration::from_secs(folder.takeover_after_s)
+}
+
+/// Returns a statement with this state that supersedes `known`.
+pub(super) fn restate(known: &Holder, state: HolderState) -> Holder {
+    let same_round = Holder { state, ..known.clone() };
+    let round = known.round + u64::from(!same_round.supersedes(known));
+    Holder { round, ..same_round }
+}
+
+/// Returns the statement by which the running holder `me` voids a later one of its own term: that it
+/// is lost, or that a node which took over at the same time holds the data.
+pub(super) fn refutation(
+    me: NodeId,
+    folder: &FolderState,
+    known: &Holder,
+    membership: &Membership,
+) -> Option<Holder> {
+    let own = &folder.holder;
+    if !folder.is_open() || known.term != own.term || !known.supersedes(own) {
+        return None;
+    }
+    let is_open = known.state == HolderState::Open;
+    if known.node == me {
+        return (!is_open).then(|| Holder { round: known.round + 1, ..own.clone() });
+    }
+    // Of two present instances, the registry stops one first.
+    let is_running = is_open && membership.is_present(known.node);
+    (!is_running).then(|| Holder { term: own.term + 1, round: 0, ..own.clone() })
+}

@@ -1,0 +1,42 @@
+//! Published state of an agent's data on a node, and snapshots that a person discarded.
+
+use covey_types::agent::{DataSnapshot, FolderState, Holder, Version};
+use serde::{Deserialize, Serialize};
+
+/// Data of one agent on one node. Every snapshot in it is on the disk of that node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataRecord {
+    /// Latest holder that the node knows.
+    pub holder: Option<Holder>,
+    /// Snapshots from which no other one on the node descends.
+    pub tips: Vec<DataSnapshot>,
+    pub folder: Option<FolderState>,
+    /// Oldest version that lacks only changes within the agent's bound; `None` if there is none, or
+    /// the folder is not open.
+    pub current: Option<Version>,
+    /// Reason why the latest snapshot of the folder failed.
+    pub failure: Option<String>,
+    /// Reason why the node stores no snapshots of other nodes for now.
+    pub refusal: Option<String>,
+}
+
+/// Side of a conflict, or data of a removed agent, that a person discarded.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Discarded {
+    pub version: Version,
+    /// Version with which the agent continued; its ancestors stay.
+    pub kept: Option<Version>,
+}
+
+impl Discarded {
+    /// Number of remembered entries per agent. A node that was away for more reports its side of
+    /// the conflict again.
+    pub const CAPACITY: usize = 32;
+
+    /// Returns `true` if the snapshot with this version is to be deleted.
+    #[must_use]
+    pub fn covers(&self, version: &Version) -> bool {
+        self.version.descends_from(version)
+            && self.kept.as_ref().is_none_or(|kept| !kept.descends_from(version))
+    }
+}

@@ -1,0 +1,258 @@
+//! Lineage of an agent's data across the members: the snapshot with which the agent continues, and
+//! the preconditions of a start.
+
+use covey_types::{
+    agent::{DataSetId, DataSnapshot, DataStart, Holder, HolderState, Version},
+    ids::{Name, NodeId},
+};
+
+use crate::{
+    gossip::GossipState,
+    records::{DataRecord, Discarded, NodeRecord, NodeRecordKey, SharedKey, SharedValue},
+    supervision::{Tables, desired_state},
+};
+
+/// Data of one agent, as the members publish it.
+#[derive(Debug)]
+pub struct Lineage<'a> {
+    tables: Tables<'a>,
+    /// Data set of the agent; `None` if no agent of this name has a data folder.
+    set: Option<DataSetId>,
+    /// Records of the members, also the last ones of absent members.
+    records: Vec<(NodeId, &'a DataRecord)>,
+    discarded: &'a [Discarded],
+    holder: Option<&'a Holder>,
+    /// Snapshots on present members from which no other one descends, of all data sets.
+    tips: Vec<&'a DataSnapshot>,
+    head: Option<&'a DataSnapshot>,
+}
+
+/// Precondition of the start of an agent with data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DataGate {
+    /// Any node may start from the head.
+    Open,
+    /// This holder has changes of which it cannot take a snapshot, so no other node may start.
+    Only(NodeId),
+    /// This present node has not reported the last snapshot of its folder yet.
+    Closing(NodeId),
+    /// This absent holder may have later data than any present member.
+    Awaits(NodeId),
+}
+
+impl<'a> Lineage<'a> {
+    /// Collects the records about an agent's data.
+    #[must_use]
+    pub fn of(name: &Name, tables: Tables<'a>) -> Self {
+        let wanted = desired_state(tables.gossip, name).filter(|it| it.spec.data.is_some());
+        let set = wanted.map(|wanted| wanted.intent.data_set);
+        let record = |(node, _)| Some((node, data_record(tables.gossip, node, name)?));
+        let records: Vec<(NodeId, &DataRecord)> = tables.roster.iter().filter_map(record).collect();
+        let holder = records
+            .iter()
+            .flat_map(|(_, it)| it.holder.iter().chain(it.folder.iter().map(|it| &it.holder)))
+            .filter(|holder| Some(holder.set) == set)
+            .reduce(|latest, holder| if holder.supersedes(latest) { holder } else { latest });
+        let discarded = discarded(tables.gossip, name);
+        let mut lineage =
+            Self { tables, set, records, discarded, holder, tips: Vec::new(), head: None };
+        lineage.tips = lineage.maximal_tips();
+        let own = lineage.tips.iter().copied().filter(|tip| lineage.is_current(&tip.version));
+        lineage.head = own.reduce(|head, tip| if tip.prevails_over(head) { tip } else { head });
+        lineage
+    }
+
+    /// Returns the tips in an order that is the same on every node.
+    fn maximal_tips(&self) -> Vec<&'a DataSnapshot> {
+        let mut tips: Vec<&DataSnapshot> = Vec::new();
+        for tip in self.present().flat_map(|(_, record)| &record.tips) {
+            let is_covered = tips.iter().any(|known| known.version.descends_from(&tip.version));
+            if !is_covered && !self.is_discarded(&tip.version) {
+                tips.retain(|known| !tip.version.descends_from(&known.version));
+                tips.push(tip);
+            }
+        }
+        tips.sort_by_key(|tip| (tip.term, tip.node, tip.change.writer));
+        tips
+    }
+
+    /// Returns the latest holder that any member knows.
+    #[must_use]
+    pub fn holder(&self) -> Option<&'a Holder> {
+        self.holder
+    }
+
+    /// Returns the snapshot with which the agent continues, among those of present members.
+    #[must_use]
+    pub fn head(&self) -> Option<&'a DataSnapshot> {
+        self.head
+    }
+
+    /// Returns the version of the head, or the empty one; `None` for an agent without data.
+    #[must_use]
+    pub fn head_version(&self) -> Option<Version> {
+        self.head.map(|head| head.version.clone()).or(self.set.map(Version::empty))
+    }
+
+    /// Returns the snapshots with changes that the head lacks.
+    pub fn conflicts(&self) -> impl Iterator<Item = &'a DataSnapshot> {
+        let others = self.tips.iter().copied().filter(|tip| Some(*tip) != self.head);
+        others.filter(|tip| self.is_current(&tip.version))
+    }
+
+    /// Returns the last snapshots of other data sets under this name.
+    pub fn earlier(&self) -> impl Iterator<Item = &'a DataSnapshot> {
+        self.tips.iter().copied().filter(|tip| !self.is_current(&tip.version))
+    }
+
+    /// Returns `true` if a version belongs to the agent's data set.
+    #[must_use]
+    pub fn is_current(&self, version: &Version) -> bool {
+        Some(version.set) == self.set
+    }
+
+    /// Returns `true` if a person has discarded the snapshot with this version.
+    #[must_use]
+    pub fn is_discarded(&self, version: &Version) -> bool {
+        self.discarded.iter().any(|discarded| discarded.covers(version))
+    }
+
+    /// Returns the records of the present members.
+    pub fn present(&self) -> impl Iterator<Item = (NodeId, &'a DataRecord)> {
+        self.records.iter().copied().filter(|(node, _)| self.tables.membership.is_present(*node))
+    }
+
+    /// Returns the last known record of a member.
+    #[must_use]
+    pub fn record(&self, node: NodeId) -> Option<&'a DataRecord> {
+        self.records.iter().find(|(member, _)| *member == node).map(|(_, record)| *record)
+    }
+
+    /// Returns the members, present or not, that store a version or a descendant of it.
+    pub fn members_with(&self, version: &Version) -> impl Iterator<Item = NodeId> {
+        let has = |record: &DataRecord| {
+            let mut tips = record.tips.iter().map(|tip| &tip.version);
+            tips.any(|tip| tip.descends_from(version) && !self.is_discarded(tip))
+        };
+        self.records.iter().filter(move |(_, record)| has(record)).map(|(node, _)| *node)
+    }
+
+    /// Returns the present members that store a version or a descendant of it.
+    #[must_use]
+    pub fn sources(&self, version: &Version) -> Vec<NodeId> {
+        self.members_with(version).filter(|node| self.tables.membership.is_present(*node)).collect()
+    }
+
+    /// Returns the latest version on a present member that contains `least`.
+    #[must_use]
+    pub fn latest_from(&self, least: &Version) -> Option<Version> {
+        let tips = self.head.into_iter().chain(self.conflicts());
+        let found = tips.map(|tip| &tip.version).find(|tip| tip.descends_from(least));
+        found.or(least.is_empty().then_some(least)).cloned()
+    }
+
+    /// Returns the precondition of a start (D1, D2).
+    #[must_use]
+    pub fn gate(&self) -> DataGate {
+        let is_open = |record: &DataRecord| {
+            record.folder.as_ref().is_some_and(|it| it.is_open() && self.is_current(&it.version))
+        };
+        let closing =
+            self.present().find(|(_, record)| is_open(record) && record.failure.is_none());
+        if let Some((node, _)) = closing {
+            return DataGate::Closing(node);
+        }
+        let Some(Holder { node, state, .. }) = self.holder else { return DataGate::Open };
+        let Tables { roster, membership, .. } = self.tables;
+        let is_member = roster.role(*node).is_some();
+        if is_member && membership.is_present(*node) {
+            return match self.record(*node) {
+                None => DataGate::Closing(*node),
+                Some(record) if is_open(record) => DataGate::Only(*node),
+                Some(_) => DataGate::Open,
+            };
+        }
+        let may_continue = match state {
+            HolderState::Released(last) => self.latest_from(last).is_some(),
+            // A later snapshot shows that the holder has run again since it was given up.
+            HolderState::Lost(last) => self.latest_from(last).as_ref() == Some(last),
+            HolderState::Closed(last) => !is_member && self.latest_from(last).is_some(),
+            // The person who removed the holder has given it up; no absent member has more.
+            HolderState::Open => {
+                let all_present = roster.iter().all(|(member, _)| membership.is_present(member));
+                !is_member && all_present && self.head.is_some()
+            }
+        };
+        if may_continue { DataGate::Open } else { DataGate::Awaits(*node) }
+    }
+
+    /// Returns the start from the head, regardless of the gate; `None` for an agent without data.
+    #[must_use]
+    pub fn start(&self) -> Option<DataStart> {
+        self.start_from(self.head)
+    }
+
+    /// Returns the data with which an instance on `me` begins; `None` if it may not begin.
+    #[must_use]
+    pub fn start_on(&self, me: NodeId) -> Option<DataStart> {
+        match self.gate() {
+            DataGate::Open => self.start(),
+            DataGate::Only(node) if node == me => {
+                let record = self.record(me)?;
+                let version = &record.folder.as_ref()?.version;
+                self.start_from(record.tips.iter().find(|tip| tip.version == *version))
+            }
+            DataGate::Only(_) | DataGate::Closing(_) | DataGate::Awaits(_) => None,
+        }
+    }
+
+    fn start_from(&self, snapshot: Option<&DataSnapshot>) -> Option<DataStart> {
+        Some(DataStart {
+            set: self.set?,
+            snapshot: snapshot.cloned(),
+            sources: snapshot.map(|it| self.sources(&it.version)).unwrap_or_default(),
+            predecessor: self.holder.cloned(),
+        })
+    }
+
+    /// Returns the present holder if it has the folder: a start there copies nothing.
+    #[must_use]
+    pub fn home(&self) -> Option<NodeId> {
+        let holder = self.holder?;
+        let (node, record) = self.present().find(|(node, _)| *node == holder.node)?;
+        (record.folder.as_ref()?.holder.term == holder.term).then_some(node)
+    }
+
+    /// Returns `true` if the instance that runs on `me` has to stop: it has a successor, or other data
+    /// prevails over its last snapshot. The snapshot after its end then decides where the agent
+    /// continues (D3).
+    #[must_use]
+    pub fn is_displaced(&self, me: NodeId) -> bool {
+        let Some(record) = self.record(me) else { return false };
+        let Some(folder) = record.folder.as_ref().filter(|it| it.is_open()) else { return false };
+        let is_outranked =
+            self.head.is_some_and(|head| !folder.version.descends_from(&head.version));
+        !self.is_current(&folder.version)
+            || self.holder.is_some_and(|holder| holder.term > folder.holder.term)
+            || is_outranked && record.failure.is_none()
+    }
+}
+
+/// Returns the data of an agent on `node`, as that node publishes it.
+#[must_use]
+pub fn data_record<'a>(
+    gossip: &'a GossipState,
+    node: NodeId,
+    name: &Name,
+) -> Option<&'a DataRecord> {
+    let value = gossip.record_of(node, &NodeRecordKey::Data(name.clone()))?;
+    if let NodeRecord::Data(record) = value { Some(record) } else { None }
+}
+
+/// Returns the snapshots of an agent that people have discarded, oldest first.
+pub(crate) fn discarded<'a>(gossip: &'a GossipState, name: &Name) -> &'a [Discarded] {
+    match gossip.shared().get(&SharedKey::Discarded(name.clone())) {
+        Some(SharedValue::Discarded(discarded)) => discarded,
+        Some(_) | None => &[],
+    }
+}

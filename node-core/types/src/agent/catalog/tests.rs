@@ -1,0 +1,168 @@
+//! Lineage of snapshots, and their history.
+
+use super::*;
+use crate::ContentId;
+
+const SET: DataSetId = DataSetId(7);
+const MINUTE: u64 = 60_000;
+const DAY: u64 = 24 * 60 * MINUTE;
+
+#[test]
+fn folder_with_the_same_files_makes_no_snapshot() {
+    let mut desk = Disk::open(1, None);
+    desk.write(1, 0);
+
+    desk.write(1, MINUTE);
+
+    assert_eq!(desk.catalog.snapshots.len(), 1);
+}
+
+#[test]
+fn ancestry_outlives_the_history() {
+    let mut desk = Disk::open(1, None);
+    let first = desk.write(1, 0);
+
+    let last = (2..100).map(|digest| desk.write(digest, 0)).last().unwrap();
+
+    assert!(desk.catalog.snapshot(&first.version).is_none());
+    assert!(last.version.descends_from(&first.version) && last.prevails_over(&first));
+}
+
+#[test]
+fn side_without_changes_loses_whatever_its_term() {
+    let mut desk = Disk::open(1, None);
+    let copied = desk.write(1, 0);
+    let mut laptop = Disk::open(2, Some(&copied));
+
+    let (day, morning) = (desk.write(2, 0), laptop.write(1, DAY));
+
+    assert!(day.prevails_over(&morning) && !morning.prevails_over(&day));
+}
+
+#[test]
+fn successor_prevails_unless_only_the_other_side_served() {
+    let winner = |desk_serves, laptop_serves| {
+        let mut desk = Disk::open(1, None);
+        desk.serves = true;
+        let mut laptop = Disk::open(2, Some(&desk.write(1, 0)));
+        (desk.serves, laptop.serves) = (desk_serves, laptop_serves);
+        // The clock of the predecessor is ahead.
+        let (old, new) = (desk.write(2, DAY), laptop.write(3, 0));
+        assert_ne!(old.prevails_over(&new), new.prevails_over(&old));
+        if old.prevails_over(&new) { "desk" } else { "laptop" }
+    };
+
+    let found =
+        [winner(true, true), winner(false, false), winner(false, true), winner(true, false)];
+
+    assert_eq!(found, ["laptop", "laptop", "laptop", "desk"]);
+}
+
+#[test]
+fn node_that_returns_does_not_claim_its_abandoned_snapshot() {
+    let mut desk = Disk::open(1, None);
+    let mut laptop = Disk::open(2, Some(&desk.write(1, 0)));
+    let (abandoned, continued) = (desk.write(2, 0), laptop.write(3, 0));
+
+    desk.start(Some(&continued));
+    let next = desk.write(4, 0);
+
+    assert!(!next.version.descends_from(&abandoned.version));
+    assert_eq!(desk.catalog.tips().collect::<Vec<_>>(), [&abandoned, &next]);
+}
+
+#[test]
+fn history_has_hours_days_and_weeks() {
+    let mut desk = Disk::open(1, None);
+    let end = 60 * DAY;
+
+    (1..=end / MINUTE / 20).for_each(|step| drop(desk.write(step, step * 20 * MINUTE)));
+
+    let ages: Vec<u64> = desk.catalog.snapshots.iter().map(|it| end - it.taken.0).collect();
+    let covers = |span: u64, count: u64| {
+        (0..count).all(|nth| ages.iter().any(|age| (nth * span..(nth + 1) * span).contains(age)))
+    };
+    assert!(covers(60 * MINUTE, 24) && covers(DAY, 7) && covers(7 * DAY, 4), "{ages:?}");
+    assert!(ages.len() < 50, "{ages:?}");
+}
+
+#[test]
+fn wrong_clock_leaves_the_promised_history() {
+    for wrong in [0, 5_000 * DAY] {
+        let mut desk = Disk::open(1, None);
+        let days: Vec<DataSnapshot> =
+            (1..=8).map(|day| desk.write(day, (99 + day) * DAY)).collect();
+
+        (10..60).for_each(|digest| drop(desk.write(digest, wrong + digest)));
+
+        assert!(days.iter().all(|day| desk.catalog.snapshots.contains(day)), "{wrong}");
+    }
+}
+
+#[test]
+fn state_before_a_restore_stays_in_the_history() {
+    let mut desk = Disk::open(1, None);
+    let before = desk.write(1, 0);
+    let capture = Capture { cause: SnapshotCause::Restored, ..desk.capture(2, 0) };
+
+    desk.catalog.put(desk.node, &start(Some(&before)), &capture);
+    let restored = desk.catalog.tips().next().cloned().unwrap();
+    desk.start(Some(&restored));
+    (3..50).for_each(|digest| drop(desk.write(digest, 0)));
+
+    assert!(restored.prevails_over(&before));
+    assert!(desk.catalog.snapshots.contains(&before));
+}
+
+#[test]
+fn only_history_is_expendable() {
+    let mut desk = Disk::open(1, None);
+    let [first, _] = [1, 2].map(|digest| desk.write(digest, 0));
+
+    assert_eq!(desk.catalog.expendable(), Some(&first));
+    desk.catalog.forget(&[first.id()]);
+    assert_eq!(desk.catalog.expendable(), None);
+}
+
+struct Disk {
+    node: NodeId,
+    catalog: Catalog,
+    serves: bool,
+}
+
+impl Disk {
+    fn open(node: u8, from: Option<&DataSnapshot>) -> Self {
+        let mut disk =
+            Self { node: NodeId([node; 32]), catalog: Catalog::default(), serves: false };
+        disk.start(from);
+        disk
+    }
+
+    fn start(&mut self, from: Option<&DataSnapshot>) {
+        from.into_iter().for_each(|snapshot| self.catalog.add(snapshot.clone()));
+        self.catalog.open(self.node, &start(from));
+    }
+
+    /// Captures files with this digest, and returns the snapshot of the folder.
+    fn write(&mut self, digest: u64, at: u64) -> DataSnapshot {
+        self.catalog.capture(&self.capture(digest, at));
+        self.catalog.folder_snapshot().cloned().unwrap()
+    }
+
+    fn capture(&self, digest: u64, at: u64) -> Capture {
+        let mut content = ContentId([0; 32]);
+        content.0[..8].copy_from_slice(&digest.to_be_bytes());
+        Capture {
+            files: SnapshotFiles { content, digest: content, size: 1, count: 1 },
+            taken: Wall(at),
+            cause: SnapshotCause::Running,
+            pause: None,
+            has_served: self.serves,
+            writer: digest << 8 | u64::from(self.node.0[0]),
+        }
+    }
+}
+
+fn start(from: Option<&DataSnapshot>) -> DataStart {
+    DataStart { set: SET, snapshot: from.cloned(), sources: Vec::new(), predecessor: None }
+}

@@ -1,0 +1,218 @@
+//! Lineage of data: versions, snapshots, and the nodes that hold a data folder in turn.
+//!
+//! Versions are version vectors (Parker et al., *Detection of Mutual Inconsistency in Distributed
+//! Systems*, 1983), so ancestry outlives the snapshots between two versions.
+
+use std::{collections::BTreeMap, fmt, str::FromStr};
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
+use ts_rs::TS;
+
+use crate::{
+    ContentId,
+    ids::{IdError, NodeId, hex, hex_id, unhex},
+    time::Wall,
+};
+
+/// Random identifier of an agent's data, drawn when the agent is created. Agents of the same name in
+/// two clusters, or before and after a removal, have different ones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct DataSetId(pub u64);
+
+hex_id! {
+    /// Identifier of a snapshot of a data folder.
+    SnapshotId(8)
+}
+
+/// Change of a data set: the snapshot number `count` of a writer.
+///
+/// A writer is a random number that stands for one unbranched line of snapshots on one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Change {
+    pub writer: u64,
+    pub count: u64,
+}
+
+impl Change {
+    /// Returns the identifier of the snapshot; consecutive ones differ in their first digits.
+    #[must_use]
+    pub fn id(self) -> SnapshotId {
+        // Finalizer of SplitMix64.
+        let mut bits = self.writer.wrapping_add(self.count.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+        SnapshotId((bits ^ bits >> 31).to_be_bytes())
+    }
+}
+
+/// Version of a data set: the number of changes by each writer that it contains.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Version {
+    pub set: DataSetId,
+    counts: BTreeMap<u64, u64>,
+}
+
+impl Version {
+    /// Returns the version of the empty folder with which a data set begins.
+    #[must_use]
+    pub fn empty(set: DataSetId) -> Self {
+        Self { set, counts: BTreeMap::new() }
+    }
+
+    /// Returns `true` for the version with which a data set begins.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.counts.is_empty()
+    }
+
+    /// Returns `true` if this version is `other`, or was made from it by further changes.
+    #[must_use]
+    pub fn descends_from(&self, other: &Self) -> bool {
+        self.set == other.set && other.changes_beyond(self) == 0
+    }
+
+    /// Returns the number of changes in this version that `other` lacks.
+    #[must_use]
+    pub fn changes_beyond(&self, other: &Self) -> u64 {
+        let beyond = |(writer, count): (&u64, &u64)| count.saturating_sub(other.count(*writer));
+        self.counts.iter().map(beyond).fold(0, u64::saturating_add)
+    }
+
+    /// Returns `true` if this version contains a change.
+    #[must_use]
+    pub fn contains(&self, change: Change) -> bool {
+        self.count(change.writer) >= change.count
+    }
+
+    /// Returns this version with a further change.
+    #[must_use]
+    pub fn with(&self, change: Change) -> Self {
+        let mut next = self.clone();
+        next.counts.insert(change.writer, change.count);
+        next
+    }
+
+    fn count(&self, writer: u64) -> u64 {
+        self.counts.get(&writer).copied().unwrap_or(0)
+    }
+}
+
+/// Files of a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotFiles {
+    /// Tree in the content store.
+    pub content: ContentId,
+    /// Hash of names and bytes alone; a folder with the same digest has not changed.
+    pub digest: ContentId,
+    /// Size of all files, in bytes.
+    pub size: u64,
+    /// Number of files.
+    pub count: u64,
+}
+
+/// Occasion of a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum SnapshotCause {
+    /// The program ran, and stood still for a moment.
+    Running,
+    /// The program had ended.
+    Stopped,
+    /// The program was killed at its stop timeout, and may have left files half written.
+    Killed,
+    /// The node had crashed, at most an interval after the previous snapshot.
+    Crashed,
+    /// A person put files into the folder.
+    Put,
+    /// A person restored an earlier snapshot.
+    Restored,
+}
+
+/// Snapshot of a data folder: all files as of one instant.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataSnapshot {
+    pub version: Version,
+    /// Change that this snapshot adds to its parent.
+    pub change: Change,
+    /// `None` for the first snapshot of a data set.
+    pub parent: Option<SnapshotId>,
+    pub files: SnapshotFiles,
+    /// Node that took the snapshot.
+    pub node: NodeId,
+    /// Time by the clock of that node; for people, and for the spacing of the history.
+    pub taken: Wall,
+    pub cause: SnapshotCause,
+    /// Time for which the program stood still, in microseconds; `None` if none ran.
+    pub pause_us: Option<u64>,
+    /// Term of the holder that took the snapshot.
+    pub term: u64,
+    /// Latest change in this version by a person, or by an instance that had served a client.
+    pub served: Option<Change>,
+}
+
+impl DataSnapshot {
+    /// Returns the identifier.
+    #[must_use]
+    pub fn id(&self) -> SnapshotId {
+        self.change.id()
+    }
+
+    /// Returns `true` if an agent continues from this snapshot rather than from `other`.
+    ///
+    /// A descendant replaces its ancestor. In a conflict, the side that served clients since the
+    /// fork wins over one that did not, and else the successor. A side only gains by further
+    /// snapshots, so two running instances never both give way.
+    #[must_use]
+    pub fn prevails_over(&self, other: &Self) -> bool {
+        let rank = |own: &Self, rival: &Self| {
+            let has_changes = own.version.changes_beyond(&rival.version) > 0;
+            let has_served = own.served.is_some_and(|change| !rival.version.contains(change));
+            (has_changes, has_served, own.term, own.node, own.change.writer)
+        };
+        rank(self, other) > rank(other, self)
+    }
+}
+
+/// Node that used a data set last. Every member keeps the latest holder that it knows on its disk.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Holder {
+    pub set: DataSetId,
+    pub node: NodeId,
+    /// Number of the holder; a successor has a higher one than every holder that it knows.
+    pub term: u64,
+    /// Number of the statement within the term; each start of the program raises it.
+    pub round: u64,
+    pub state: HolderState,
+}
+
+/// State of a holder's folder; later variants supersede earlier ones within a round.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum HolderState {
+    /// A program may have made changes that are in no snapshot.
+    Open,
+    /// The folder equals this version. The holder may open it again without a word to any member.
+    Closed(Version),
+    /// The folder equals this version, and another node may continue from it.
+    Released(Version),
+    /// The holder is given up, by evidence or by a person: another node may continue from this
+    /// version.
+    Lost(Version),
+}
+
+impl Holder {
+    /// Returns `true` if this statement is later than `other`, about the same data set.
+    #[must_use]
+    pub fn supersedes(&self, other: &Self) -> bool {
+        self.set == other.set && self.rank() > other.rank()
+    }
+
+    fn rank(&self) -> (u64, NodeId, u64, u8, Option<&BTreeMap<u64, u64>>) {
+        let (state, version) = match &self.state {
+            HolderState::Open => (0, None),
+            HolderState::Closed(version) => (1, Some(version)),
+            HolderState::Released(version) => (2, Some(version)),
+            HolderState::Lost(version) => (3, Some(version)),
+        };
+        (self.term, self.node, self.round, state, version.map(|version| &version.counts))
+    }
+}

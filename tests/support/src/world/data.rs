@@ -1,0 +1,347 @@
+//! Data folders of the simulated hosts, with the real catalogs.
+//!
+//! A program only appends, so the last write of a folder identifies all of its content.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use covey_core::Input;
+use covey_types::{
+    ContentId, Epoch, Name, NodeId,
+    agent::{
+        AgentState, Capture, Catalog, DataOperation, DataOutcome, DataReport, DataSnapshot,
+        DataStart, ExitReason, SnapshotCause, SnapshotFiles,
+    },
+};
+
+use crate::{
+    dice::micros,
+    host::state_of,
+    world::{World, shell::Happening},
+};
+
+/// Write of a program to its folder.
+#[derive(Clone, Debug)]
+pub struct Write {
+    /// Agent.
+    pub name: Name,
+    /// Machine of the program.
+    pub machine: usize,
+    /// World time.
+    pub at: Duration,
+    /// `false` for a write that a program makes at its start.
+    pub is_acknowledged: bool,
+    /// Index of the write before it in the folder.
+    previous: Option<usize>,
+    /// Number of acknowledged writes up to this one.
+    count: u64,
+}
+
+/// Data of all agents on all disks.
+#[derive(Debug, Default)]
+pub(super) struct DataDisks {
+    writes: Vec<Write>,
+    places: BTreeMap<(usize, Name), Place>,
+}
+
+/// Data of one agent on one disk.
+#[derive(Debug, Default)]
+struct Place {
+    catalog: Arc<Catalog>,
+    /// Last write in the folder.
+    last: Option<usize>,
+    instance: Option<DataInstance>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct DataInstance {
+    life: u64,
+    epoch: Epoch,
+    stage: Stage,
+    has_served: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    Waiting,
+    Open,
+    Moving,
+}
+
+/// Step of a host that takes time.
+#[derive(Debug)]
+pub(crate) enum DataStep {
+    Open(Epoch, DataStart),
+    Operate(DataOperation),
+}
+
+/// Reason of every failure on a machine in [`World::full`].
+const FULL: &str = "the content store is full";
+
+impl World {
+    /// Returns all writes of all programs, in order.
+    #[must_use]
+    pub fn writes(&self) -> &[Write] {
+        &self.data.writes
+    }
+
+    /// Returns the indices of the writes in the folder of an agent on a machine, the last first.
+    #[must_use]
+    pub fn folder(&self, machine: usize, name: &Name) -> Vec<usize> {
+        let place = self.data.places.get(&(machine, name.clone()));
+        self.writes_up_to(place.filter(|it| it.catalog.folder.is_some()).and_then(|it| it.last))
+    }
+
+    /// Returns the indices of the writes in a snapshot, the last first.
+    #[must_use]
+    pub fn writes_in(&self, snapshot: &DataSnapshot) -> Vec<usize> {
+        self.writes_up_to(last_write(snapshot))
+    }
+
+    /// Returns the catalog of an agent on the disk of a machine.
+    #[must_use]
+    pub fn catalog(&self, machine: usize, name: &Name) -> Arc<Catalog> {
+        let place = self.data.places.get(&(machine, name.clone()));
+        place.map(|place| Arc::clone(&place.catalog)).unwrap_or_default()
+    }
+
+    fn writes_up_to(&self, last: Option<usize>) -> Vec<usize> {
+        std::iter::successors(last, |index| self.data.writes.get(*index)?.previous).collect()
+    }
+
+    pub(super) fn catalogs(&self, machine: usize) -> Vec<(Name, Arc<Catalog>)> {
+        let own = self.data.places.iter().filter(|((at, _), _)| *at == machine);
+        own.map(|((_, name), place)| (name.clone(), Arc::clone(&place.catalog))).collect()
+    }
+
+    pub(super) fn begin_data_instance(&mut self, machine: usize, name: &Name, epoch: Epoch) {
+        let life = self.machine(machine).life;
+        let instance = DataInstance { life, epoch, stage: Stage::Waiting, has_served: false };
+        self.place(machine, name).instance = Some(instance);
+    }
+
+    /// Returns `true` if an instance has a data folder.
+    pub(super) fn has_data(&self, machine: usize, name: &Name, epoch: Epoch) -> bool {
+        self.instance(machine, name).is_some_and(|instance| instance.epoch == epoch)
+    }
+
+    pub(super) fn schedule_data_step(&mut self, machine: usize, name: Name, step: DataStep) {
+        let life = self.machine(machine).life;
+        let usual = self.dice.log_micros(1_000, 300_000);
+        let is_fetch = matches!(step, DataStep::Operate(DataOperation::Fetch { .. }));
+        let delay = self.slow_copies.filter(|_| is_fetch).map_or(usual, micros);
+        self.after(delay, Happening::Data { machine, life, name, step });
+    }
+
+    pub(super) fn data_step(&mut self, machine: usize, life: u64, name: Name, step: DataStep) {
+        let Some(process) = self.process_mut(machine, life) else { return };
+        if process.frozen() {
+            self.after(1_000_000, Happening::Data { machine, life, name, step });
+            return;
+        }
+        match step {
+            DataStep::Open(epoch, start) => self.open_folder(machine, name, epoch, &start),
+            DataStep::Operate(operation) => {
+                let outcome = self.operate(machine, &name, operation);
+                self.report(machine, name, outcome);
+            }
+        }
+    }
+
+    fn open_folder(&mut self, machine: usize, name: Name, epoch: Epoch, start: &DataStart) {
+        if !self.has_data(machine, &name, epoch) {
+            return;
+        }
+        let (life, before) = (self.machine(machine).life, self.catalog(machine, &name));
+        if !before.has_folder_for(start) {
+            let fetch = |it: &DataSnapshot| self.fetch(machine, &name, it.clone(), &start.sources);
+            let mut outcome = start.snapshot.as_ref().map_or(DataOutcome::Fetched, fetch);
+            if outcome == DataOutcome::Fetched && before.folder.is_some() {
+                outcome = self.snapshot(machine, &name, SnapshotCause::Stopped);
+            }
+            let error = format!("{outcome:?}");
+            let failure = match outcome {
+                DataOutcome::Unavailable => Some(ExitReason::NotStarted { error }),
+                DataOutcome::Refused(_) | DataOutcome::SnapshotFailed(_) => {
+                    Some(ExitReason::CannotRun { error })
+                }
+                DataOutcome::Fetched | DataOutcome::Verified | DataOutcome::Done => None,
+            };
+            if let Some(reason) = failure {
+                self.after(0, Happening::Ended { machine, life, name, epoch, reason });
+                return;
+            }
+            self.place(machine, &name).last = start.snapshot.as_ref().and_then(last_write);
+        }
+        let me = self.id(machine);
+        self.update(machine, &name, |catalog| catalog.open(me, start));
+        self.place(machine, &name).instance.iter_mut().for_each(|it| it.stage = Stage::Open);
+        if self.writing_at_start.contains(&name) {
+            self.append_write(machine, &name, false);
+        }
+        let was_open =
+            before.has_folder_for(start) && before.folder.as_ref().is_some_and(|it| it.is_open());
+        let outcome = if was_open { DataOutcome::Done } else { DataOutcome::Verified };
+        self.report(machine, name.clone(), outcome);
+        let count = self.files(machine, &name).size;
+        self.give_state(machine, (name, epoch), Some(state_of(count)));
+    }
+
+    fn operate(&mut self, machine: usize, name: &Name, operation: DataOperation) -> DataOutcome {
+        let is_used = self.instance(machine, name).is_some_and(|it| it.stage != Stage::Waiting);
+        let folder = self.catalog(machine, name).folder.clone().filter(|_| !is_used);
+        match operation {
+            DataOperation::Fetch { snapshot, sources, .. } => {
+                return self.fetch(machine, name, snapshot, &sources);
+            }
+            DataOperation::Close(holder)
+                if folder.as_ref().is_some_and(|it| it.holder == holder) =>
+            {
+                return self.snapshot(machine, name, SnapshotCause::Crashed);
+            }
+            DataOperation::Retire(version) => {
+                if folder.is_some_and(|it| !it.is_open() && it.version == version) {
+                    self.update(machine, name, |catalog| catalog.folder = None);
+                }
+            }
+            DataOperation::RecordHolder(holder) => {
+                self.update(machine, name, |catalog| catalog.record_holder(holder));
+            }
+            DataOperation::Forget(ids) => {
+                self.update(machine, name, |catalog| catalog.forget(&ids))
+            }
+            DataOperation::Close(_) | DataOperation::EndStandby => {}
+        }
+        DataOutcome::Done
+    }
+
+    fn fetch(
+        &mut self,
+        machine: usize,
+        name: &Name,
+        snapshot: DataSnapshot,
+        sources: &[NodeId],
+    ) -> DataOutcome {
+        let has_it = |at: usize| self.catalog(at, name).snapshot(&snapshot.version).is_some();
+        let delivers = |at: usize| {
+            let runs = self.machine(at).process.as_ref().is_some_and(|process| !process.frozen());
+            runs && has_it(at) && self.passes(at, machine) && self.passes(machine, at)
+        };
+        if has_it(machine) {
+            DataOutcome::Fetched
+        } else if self.full.contains(&machine) {
+            DataOutcome::Refused(FULL.to_owned())
+        } else if sources.iter().filter_map(|node| self.index(*node)).any(delivers) {
+            self.update(machine, name, |catalog| catalog.add(snapshot));
+            DataOutcome::Fetched
+        } else {
+            DataOutcome::Unavailable
+        }
+    }
+
+    /// Appends an acknowledged write, if the instance has a data folder.
+    pub(super) fn write_data(&mut self, machine: usize, name: &Name, epoch: Epoch) {
+        if self.has_data(machine, name, epoch) {
+            self.place(machine, name).instance.iter_mut().for_each(|it| it.has_served = true);
+            self.append_write(machine, name, true);
+        }
+    }
+
+    fn append_write(&mut self, machine: usize, name: &Name, is_acknowledged: bool) {
+        let (index, at) = (self.data.writes.len(), self.now());
+        let count = self.files(machine, name).size + u64::from(is_acknowledged);
+        let previous = self.place(machine, name).last.replace(index);
+        let name = name.clone();
+        self.data.writes.push(Write { name, machine, at, is_acknowledged, previous, count });
+    }
+
+    /// Snapshots the folder of a running program.
+    pub(super) fn check_data(&mut self, machine: usize, name: &Name) {
+        let runs = self.machine(machine).process.as_ref().is_some_and(|process| !process.frozen());
+        if runs && self.instance(machine, name).is_some_and(|it| it.stage != Stage::Waiting) {
+            let outcome = self.snapshot(machine, name, SnapshotCause::Running);
+            self.report(machine, name.clone(), outcome);
+        }
+    }
+
+    /// Marks an instance as one whose last snapshot is the state of a hand-off.
+    pub(super) fn move_data(&mut self, machine: usize, name: &Name) {
+        let instance = self.place(machine, name).instance.as_mut();
+        instance
+            .filter(|it| it.stage == Stage::Open)
+            .into_iter()
+            .for_each(|it| it.stage = Stage::Moving);
+    }
+
+    /// Takes the last snapshot of an instance that has ended.
+    pub(super) fn end_data_instance(&mut self, machine: usize, name: &Name, epoch: Epoch) {
+        let Some(instance) = self.instance(machine, name).filter(|it| it.epoch == epoch) else {
+            return;
+        };
+        if instance.stage != Stage::Waiting {
+            let outcome = self.snapshot(machine, name, SnapshotCause::Stopped);
+            self.report(machine, name.clone(), outcome);
+        }
+        self.place(machine, name).instance = None;
+        if instance.stage == Stage::Moving {
+            let start = self.catalog(machine, name).successor_start();
+            let result = start.as_ref().map(AgentState::from).ok_or_else(|| FULL.to_owned());
+            let input = Input::AgentSuspended { name: name.clone(), epoch, result };
+            self.deliver(machine, instance.life, input);
+        }
+    }
+
+    fn snapshot(&mut self, machine: usize, name: &Name, cause: SnapshotCause) -> DataOutcome {
+        let files = self.files(machine, name);
+        if self.full.contains(&machine) && !self.catalog(machine, name).is_unchanged(&files) {
+            self.update(machine, name, |it| {
+                it.folder.iter_mut().for_each(|it| it.is_behind = true)
+            });
+            return DataOutcome::SnapshotFailed(FULL.to_owned());
+        }
+        let has_served = self.instance(machine, name).is_some_and(|instance| instance.has_served);
+        let (taken, writer) = (self.moment(machine).wall, self.dice.below(u64::MAX));
+        let capture = Capture { files, taken, cause, pause: None, has_served, writer };
+        self.update(machine, name, |catalog| catalog.capture(&capture));
+        DataOutcome::Verified
+    }
+
+    /// Returns the files of a folder: their count is the number of the last write, and their size the
+    /// number of acknowledged writes.
+    fn files(&mut self, machine: usize, name: &Name) -> SnapshotFiles {
+        let last = self.place(machine, name).last;
+        let count = last.map_or(0, |index| index as u64 + 1);
+        let size = last.and_then(|index| self.data.writes.get(index)).map_or(0, |it| it.count);
+        let mut content = ContentId([0; 32]);
+        content.0[..8].copy_from_slice(&count.to_be_bytes());
+        SnapshotFiles { content, digest: content, size, count }
+    }
+
+    fn update(&mut self, machine: usize, name: &Name, change: impl FnOnce(&mut Catalog)) {
+        let place = self.place(machine, name);
+        let mut catalog = Catalog::clone(&place.catalog);
+        change(&mut catalog);
+        if catalog != *place.catalog {
+            catalog.revision += 1;
+            place.catalog = Arc::new(catalog);
+        }
+    }
+
+    fn report(&mut self, machine: usize, name: Name, outcome: DataOutcome) {
+        let report = DataReport { catalog: self.catalog(machine, &name), outcome };
+        self.deliver(machine, self.machine(machine).life, Input::Data { name, report });
+    }
+
+    /// Returns the instance of the running process.
+    fn instance(&self, machine: usize, name: &Name) -> Option<DataInstance> {
+        let instance = self.data.places.get(&(machine, name.clone()))?.instance;
+        instance.filter(|instance| instance.life == self.machine(machine).life)
+    }
+
+    fn place(&mut self, machine: usize, name: &Name) -> &mut Place {
+        self.data.places.entry((machine, name.clone())).or_default()
+    }
+}
+
+fn last_write(snapshot: &DataSnapshot) -> Option<usize> {
+    usize::try_from(snapshot.files.count).ok()?.checked_sub(1)
+}
