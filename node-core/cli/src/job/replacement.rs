@@ -146,19 +146,34 @@ impl TemplatePart {
 impl Placeholder {
     fn value(self, job: &Replacement) -> &[u8] {
         let path = job.arguments.get(self.list).map_or(&[][..], Vec::as_slice);
-        let (folder, name) = match split_at_last(path, b'/') {
-            Some(([], name)) => (&b"/"[..], name),
-            Some(parts) => parts,
-            None => (&b"."[..], path),
-        };
+        let name = split_at_last(path, b'/').map_or(path, |(_, name)| name);
         match self.form {
             PathForm::Whole => path,
             PathForm::WithoutExtension => without_extension(path),
             PathForm::Name => name,
-            PathForm::Folder => folder,
+            PathForm::Folder => folder(path),
             PathForm::Stem => without_extension(name),
         }
     }
+}
+
+/// Returns the folder of a path, as `dirname` does.
+fn folder(path: &[u8]) -> &[u8] {
+    match split_at_last(without_end_slashes(path), b'/') {
+        Some(([], _)) => b"/",
+        Some((folder, _)) => without_end_slashes(folder),
+        None => b".",
+    }
+}
+
+/// Returns a path without the slashes at its end; the root keeps its own.
+fn without_end_slashes(mut path: &[u8]) -> &[u8] {
+    while let [rest @ .., b'/'] = path
+        && !rest.is_empty()
+    {
+        path = rest;
+    }
+    path
 }
 
 fn without_extension(path: &[u8]) -> &[u8] {
@@ -185,6 +200,7 @@ mod tests {
         assert_eq!(of(&["a.b/c"], "{.}|{/.}"), "a.b/c|c");
         assert_eq!(of(&["{#}"], "{//}|{}|{x}|{{}}|{"), ".|{#}|{x}|{{#}}|{");
         assert_eq!(of(&["/a"], "{//}"), "/");
+        assert_eq!(of(&["d/", "a/b/", "a//b"], "{1//} {2//} {3//}"), ". a a");
     }
 
     #[test]
