@@ -30,6 +30,7 @@ mod command;
 mod commands;
 mod coordination;
 mod core;
+mod departure;
 mod error;
 mod event;
 mod frame;

@@ -290,7 +290,7 @@ impl NodeHandle {
     /// Passes this node's vote and leadership in the Raft group to other members, if possible.
     async fn transfer_vote(&self) {
         if let Some(group) = self.parts.consensus.group() {
-            group.leave(Self::LEAVE_TIMEOUT).await;
+            group.leave_for_a_while(Self::LEAVE_TIMEOUT).await;
         }
     }
 

@@ -27,6 +27,7 @@ pub mod mcp;
 pub mod models;
 pub mod monitor;
 pub mod options;
+mod power;
 mod questions;
 pub mod rpc;
 mod schedules;

@@ -57,6 +57,8 @@ pub struct StartOptions {
     pub auto_join: bool,
     /// Programs that this node may run for others; default: the last choice.
     pub programs: Option<ProgramPolicy>,
+    /// Declares the computer portable or fixed; default: the last choice, initially by its battery.
+    pub portable: Option<bool>,
     /// Labels of this node; default: the last labels.
     #[serde(deserialize_with = "labels")]
     pub labels: Option<BTreeMap<String, String>>,
@@ -174,6 +176,12 @@ impl StartOptions {
         unusable
     }
 
+    /// Returns `true` if the node listens on loopback alone: all members are on this computer, and
+    /// sleep and travel together.
+    pub(crate) fn is_local(&self) -> bool {
+        self.listen.iter().all(IpAddr::is_loopback)
+    }
+
     /// Returns the retention of events.
     #[must_use]
     pub fn retention(&self) -> Retention {
@@ -229,6 +237,7 @@ impl Default for StartOptions {
             join_key: None,
             auto_join: false,
             programs: None,
+            portable: None,
             labels: None,
             weight: NonZeroU8::new(NodeSummary::DEFAULT_WEIGHT).unwrap_or(NonZeroU8::MIN),
             max_agents: NodeSummary::MAX_AGENTS,

@@ -91,6 +91,8 @@ mod partition;
 #[cfg(test)]
 mod people;
 #[cfg(test)]
+mod portable;
+#[cfg(test)]
 mod rebuild;
 #[cfg(test)]
 mod restart;

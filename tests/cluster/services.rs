@@ -244,7 +244,7 @@ fn devices_on_the_network_open_a_shared_agent_and_nothing_else() {
 
 /// Asks the network for the address of `NAME.local` (RFC 6762, section 5.1), and returns the
 /// answer.
-fn resolve(name: &str) -> io::Result<Vec<u8>> {
+pub(crate) fn resolve(name: &str) -> io::Result<Vec<u8>> {
     let mut query = vec![0, 7, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0];
     for label in [name, "local"] {
         query.push(u8::try_from(label.len()).map_err(io::Error::other)?);

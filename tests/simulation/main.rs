@@ -46,6 +46,8 @@ mod placement;
 #[cfg(test)]
 mod planted;
 #[cfg(test)]
+mod portable;
+#[cfg(test)]
 mod registry;
 #[cfg(test)]
 mod regressions;

@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { Component } from "svelte";
 
+  import AwayDialog from "$features/frame/AwayDialog.svelte";
   import LinkBanner from "$features/frame/LinkBanner.svelte";
   import Notices from "$features/frame/Notices.svelte";
   import Rail from "$features/frame/Rail.svelte";
@@ -15,6 +16,7 @@
   import { keyedActions, perform } from "$lib/state/actions";
   import { alerts } from "$lib/state/alerts.svelte";
   import { appearance, toggleTheme } from "$lib/state/appearance.svelte";
+  import { awayQuestion } from "$lib/state/away.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { isPlain, KeyReader, pressed } from "$lib/state/keys";
@@ -172,6 +174,10 @@
 <Notices />
 
 <Sheets />
+
+{#if awayQuestion.agent !== undefined}
+  <AwayDialog agent={awayQuestion.agent} onanswer={(agreed) => awayQuestion.answer(agreed)} />
+{/if}
 
 <style>
   .frame {

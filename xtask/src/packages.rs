@@ -23,6 +23,8 @@ pub(crate) const TEST: &[&str] = &[
     "iputils-ping",
     "python3",
     "python3-gi",
+    "python3-dbusmock",
+    "libglib2.0-bin",
     "chromium",
     "xvfb",
     "xauth",

@@ -40,7 +40,9 @@ pub(super) use import::ImportArgs;
 pub(super) use job::{JobArgs, JobVerb, MapArgs, RunArgs};
 pub(super) use load::{AlertArgs, AlertVerb, LoadVerb, WindowArgs, export_format};
 pub(super) use mcp::{McpArgs, OfferArgs};
-pub(super) use node::{AskArgs, JoinArgs, NodeArgs, NodeVerb, RebalanceVerb, StoreVerb};
+pub(super) use node::{
+    AskArgs, JoinArgs, NodeArgs, NodeVerb, PortableChoice, RebalanceVerb, StoreVerb,
+};
 pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
 pub(super) use secret::SecretVerb;
 pub(super) use session::{QuestionArgs, SessionArgs, SessionVerb};

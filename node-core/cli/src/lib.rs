@@ -8,6 +8,7 @@ mod agent;
 mod archive;
 mod args;
 mod auction;
+mod away;
 mod client;
 mod coordination;
 mod doctor;
@@ -72,6 +73,9 @@ pub fn is_valid_command(line: &str) -> bool {
 
 async fn run(covey: Covey, out: &Out) -> CliResult<()> {
     let place = covey.place;
+    if let Some(name) = away::changed_agent(&covey.verb) {
+        away::confirm(&place.client()?, out, name).await?;
+    }
     match covey.verb {
         Verb::Start(args) => agent::start(&place.client()?, out, &args).await,
         Verb::Stop { name: Some(name) } => agent::stop(&place.client()?, out, &name).await,

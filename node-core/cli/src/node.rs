@@ -6,17 +6,17 @@ pub(super) mod store;
 
 use std::{path::Path, time::Duration};
 
-use covey_core::node::{FailoverTargetView, FreezeView, NodeView, StatusView};
+use covey_core::node::{FailoverTargetView, FreezeView, NetworkView, NodeView, StatusView};
 use covey_node::control::{
-    GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, RevokeMember, SetPrograms, SetRole,
-    StopNode, WakeNode, WhatIfLost, endpoint::Endpoint,
+    GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, RevokeMember, SetHome, SetPortable,
+    SetPrograms, SetRole, StopNode, WakeNode, WhatIfLost, endpoint::Endpoint,
 };
 use covey_os::clock;
 use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
 
 use super::{
     CliError, CliResult,
-    args::{NodeArgs, NodeSelector, NodeVerb},
+    args::{NodeArgs, NodeSelector, NodeVerb, PortableChoice},
     client::{self, Client},
     find,
     out::{Out, table},
@@ -47,6 +47,8 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: NodeArgs) -> CliR
         NodeVerb::Role { node, role: new } => role(&place.client()?, out, &node, new).await,
         NodeVerb::Revoke { node } => revoke(&place.client()?, out, &node).await,
         NodeVerb::Allow { programs } => allow(&place.client()?, out, programs).await,
+        NodeVerb::Portable { choice } => portable(&place.client()?, out, choice).await,
+        NodeVerb::Home { forget } => home(&place.client()?, out, SetHome { home: !forget }).await,
         NodeVerb::Rename { name } => rename(&place.client()?, out, name).await,
         NodeVerb::Label { labels, none: _ } => label(&place.client()?, out, labels).await,
         NodeVerb::Cordon { node } => scheduling::cordon(&place.client()?, out, &node, true).await,
@@ -93,6 +95,13 @@ pub(super) fn status_text(status: &StatusView) -> String {
         format!("in sync   {} of {} nodes", status.converged, status.nodes_alive),
         format!("messages  {} a second", status.messages_per_s),
     ]);
+    if let Some(NetworkView { name, home }) = &status.network {
+        lines.push(format!("network   {name}: {}", if *home { "home" } else { "not home" }));
+    }
+    if status.away {
+        let remedy = "if this network is a home: `covey node home`";
+        lines.push(format!("away      agents of others do not run here; {remedy}"));
+    }
     if let Some(FreezeView { by, since }) = status.frozen {
         let since = words::format_time(since);
         lines.push(format!("placement frozen by {} at {since}", by.short()));
@@ -121,6 +130,12 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
             words::node_state(node.state).to_owned(),
             words::ago(now, node.since),
             words::role(node.role).to_owned(),
+            match (node.portable, node.away) {
+                (_, true) => "away",
+                (true, false) => "yes",
+                (false, false) => "-",
+            }
+            .to_owned(),
             node.agents.to_string(),
             format!("{}%", node.cpu_percent),
             format!("{}/{}", node.used_mib, node.memory_mib),
@@ -137,8 +152,8 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
     let rows: Vec<_> = nodes.iter().map(row).collect();
     table(
         &[
-            "NAME", "ID", "STATE", ">SINCE", "ROLE", ">AGENTS", ">CPU", ">MIB", ">ASK/s", ">RTT",
-            "PROGRAMS", "SYSTEM", "LABELS",
+            "NAME", "ID", "STATE", ">SINCE", "ROLE", "PORTABLE", ">AGENTS", ">CPU", ">MIB",
+            ">ASK/s", ">RTT", "PROGRAMS", "SYSTEM", "LABELS",
         ],
         &rows,
     )
@@ -182,11 +197,28 @@ async fn allow(client: &Client, out: &Out, programs: ProgramPolicy) -> CliResult
     client.change(out, &SetPrograms { programs }, text).await
 }
 
+async fn portable(client: &Client, out: &Out, choice: PortableChoice) -> CliResult<()> {
+    let (portable, text) = match choice {
+        PortableChoice::On => (Some(true), "this computer is portable"),
+        PortableChoice::Off => (Some(false), "this computer is fixed"),
+        PortableChoice::Auto => (None, "this computer is portable if it has a battery"),
+    };
+    client.change(out, &SetPortable { portable }, text).await
+}
+
+async fn home(client: &Client, out: &Out, request: SetHome) -> CliResult<()> {
+    let text = if request.home { "this network is a home" } else { "this network is no home" };
+    client.change(out, &request, text).await
+}
+
 async fn revoke(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
     let node = find::node(text, &named(&nodes))?;
     let text = format!("removed {text} ({}) from the cluster", node.short());
-    client.change(out, &RevokeMember { node }, &text).await
+    // A running node hands its agents over first.
+    client.request_within(&RevokeMember { node }, client::LONGEST_TIMEOUT).await?;
+    out.done(&text);
+    Ok(())
 }
 
 async fn role(client: &Client, out: &Out, text: &str, role: Role) -> CliResult<()> {

@@ -246,7 +246,10 @@ fn join_request_state(
 
 pub(super) async fn leave(client: &Client, out: &Out) -> CliResult<()> {
     warn(client, out).await?;
-    client.change(out, &LeaveCluster {}, "left the cluster").await
+    // The node hands its agents over first.
+    client.request_within(&LeaveCluster {}, crate::client::LONGEST_TIMEOUT).await?;
+    out.done("left the cluster");
+    Ok(())
 }
 
 pub(super) async fn withdraw(client: &Client, out: &Out) -> CliResult<()> {

@@ -78,6 +78,8 @@ fn event_that_stands_for_several_says_how_many() {
 #[test]
 fn status_begins_with_what_is_wrong() {
     let status = StatusView {
+        network: None,
+        away: false,
         node: NodeId([1; 32]),
         name: "kitchen".to_owned(),
         cluster: ClusterId([2; 32]),

@@ -145,6 +145,10 @@ pub(super) fn problem(problem: &ProblemView) -> String {
         ProblemView::AgentUnplaced { name } => {
             format!("no eligible node for {name}; see `covey agent why {name}`")
         }
+        ProblemView::UnknownNetwork { network } => format!(
+            "unknown network {network}: agents are closed to its devices; if it is your home: \
+             `covey node home`"
+        ),
         ProblemView::OneAdmin => {
             "only one admin: without that node, nobody can admit members; add a second admin: \
              `covey node role NODE admin`"

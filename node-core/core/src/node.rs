@@ -17,6 +17,8 @@ mod confirm;
 mod crdt;
 mod event_limit;
 mod graceful_leave;
+mod hand_over;
+mod home;
 mod input;
 mod joining;
 mod machine;
@@ -37,6 +39,6 @@ pub use input::Input;
 pub use machine::Node;
 pub use restore::{Machine, Restore, StoredState};
 pub use view::{
-    AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, NodeState,
-    NodeView, PeerOpinionView, PlacementView, ProblemView, StatusView,
+    AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, NetworkView,
+    NodeState, NodeView, PeerOpinionView, PlacementView, ProblemView, StatusView,
 };

@@ -93,6 +93,8 @@ pub enum InternalEvent {
     AgentReleased(Name),
     /// The last agent of this node stopped after a leave request.
     AllStopped,
+    /// No agent is left that a hand-over would move.
+    HandedOver,
     /// Event for the event store, and the node whose user caused the event.
     Fact(Option<NodeId>, EventKind),
 }

@@ -25,7 +25,7 @@ pub use migration::{
     DrainProgress, Freeze, MigrationFailure, MigrationStatus, PlannedMove, RebalancePlan, Snapshot,
     SnapshotVersion,
 };
-pub use profile::Profile;
+pub use profile::{Profile, Whereabouts};
 pub use secret::{SealedKey, SealedSecret, WrappedKey};
 pub use tally::{CounterEntry, CounterTotal};
 pub use variable::{CrdtWrite, LocalVariable, MergeTerms, VariableEntry};

@@ -33,12 +33,15 @@
 //!   other, unless a user starts, restarts or moves the agent.
 //! - **S10 Evidence first.** An agent of class `witnessed` is taken over after a loss that was
 //!   announced or seen. After any other loss, its node has a minute to return.
+//! - **S11 Away.** A portable computer that is away runs no agent of another owner, except those
+//!   that travel with it, and takes over none from members that it left at home.
 //!
 //! # Not here
 //!
 //! Conflicts between duplicate instances: `registry`. Execution of programs: the host in the shell.
 
 mod agent_leases;
+mod away;
 mod command;
 mod decision;
 mod decision_inputs;

@@ -31,6 +31,7 @@ mod limits;
 mod listen;
 mod lobby;
 mod local_names;
+mod networks;
 mod outbox;
 mod report;
 mod same_machine;
@@ -48,6 +49,7 @@ pub use event::{ByteStream, FrameSink, NetEvent, TrafficClass, Tunnel};
 pub use handle::Net;
 pub use interfaces::is_on_link;
 pub use limits::MAX_FRAME;
+pub use networks::local_networks;
 pub use report::{
     CheckFailure, DuplicateIdentity, Evidence, InterfaceAddress, MulticastCheck, MulticastFailure,
     PeerAnswer, PeerCheck, PortReport, ProbeResult, SourceKind, SourceReport, SourceState,

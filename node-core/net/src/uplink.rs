@@ -34,7 +34,8 @@ const DNS_PORT: u16 = 53;
 /// TCP port that is closed on routers, so the reply is a reset (discard, RFC 863).
 const CLOSED_PORT: u16 = 9;
 /// Name prefixes of bridges to this machine's own containers and virtual machines.
-const GUEST_BRIDGES: [&str; 6] = ["docker", "br-", "podman", "cni", "virbr", "lxcbr"];
+pub(super) const GUEST_BRIDGES: [&str; 9] =
+    ["docker", "br-", "podman", "cni", "virbr", "lxcbr", "lxdbr", "vboxnet", "vmnet"];
 /// Prefixes of the hardware addresses with which hosts route for their guests: QEMU's user network, the
 /// NAT of `VirtualBox`, Docker's bridge, and Hyper-V.
 const HOST_MACS: [&[u8]; 4] =
@@ -94,7 +95,7 @@ fn classify(mut interfaces: Vec<Interface>, listen: &[IpAddr], routes: &str) -> 
 }
 
 /// Returns the gateway of the default route with the lowest metric, from the text of `/proc/net/route`.
-fn default_gateway(routes: &str, is_up: impl Fn(&str) -> bool) -> Option<Ipv4Addr> {
+pub(super) fn default_gateway(routes: &str, is_up: impl Fn(&str) -> bool) -> Option<Ipv4Addr> {
     let route = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let [name, "00000000", gateway, _, _, _, metric, "00000000", ..] = fields[..] else {

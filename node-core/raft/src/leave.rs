@@ -14,7 +14,7 @@ use super::{
     group::{RaftGroup, leader_of},
     packet::{RaftRequest, RaftResponse},
     types::{Metrics, RaftId},
-    voters::VoterReconciler,
+    voters::{MembershipSnapshot, VoterReconciler},
 };
 
 impl RaftGroup {
@@ -22,6 +22,19 @@ impl RaftGroup {
     const PAUSE: Duration = Duration::from_millis(50);
     /// Time that a voter has to start an election.
     const ELECTION_START_TIMEOUT: Duration = Duration::from_millis(200);
+
+    /// Leaves like [`Self::leave`] before a sleep or a stop, unless this fixed computer is the only
+    /// voter among portable ones: they would carry the vote out of the house.
+    pub async fn leave_for_a_while(&self, limit: Duration) {
+        let keeps_vote = {
+            let around = self.membership.borrow();
+            let is_fixed = |node: &&NodeId| !around.portable.contains(node);
+            around.members.keys().filter(is_fixed).eq([&self.me])
+        };
+        if !keeps_vote || voters(&self.raft.metrics().borrow()).len() > 1 {
+            self.leave(limit).await;
+        }
+    }
 
     /// Gives up the vote and the leadership, so that the remaining members still have a majority.
     /// Returns on success, if no other member is up, or after `limit`.
@@ -152,12 +165,14 @@ impl RaftGroup {
         metrics: &Metrics,
         will_do: impl Fn(RaftId) -> bool,
     ) -> Option<RaftId> {
-        let alive: BTreeSet<NodeId> = self.membership.borrow().alive.clone();
+        let MembershipSnapshot { alive, portable, .. } = self.membership.borrow().clone();
         let replication = metrics.replication.as_ref()?;
         let members = metrics.membership_config.membership().nodes();
         members
             .filter(|(id, peer)| will_do(**id) && alive.contains(&peer.node()))
-            .max_by_key(|(id, _)| replication.get(id).copied().flatten())
+            .max_by_key(|(id, peer)| {
+                (replication.get(id).copied().flatten(), !portable.contains(&peer.node()))
+            })
             .map(|(id, _)| *id)
     }
 }

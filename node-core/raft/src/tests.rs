@@ -173,6 +173,26 @@ async fn voters_follow_the_members() {
     assert_eq!(site.view(0).unwrap().voters_needed, 2);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fixed_one_of_two_computers_gets_the_vote_and_keeps_it() {
+    let mut site = Site::new();
+    site.portable.insert(0);
+    site.start(0, 1).await;
+    site.until("the laptop leads", |site| site.leader() == Some(0)).await;
+    site.add(0, 1).await.unwrap();
+
+    site.start(1, 2).await;
+    site.until("the desktop leads", |site| {
+        site.view(0).is_some_and(|view| view.leader == Some(id(1)))
+    })
+    .await;
+    site.group(1).leave_for_a_while(Duration::from_secs(3)).await;
+    site.isolate(0);
+
+    assert_eq!(site.voters(1).into_iter().collect::<Vec<_>>(), [id(1)]);
+    assert_eq!(site.add(1, 1).await, Ok(CoordinationResponse::Counted { value: 2 }));
+}
+
 /// The leader is cut off; the others go on, it refuses, and nothing acknowledged is lost.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn loss_of_the_leader_loses_nothing() {
@@ -463,6 +483,7 @@ struct Site {
     around: BTreeMap<usize, watch::Sender<MembershipSnapshot>>,
     members: BTreeSet<usize>,
     /// Role of every member.
+    portable: BTreeSet<usize>,
     role: Role,
     thresholds: VoterThresholds,
 }
@@ -525,10 +546,10 @@ impl RaftTransport for Port {
 impl Site {
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let (switch, groups, around, members) = Default::default();
+        let (switch, groups, around, members, portable) = Default::default();
         let thresholds =
             VoterThresholds { probation: Duration::from_secs(1), absence: Duration::from_secs(3) };
-        Self { folder, switch, groups, around, members, role: Role::Admin, thresholds }
+        Self { folder, switch, groups, around, members, portable, role: Role::Admin, thresholds }
     }
 
     /// Two nodes: one votes, the other learns.
@@ -631,6 +652,7 @@ impl Site {
                     .filter(|other| sees(**other))
                     .map(|other| id(*other))
                     .collect(),
+                portable: self.portable.iter().map(|node| id(*node)).collect(),
                 founder: *node == 0,
                 progress: PeerProgress::Compared,
                 generation: 0,

@@ -34,6 +34,8 @@ pub struct MembershipSnapshot {
     pub members: BTreeMap<NodeId, Role>,
     /// Live members, without this node.
     pub alive: BTreeSet<NodeId>,
+    /// Members that are portable computers; they vote only for lack of fixed ones.
+    pub portable: BTreeSet<NodeId>,
     pub founder: bool,
     /// Progress of this node's anti-entropy.
     pub progress: PeerProgress,
@@ -352,8 +354,10 @@ impl VoterReconciler {
             .filter(|id| !voters.contains(id) && since(&self.healthy, id, probation))
             .copied()
             .collect();
-        // Longest uptime first.
-        spares.sort_by_key(|id| self.healthy.get(id).copied());
+        let is_portable =
+            |id: &RaftId| nodes.get(id).is_some_and(|node| around.portable.contains(node));
+        // Fixed computers first, then the longest uptime.
+        spares.sort_by_key(|id| (is_portable(id), self.healthy.get(id).copied()));
         let lost = voters.iter().find(|id| gone(id) || since(&self.missing, id, absence)).copied();
         let wanted = voters_for(around.members.len());
         let mut chosen = voters.clone();
@@ -373,6 +377,17 @@ impl VoterReconciler {
             (None, _) if voters.len() > wanted => {
                 let last = voters.iter().rev().find(|id| **id != group.id)?;
                 chosen.remove(last);
+            }
+            // A portable computer passes its vote to a fixed one, and the leader its lead with it.
+            (None, Some(spare)) if !is_portable(spare) => {
+                match voters.iter().find(|id| is_portable(id)) {
+                    Some(id) if *id == group.id => group.leave(Self::CHANGE_TIMEOUT).await,
+                    Some(id) => {
+                        chosen.remove(id);
+                        chosen.insert(*spare);
+                    }
+                    None => {}
+                }
             }
             _ => {}
         }

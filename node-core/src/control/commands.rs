@@ -222,6 +222,12 @@ commands! {
     "node.programs" node::programs: SetPrograms => (),
         Observer T1 "Allow agents from other computers" "Choose between agents of this node's user \
         and agents of all operators." ["allow", "trust", "permission"];
+    "node.portable" node::portable: SetPortable => (),
+        Observer T0 "Mark this computer as portable" "Declare this computer portable or fixed."
+        ["laptop", "battery", "travel", "fixed"];
+    "node.home" node::home: SetHome => (),
+        Observer T1 "Mark this network as home" "Name the current network as a home of this \
+        computer, or forget it." ["away", "trust", "router", "wifi"];
     "node.stop" node::stop: StopNode => (),
         Observer T1 "Stop this node" "Stop this node gracefully; its agents move."
         ["quit", "shutdown", "exit"];

@@ -181,6 +181,12 @@ pub enum ErrorCode {
     NoActiveRebalance,
     /// Placement is frozen, and the command would move agents.
     PlacementFrozen,
+    /// This computer is in no local network.
+    NoNetwork,
+    /// The network is a home because another member is in it.
+    SharedNetwork,
+    /// The node is still a member: these agents have not reached another node in time.
+    HandOverIncomplete { agents: Vec<Name> },
     /// The alert does not exist, or is not active.
     NoActiveAlert,
     /// The query exceeds the number of values in a reply.

@@ -386,6 +386,9 @@ fn status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::RecoveryImpossible { .. }
         | ErrorCode::NoActiveAlert
         | ErrorCode::NoActiveRebalance
+        | ErrorCode::HandOverIncomplete { .. }
+        | ErrorCode::NoNetwork
+        | ErrorCode::SharedNetwork
         | ErrorCode::PlacementFrozen => StatusCode::CONFLICT,
         ErrorCode::Busy { .. }
         | ErrorCode::TooManyWaiters { .. }

@@ -10,7 +10,7 @@ use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, StopNode};
+use super::{ApiResult, Control, ErrorCode, StopNode, departure};
 use crate::{
     monitor::{MetricAnswer, MetricQuestion},
     wake::WakeTarget,
@@ -100,6 +100,23 @@ pub struct SetPrograms {
     pub programs: ProgramPolicy,
 }
 
+/// Declares this computer portable or fixed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct SetPortable {
+    /// `true` for a computer that is carried around; default: `true` if it has a battery.
+    pub portable: Option<bool>,
+}
+
+/// Names the current network as a home of this computer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct SetHome {
+    /// `false` to forget the network.
+    pub home: bool,
+}
+
 /// Sends a wake-up signal to a member that is not up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
@@ -108,6 +125,7 @@ pub struct WakeNode {
 }
 
 pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResult<()> {
+    departure::drain(control, request.node).await?;
     control.done(Command::Revoke { node: request.node }).await
 }
 
@@ -125,6 +143,14 @@ pub(super) async fn label(control: &Control, request: LabelNode) -> ApiResult<()
 
 pub(super) async fn programs(control: &Control, request: SetPrograms) -> ApiResult<()> {
     control.done(Command::SetPrograms { programs: request.programs }).await
+}
+
+pub(super) async fn portable(control: &Control, request: SetPortable) -> ApiResult<()> {
+    control.done(Command::SetPortable { portable: request.portable }).await
+}
+
+pub(super) async fn home(control: &Control, request: SetHome) -> ApiResult<()> {
+    control.done(Command::SetHome { home: request.home }).await
 }
 
 pub(super) async fn stop(control: &Control, _: StopNode) -> ApiResult<()> {

@@ -10,7 +10,7 @@ use ts_rs::TS;
 
 use super::{
     ApiResult, ConfirmCode, Control, ErrorCode, InviteLink, LeaveCluster, Withdraw,
-    core::unexpected, invite::typed,
+    core::unexpected, departure, invite::typed,
 };
 use crate::Views;
 
@@ -115,6 +115,8 @@ pub(super) async fn confirm(control: &Control, _: ConfirmCode) -> ApiResult<()> 
 }
 
 pub(super) async fn leave(control: &Control, _: LeaveCluster) -> ApiResult<()> {
+    departure::hand_over_own(control).await?;
+    departure::transfer_vote(control).await;
     control.done(Command::LeaveCluster).await
 }
 

@@ -593,6 +593,8 @@ fn node(id: NodeId, name: &str) -> NodeView {
         seen_by: Vec::new(),
         certified_by: None,
         certified: None,
+        portable: false,
+        away: false,
     }
 }
 
@@ -615,5 +617,7 @@ fn status() -> StatusView {
         problems: Vec::new(),
         frozen: None,
         questions: Vec::new(),
+        network: None,
+        away: false,
     }
 }

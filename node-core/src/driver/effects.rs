@@ -100,6 +100,7 @@ impl Driver {
             Effect::ListenForContainers(ports) => self.container_listeners.set(ports).await,
             Effect::ServeLan(agents) => self.lan_services.set(agents),
             Effect::ProbeUplink => self.uplink_probes.start(&self.parts.listen, &self.results),
+            Effect::AdmitNetworks(networks) => self.lan_services.admit(networks),
             Effect::Reply { ticket, result } => self.reply(ticket, result),
         }
     }

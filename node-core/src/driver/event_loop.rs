@@ -140,6 +140,7 @@ impl Driver {
         let mut sample_at = Instant::now();
         let mut seek_at = Instant::now();
         self.drain().await;
+        self.report_networks().await;
         for command in wishes {
             let (ticket, actor) = (self.ticket(), self.node.id());
             self.profile_commands.insert(ticket);
@@ -214,6 +215,7 @@ impl Driver {
         let membership = MembershipSnapshot {
             members,
             alive,
+            portable: self.node.portable_members().collect(),
             founder: self.node.is_founder(),
             progress: match (self.node.is_resuming(), self.node.is_settled()) {
                 (true, _) => PeerProgress::Waking,
@@ -272,6 +274,7 @@ impl Driver {
             | Input::Sampled(_)
             | Input::Data { .. }
             | Input::Uplink(_)
+            | Input::Networks(_)
             | Input::Measured(_) => ViewChange::Measures,
             Input::AlertNotified(_)
             | Input::Appended { .. }
@@ -364,10 +367,16 @@ impl Driver {
         let messages_per_s = self.views.count(self.parts.host.handled(), self.parts.rpc.counts());
         self.save_addresses().await;
         self.report_disk_faults().await;
+        self.report_networks().await;
         if let Some(load) = self.parts.monitor.load() {
             self.handle(Input::Sampled(MachineLoad { messages_per_s, ..load })).await;
         }
         self.handle(Input::Measured(self.parts.monitor.breaches())).await;
+    }
+
+    /// Reports the local networks: the system announces no change of a router.
+    async fn report_networks(&mut self) {
+        self.handle(Input::Networks(covey_net::local_networks())).await;
     }
 
     /// Reports disk faults to people and to the other members.

@@ -62,6 +62,7 @@ use crate::{
     mcp::McpServers,
     models,
     monitor::{self, Monitor},
+    power::{self, PowerTargets},
     questions,
     rpc::Rpc,
     schedules, sessions,
@@ -176,6 +177,8 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
     };
     let wishes = profile_commands(&options, loaded.profile.as_ref());
     let (sampler, machine) = Sampler::new()?;
+    let machine = Machine { battery: !options.is_local() && power::has_battery(), ..machine };
+    let power = follow_power(&options, &parts, &found, &requests);
     let running = run_jobs(&options, &parts, (&found, &requests), machine.cpus)?;
     let measuring = measure(&options, &parts, (sampler, settings.changes()));
     let events = loaded.events.clone();
@@ -202,7 +205,8 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
     };
     desk.open(&handle);
     let driver = Driver::new(node, clock, parts.clone(), (views, lobby), found);
-    let remains = NodeResources { parts, tasks: [running, follower, measuring], lock, stopped };
+    let remains =
+        NodeResources { parts, tasks: [running, follower, measuring, power], lock, stopped };
     drop(tokio::spawn(supervise(driver, (inlets, wishes), remains)));
     tracing::info!(node = ?id, ?incarnation, "node started");
     Ok(handle)
@@ -310,6 +314,27 @@ fn measure(
     let folder = options.data_dir.clone();
     let of = (parts.host.clone(), parts.rpc.clone(), folder);
     tokio::spawn(monitor::run(parts.monitor.clone(), sampler, of, values))
+}
+
+/// Follows the announcements of sleep and shutdown, until the task is aborted.
+fn follow_power(
+    options: &StartOptions,
+    parts: &NodeParts,
+    inputs: &mpsc::Sender<Input>,
+    requests: &mpsc::Sender<DriverRequest>,
+) -> JoinHandle<()> {
+    let targets = (!options.is_local()).then(|| PowerTargets {
+        me: parts.net.node(),
+        requests: RequestQueue::new(requests.downgrade()),
+        inputs: inputs.clone(),
+        consensus: parts.consensus.clone(),
+        jobs: parts.jobs.clone(),
+    });
+    tokio::spawn(async move {
+        if let Some(targets) = targets {
+            power::follow(targets).await;
+        }
+    })
 }
 
 /// Starts the tasks that apply changed settings, record events of the Raft log and the guard, copy
@@ -454,10 +479,13 @@ fn profile_commands(options: &StartOptions, last: Option<&Profile>) -> Vec<Comma
         .filter(|labels| last.map_or(!labels.is_empty(), |last| last.labels != *labels));
     let programs =
         options.programs.filter(|programs| last.and_then(|last| last.programs) != Some(*programs));
+    let chosen = last.and_then(|last| last.whereabouts.portable);
+    let portable = options.portable.filter(|portable| chosen != Some(*portable));
     [
         name.map(|name| Command::Rename { name }),
         labels.map(|labels| Command::SetLabels { labels }),
         programs.map(|programs| Command::SetPrograms { programs }),
+        portable.map(|portable| Command::SetPortable { portable: Some(portable) }),
     ]
     .into_iter()
     .flatten()

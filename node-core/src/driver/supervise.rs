@@ -62,7 +62,7 @@ pub enum StopCause {
 #[derive(Debug)]
 pub(super) struct NodeResources {
     pub(super) parts: NodeParts,
-    pub(super) tasks: [JoinHandle<()>; 3],
+    pub(super) tasks: [JoinHandle<()>; 4],
     pub(super) lock: Lock,
     pub(super) stopped: watch::Sender<Option<Arc<StopCause>>>,
 }

@@ -18,7 +18,7 @@ use axum::{
     serve::{Listener, ListenerExt as _},
 };
 use covey_host::ContainerNetwork;
-use covey_types::Name;
+use covey_types::{Name, network::NetworkId};
 use socket2::{SockRef, TcpKeepalive};
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
@@ -37,8 +37,25 @@ use super::{
 pub(super) enum Audience {
     /// Containers of this node, which reach every agent at its usual address.
     Containers(ContainerNetwork),
-    /// Devices on the local network, which reach these agents.
-    Lan(watch::Receiver<BTreeSet<Name>>),
+    /// Devices on a home network.
+    Lan(watch::Receiver<LanAccess>),
+}
+
+/// Agents that devices reach, and the networks of these devices.
+#[derive(Debug, Default)]
+pub(super) struct LanAccess {
+    pub(super) agents: BTreeSet<Name>,
+    pub(super) networks: Vec<NetworkId>,
+}
+
+impl LanAccess {
+    /// Returns `true` if this machine's address `own` lies in one of the networks. `present` is read for
+    /// each connection: a computer that wakes in a café accepts one before its node has noticed.
+    fn admits(&self, own: IpAddr, present: &[NetworkId]) -> bool {
+        let IpAddr::V4(own) = own else { return false };
+        let mut around = present.iter().filter(|network| network.contains(own)).peekable();
+        around.peek().is_some() && around.all(|network| self.networks.contains(network))
+    }
 }
 
 /// Listener that accepts connections of its audience alone.
@@ -115,7 +132,10 @@ impl Audience {
     fn admits(&self, own: IpAddr, peer: IpAddr) -> bool {
         match self {
             Self::Containers(network) => network.is_container(peer),
-            Self::Lan(_) => covey_net::is_on_link(own, peer),
+            Self::Lan(access) => {
+                let present = covey_net::local_networks();
+                covey_net::is_on_link(own, peer) && access.borrow().admits(own, &present)
+            }
         }
     }
 
@@ -137,7 +157,7 @@ impl Audience {
     fn agent(&self, host: &str) -> Option<Name> {
         match self {
             Self::Containers(_) => Name::new(&agent_of(host)?.to_ascii_lowercase()).ok(),
-            Self::Lan(agents) => lan_agent(host, &agents.borrow()),
+            Self::Lan(access) => lan_agent(host, &access.borrow().agents),
         }
     }
 }
@@ -240,6 +260,17 @@ mod tests {
         set_options(&client).unwrap();
 
         assert!(SockRef::from(&client).keepalive().unwrap());
+    }
+
+    #[test]
+    fn same_subnet_behind_another_router_is_not_admitted() {
+        let own = [192, 168, 1, 20].into();
+        let [home, cafe] = [1, 2].map(|router| NetworkId::new(own, 24, Some([router; 6])));
+        let access = LanAccess { agents: BTreeSet::new(), networks: vec![home] };
+
+        assert!(access.admits(own.into(), &[home]));
+        assert!(!access.admits(own.into(), &[cafe]));
+        assert!(!access.admits(own.into(), &[]), "the router is not resolved yet");
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Agents on the local network, for devices without Covey: `http://NAME.local:4703`.
 //!
-//! The node that runs the agent serves it, so no other computer opens a port.
+//! The node that runs the agent serves it, so no other computer opens a port. It does so in home
+//! networks alone.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -8,22 +9,25 @@ use std::{
     time::Duration,
 };
 
-use covey_types::{Name, agent::Port};
+use covey_types::{Name, agent::Port, network::NetworkId};
 use tokio::{net::TcpListener, sync::watch, task::JoinHandle, time::sleep};
 
 use super::{
     Gateway,
-    audience::{Audience, AudienceListener},
+    audience::{Audience, AudienceListener, LanAccess},
 };
 
 /// Interval between attempts to listen while another program uses the port.
 const BIND_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Agents that this node serves to the local network. The port is open while there is one.
+/// Agents that this node serves to the local network. The port is open while there is one, and a
+/// home network.
 #[derive(Debug)]
 pub(crate) struct LanServices {
     gateway: Gateway,
-    agents: watch::Sender<BTreeSet<Name>>,
+    /// Agents that are served if there is a home network.
+    wanted: BTreeSet<Name>,
+    access: watch::Sender<LanAccess>,
     server: Option<JoinHandle<()>>,
     /// Tasks that announce the names.
     names: BTreeMap<Name, JoinHandle<()>>,
@@ -31,12 +35,20 @@ pub(crate) struct LanServices {
 
 impl LanServices {
     pub(crate) fn new(gateway: Gateway) -> Self {
-        let agents = watch::Sender::new(BTreeSet::new());
-        Self { gateway, agents, server: None, names: BTreeMap::new() }
+        let access = watch::Sender::new(LanAccess::default());
+        Self { gateway, wanted: BTreeSet::new(), access, server: None, names: BTreeMap::new() }
     }
 
     /// Serves exactly these agents.
     pub(crate) fn set(&mut self, agents: BTreeSet<Name>) {
+        self.wanted = agents;
+        let networks = self.access.borrow().networks.clone();
+        self.admit(networks);
+    }
+
+    /// Serves the agents to exactly these networks.
+    pub(crate) fn admit(&mut self, networks: Vec<NetworkId>) {
+        let agents = if networks.is_empty() { BTreeSet::new() } else { self.wanted.clone() };
         let surplus = self.names.extract_if(.., |agent, _| !agents.contains(agent));
         surplus.for_each(|(_, task)| task.abort());
         for agent in &agents {
@@ -46,17 +58,17 @@ impl LanServices {
             });
         }
         if !agents.is_empty() && self.server.is_none() {
-            let serve = self.gateway.clone().serve_lan(self.agents.subscribe());
+            let serve = self.gateway.clone().serve_lan(self.access.subscribe());
             self.server = Some(tokio::spawn(serve));
         } else if let Some(server) = self.server.take_if(|_| agents.is_empty()) {
             server.abort();
         }
-        self.agents.send_replace(agents);
+        self.access.send_replace(LanAccess { agents, networks });
     }
 }
 
 impl Gateway {
-    async fn serve_lan(self, agents: watch::Receiver<BTreeSet<Name>>) {
+    async fn serve_lan(self, access: watch::Receiver<LanAccess>) {
         let listener = loop {
             match TcpListener::bind((Ipv4Addr::UNSPECIFIED, Port::LAN)).await {
                 Ok(listener) => break listener,
@@ -66,6 +78,6 @@ impl Gateway {
                 }
             }
         };
-        self.serve_audience(AudienceListener { listener, audience: Audience::Lan(agents) }).await;
+        self.serve_audience(AudienceListener { listener, audience: Audience::Lan(access) }).await;
     }
 }

@@ -57,7 +57,7 @@ impl RequestQueue {
     }
 
     /// Sends a request, and waits for the answer.
-    pub(super) async fn request<T>(
+    pub(crate) async fn request<T>(
         &self,
         request: impl FnOnce(oneshot::Sender<T>) -> DriverRequest + Send,
     ) -> Result<T, AskError> {
@@ -67,7 +67,7 @@ impl RequestQueue {
     }
 
     /// Sends a request to the node; `None` if the node has stopped.
-    async fn send(&self, request: DriverRequest) -> Option<()> {
+    pub(crate) async fn send(&self, request: DriverRequest) -> Option<()> {
         self.0.upgrade()?.send(request).await.ok()
     }
 }

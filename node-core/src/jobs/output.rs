@@ -92,6 +92,11 @@ impl Jobs {
         &self.content
     }
 
+    /// Returns `true` while a job runs on this node.
+    pub(crate) fn is_any_running(&self) -> bool {
+        !self.spools.lock().is_empty()
+    }
+
     /// Creates the output of a job that begins here.
     pub(super) fn open_spool(&self, job: u64, path: PathBuf) -> JobSpool {
         let spool = JobSpool::new(path);

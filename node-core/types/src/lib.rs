@@ -21,6 +21,7 @@ pub mod mcp;
 pub mod metadata;
 pub mod metric;
 pub mod name_claim;
+pub mod network;
 pub mod node_summary;
 pub mod scope;
 pub mod secret;

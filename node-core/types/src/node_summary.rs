@@ -5,7 +5,9 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{agent::ProgramPolicy, credits::Ask, ids::NodeId, time::Wall};
+use crate::{
+    agent::ProgramPolicy, credits::Ask, hlc::Stamp, ids::NodeId, network::NetworkId, time::Wall,
+};
 
 /// Summary that a node publishes about itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,6 +42,15 @@ pub struct NodeSummary {
     pub ask: Option<Ask>,
     /// Pending join requests at this node, for the other admins.
     pub requests: Vec<RequestView>,
+    /// `true` for a computer that is carried around.
+    #[serde(default)]
+    pub portable: bool,
+    /// Arrival of a portable computer in a network that is no home; `None` unless it is away.
+    #[serde(default)]
+    pub away_since: Option<Stamp>,
+    /// Current local networks of the machine.
+    #[serde(default)]
+    pub networks: Vec<NetworkId>,
 }
 
 impl NodeSummary {
@@ -69,6 +80,9 @@ impl NodeSummary {
             disk: DiskState::Healthy,
             ask: None,
             requests: Vec::new(),
+            portable: false,
+            away_since: None,
+            networks: Vec::new(),
         }
     }
 }

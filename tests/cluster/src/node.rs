@@ -80,8 +80,10 @@ impl Node {
             door: None,
             id: String::new(),
         };
+        // The battery of the machine that runs the test does not count.
+        let fixed = if settings.contains("portable") { "" } else { "portable = false\n" };
         let settings = format!(
-            "name = {name:?}\nsame_machine = false\nlobby_port = {}\nfabric_port = {}\n{settings}\n",
+            "name = {name:?}\n{fixed}same_machine = false\nlobby_port = {}\nfabric_port = {}\n{settings}\n",
             Self::LOBBY_PORT,
             Self::FABRIC_PORT
         );
@@ -398,6 +400,13 @@ impl Node {
         self.folder.path().join("data")
     }
 
+    /// Address of the node's system bus, which exists only if the test starts one: no node takes locks
+    /// at the logind of the machine.
+    #[must_use]
+    pub fn system_bus(&self) -> String {
+        format!("unix:path={}", self.folder.path().join("system_bus").display())
+    }
+
     /// Log so far.
     #[must_use]
     pub fn log(&self) -> String {
@@ -413,6 +422,7 @@ impl Node {
             .arg("--data")
             .arg(self.data())
             .env("COVEY_LOG", "info,covey=debug")
+            .env("DBUS_SYSTEM_BUS_ADDRESS", self.system_bus())
             .env("XDG_RUNTIME_DIR", self.folder.path());
         command
     }

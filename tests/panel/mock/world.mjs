@@ -126,6 +126,10 @@ export class World {
       received_per_s: 0,
     }));
     this.problems = nodes === 1 ? [] : [];
+    this.network = {
+      name: "192.168.1.0/24, router 3c:a6:2f:41:07:9e",
+      home: true,
+    };
     this.logs = new Map();
     /** The planned moves, and what was asked of them. */
     this.plan = null;
@@ -406,6 +410,8 @@ export class World {
       writable: true,
       problems: this.problems,
       frozen: this.frozen,
+      network: this.network,
+      away: this.nodes.some((node) => node.this && node.away),
       questions: this.questions.map(({ id, text, agent, at }) => {
         return { id, text, agent, at };
       }),
@@ -1105,6 +1111,19 @@ export class World {
         });
         this.nodes = this.nodes.map((node) =>
           node.this ? { ...node, programs: args.programs } : node,
+        );
+        this.changed();
+        return null;
+      case "node.portable":
+        this.nodes = this.nodes.map((node) =>
+          node.this ? { ...node, portable: args.portable } : node,
+        );
+        this.changed();
+        return null;
+      case "node.home":
+        this.network = { ...this.network, home: args.home };
+        this.nodes = this.nodes.map((node) =>
+          node.this ? { ...node, away: node.portable && !args.home } : node,
         );
         this.changed();
         return null;

@@ -214,6 +214,9 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::Rename { .. }
         | Command::SetLabels { .. }
         | Command::SetPrograms { .. }
+        | Command::SetPortable { .. }
+        | Command::SetHome { .. }
+        | Command::HandOver { .. }
         | Command::Merged(_)
         | Command::NoteSettings { .. }
         | Command::NoteGuard { .. } => Vec::new(),

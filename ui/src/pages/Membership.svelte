@@ -10,6 +10,7 @@
   import Members from "$features/pairing/Members.svelte";
   import ProgramsSwitch from "$features/pairing/ProgramsSwitch.svelte";
   import ThisDevice from "$features/pairing/ThisDevice.svelte";
+  import Whereabouts from "$features/pairing/Whereabouts.svelte";
   import { adminReason, operatorReason } from "$lib/state/actions";
   import { archives } from "$lib/state/archives.svelte";
   import { now } from "$lib/state/clock.svelte";
@@ -68,6 +69,17 @@
       <div data-do="programs">
         <Section title="Hosting" card>
           <ProgramsSwitch programs={cluster.self.programs} onchange={commands.setPrograms} />
+        </Section>
+      </div>
+      <div data-do="portable">
+        <Section title="Home and away" card>
+          <Whereabouts
+            portable={cluster.self.portable === true}
+            away={cluster.status.away === true}
+            network={cluster.status.network}
+            onportable={commands.setPortable}
+            onhome={commands.setHome}
+          />
         </Section>
       </div>
       <div data-do="label">

@@ -2,7 +2,7 @@
 
 use std::{net::IpAddr, num::NonZeroU8, path::PathBuf, time::Duration};
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 use covey_types::{agent::ProgramPolicy, certificate::Role};
 
 use super::{
@@ -145,6 +145,18 @@ pub(crate) enum NodeVerb {
         #[arg(long, value_parser = choice::<ProgramPolicy>(PROGRAMS))]
         programs: ProgramPolicy,
     },
+    /// Declare this computer portable or fixed
+    Portable {
+        /// `auto`: portable if it has a battery
+        #[arg(value_enum, default_value = "on")]
+        choice: PortableChoice,
+    },
+    /// Name the current network as a home of this computer
+    Home {
+        /// Forget the network instead
+        #[arg(long)]
+        forget: bool,
+    },
     /// Rename this node
     Rename {
         /// New name, 1 to 40 characters
@@ -224,6 +236,13 @@ pub(crate) enum NodeVerb {
         #[arg(value_parser = json, default_value = "{}")]
         arguments: serde_json::Value,
     },
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum PortableChoice {
+    On,
+    Off,
+    Auto,
 }
 
 #[derive(Debug, Subcommand)]

@@ -5,7 +5,8 @@ use std::env;
 use covey_node::{
     StartOptions,
     control::{Control, http::HttpEndpoint},
-    driver, logging,
+    driver::{self, StopCause},
+    logging,
     options::{self, SecretText},
 };
 
@@ -37,7 +38,10 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     let (reason, broken) = tokio::select! {
         () = control.stop_requested() => ("user", None),
         signal = termination_signal() => (signal, None),
-        cause = handle.stopped() => ("", Some(cause)),
+        // A shutdown of the computer stops the node too.
+        cause = handle.stopped() => {
+            ("", Some(cause).filter(|cause| !matches!(**cause, StopCause::Asked { .. })))
+        }
     };
     endpoint.close().await;
     match broken {

@@ -80,6 +80,7 @@ fn commands_that_a_problem_names_are_taken() {
         ProblemView::AgentFailed { name: name.clone(), node: NodeId([1; 32]) },
         ProblemView::AgentUnplaced { name },
         ProblemView::OneAdmin,
+        ProblemView::UnknownNetwork { network: String::new() },
     ] {
         let text = words::problem(&problem);
         let mut commands = text.split('`').skip(1).step_by(2).peekable();

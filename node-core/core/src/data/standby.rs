@@ -40,7 +40,7 @@ pub(super) fn keepers(
         .collect();
     able.sort_by_key(|it| {
         let fits = it.summary.is_some_and(|it| placement::is_suitable(&wanted.spec.placement, it));
-        let is_fixed = true; // PORTABLE
+        let is_fixed = it.summary.is_some_and(|summary| !summary.portable);
         let is_preferred = wanted.intent.pin == Some(it.node);
         let score = placement::score(wanted.name.as_str(), it.node, it.weight());
         Reverse((

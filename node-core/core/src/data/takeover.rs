@@ -36,7 +36,9 @@ pub(super) fn verdict(
     if is_unattended || wanted.spec.class == PartitionClass::AnyPartition {
         return lineage.head().map(|head| HolderState::Lost(head.version.clone()));
     }
-    let _ = tables; // TRAVELS
+    if wanted.travels(tables) && wanted.intent.pin == Some(holder.node) {
+        return None;
+    }
     let least = match (evidence.loss, &holder.state) {
         (Loss::Announced, HolderState::Closed(last)) => {
             return Some(HolderState::Released(last.clone()));

@@ -55,7 +55,8 @@ impl Membership {
         self.peers.get(&node).is_some_and(|peer| peer.is_resuming)
     }
 
-    pub(super) fn is_asleep(&self) -> bool {
+    /// Returns `true` from the announcement of a sleep to the resume.
+    pub(crate) fn is_asleep(&self) -> bool {
         matches!(self.sleep_state, SleepState::Asleep { .. })
     }
 
@@ -102,6 +103,13 @@ impl Membership {
         let incarnation = self.sign.incarnation;
         for node in self.connected() {
             send(node, DetectorMessage::Sleep { incarnation, seq: self.seq }, out);
+        }
+    }
+
+    /// Ends an announced sleep that was cancelled, or too short to be noticed.
+    pub fn on_resumed(&mut self, now: Now, out: &mut Outbox) {
+        if self.is_asleep() {
+            self.resume(now, out);
         }
     }
 

@@ -62,7 +62,7 @@ pub(crate) fn may_have_state(wanted: &DesiredState<'_>, node: NodeId, tables: Ta
 }
 
 /// Returns the next node by rendezvous hashing of the name. Nodes that fulfil the constraints of the
-/// agent precede all others, since the agent can start there.
+/// agent precede all others, since the agent can start there; fixed computers precede portable ones.
 fn choose(
     name: &Name,
     holder: NodeId,
@@ -79,6 +79,7 @@ fn choose(
         let summary = summary_of(tables.gossip, *node);
         let fits = |summary| placement::is_suitable(&wanted.spec.placement, summary);
         let score = placement::score(name.as_str(), *node, NodeSummary::DEFAULT_WEIGHT);
-        (summary.is_some_and(fits), score, *node)
+        let is_fixed = summary.is_some_and(|summary| !summary.portable);
+        (summary.is_some_and(fits), is_fixed, score, *node)
     })
 }

@@ -35,6 +35,12 @@ impl<'a> MigrationContext<'a> {
         }
     }
 
+    /// Returns the node that would get an agent from `from` in an evacuation.
+    pub(crate) fn successor(self, name: &Name, from: NodeId) -> Option<NodeId> {
+        let others: Vec<_> = self.places().into_iter().filter(|it| it.node != from).collect();
+        self.choose(name, &others)
+    }
+
     /// Returns the node with the highest placement score; `None` if a steward places the agent.
     pub(super) fn share(self, name: &Name, places: &[PlacementCandidate<'_>]) -> Option<NodeId> {
         let inputs = self.supervision.decision_inputs(self.tables, places);

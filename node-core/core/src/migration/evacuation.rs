@@ -1,4 +1,4 @@
-//! Evacuation of a node that is drained or leaves.
+//! Evacuation of a node that is drained, leaves, or is about to sleep.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,7 +19,9 @@ use crate::{
     },
     outbox::{InternalEvent, Outbox},
     records::{DrainProgress, MigrationFailure},
-    supervision::{desired_state, moves_by_hand_off, placement::PlacementCandidate},
+    supervision::{
+        DesiredState, Tables, desired_state, moves_by_hand_off, placement::PlacementCandidate,
+    },
 };
 
 /// Deadline for hand-offs; the remaining agents are then stopped.
@@ -29,6 +31,17 @@ pub(super) enum EvacuationDeadline {
     Drain(Wall),
     /// Graceful leave.
     Leave(Instant),
+    /// Hand-over by a node that keeps running; no agent is stopped at the deadline.
+    HandOver(Absence, Instant),
+}
+
+/// Reason for the hand-over of a node's agents.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Absence {
+    /// The computer is about to sleep; agents that travel with it stay.
+    Sleep,
+    /// The node is about to leave its cluster; the agents of its user stay, and move to the new one.
+    Departure,
 }
 
 /// Evacuation of all agents of this node.
@@ -99,7 +112,9 @@ impl Evacuation {
     fn is_late(&self, now: Now) -> bool {
         match self.until {
             EvacuationDeadline::Drain(until) => until <= now.wall,
-            EvacuationDeadline::Leave(until) => until <= now.at,
+            EvacuationDeadline::Leave(until) | EvacuationDeadline::HandOver(_, until) => {
+                until <= now.at
+            }
         }
     }
 
@@ -109,7 +124,7 @@ impl Evacuation {
             return None;
         }
         let end = match self.until {
-            EvacuationDeadline::Leave(until) => until,
+            EvacuationDeadline::Leave(until) | EvacuationDeadline::HandOver(_, until) => until,
             EvacuationDeadline::Drain(until) => {
                 now.at + Duration::from_millis(until.0.saturating_sub(now.wall.0))
             }
@@ -127,9 +142,30 @@ impl Evacuation {
     ) {
         let tables = sight.tables;
         let held = tables.gossip.agents_of(me).map(|(name, status)| (name, status.phase));
-        let held: Vec<(&Name, AgentPhase)> = held.collect();
+        let mut held: Vec<(&Name, AgentPhase)> = held.collect();
         self.retries.retain(|_, at| *at > now.at);
         self.count_stopped(&held);
+        if let EvacuationDeadline::HandOver(before, _) = self.until {
+            if self.is_published || self.is_late(now) {
+                return;
+            }
+            held.retain(|(name, _)| {
+                let is_going = self.stopping.contains(*name) || outgoing.get(name).is_some();
+                let leaves =
+                    desired_state(tables.gossip, name).is_some_and(|wanted| match before {
+                        Absence::Sleep => !travels_from(me, &wanted, tables),
+                        Absence::Departure => wanted.intent.owner != me,
+                    });
+                is_going || leaves && sight.successor(name, me).is_some()
+            });
+            if held.is_empty() {
+                self.is_published = true;
+                if self.moved > 0 {
+                    out.fact(EventKind::Drained { moved: self.moved });
+                }
+                return out.internal_event(InternalEvent::HandedOver);
+            }
+        }
         if held.is_empty() {
             if !self.is_published {
                 self.is_published = true;
@@ -176,8 +212,9 @@ impl Evacuation {
         let tables = sight.tables;
         let now = tables.now;
         let Some(wanted) = desired_state(tables.gossip, name) else { return };
-        let to = sight.choose(name, places);
         let leaves = matches!(self.until, EvacuationDeadline::Leave(_));
+        let stays = leaves && travels_from(me, &wanted, tables);
+        let to = sight.choose(name, places).filter(|_| !stays);
         let supports_hand_off = to.is_some_and(|to| moves_by_hand_off(name, (me, to), tables));
         // The agent runs elsewhere, and the instance here finishes its requests.
         let is_replaced = phase == AgentPhase::Migrating && outgoing.get(name).is_none();
@@ -201,4 +238,9 @@ impl Evacuation {
             self.schedule_retry(now, name.clone(), "no eligible node".to_owned());
         }
     }
+}
+
+/// Returns `true` if an agent travels with the computer of `me`.
+fn travels_from(me: NodeId, wanted: &DesiredState<'_>, tables: Tables<'_>) -> bool {
+    wanted.intent.pin == Some(me) && wanted.travels(tables)
 }

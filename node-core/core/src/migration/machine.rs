@@ -16,7 +16,7 @@ use crate::{
     migration::{
         MigrationContext,
         copies::{SnapshotCopies, newest},
-        evacuation::{Evacuation, EvacuationDeadline},
+        evacuation::{Absence, Evacuation, EvacuationDeadline},
         incoming::IncomingHandOffs,
         outgoing::{HandOffCause, OutgoingHandOffs},
         queue::{NewNodeChecks, PlannedMoves},
@@ -246,7 +246,7 @@ impl Migration {
         }
         let until = drain_until.filter(|_| cordoned).map(EvacuationDeadline::Drain);
         let before = self.evacuation.as_ref().map(Evacuation::until);
-        if matches!(before, Some(EvacuationDeadline::Leave(_))) || before == until {
+        if before.is_some_and(|it| !matches!(it, EvacuationDeadline::Drain(_))) || before == until {
             return;
         }
         self.evacuation = until.map(Evacuation::new);
@@ -262,6 +262,30 @@ impl Migration {
             Some(Evacuation::new(EvacuationDeadline::Leave(now.at + Self::LEAVE_TIMEOUT)));
         self.incoming.close(out);
         self.dirty = true;
+    }
+
+    /// Begins to hand agents over, and accepts none until [`Self::end_hand_over`].
+    pub fn hand_over(&mut self, before: Absence, until: Instant, out: &mut Outbox) {
+        self.evacuation = Some(Evacuation::new(EvacuationDeadline::HandOver(before, until)));
+        self.incoming.close(out);
+        // The members must know before the first agent is released.
+        self.publish_status(out);
+        self.dirty = true;
+    }
+
+    /// Returns `true` from [`Self::hand_over`] to [`Self::end_hand_over`].
+    fn is_handing_over(&self) -> bool {
+        let until = self.evacuation.as_ref().map(Evacuation::until);
+        matches!(until, Some(EvacuationDeadline::HandOver(..)))
+    }
+
+    /// Accepts agents again after a hand-over, or continues the drain that it interrupted.
+    pub fn end_hand_over(&mut self, tables: Tables<'_>, out: &mut Outbox) {
+        if self.is_handing_over() {
+            self.evacuation = None;
+            self.on_scheduling(tables.now, self.me, tables, out);
+            self.publish_status(out);
+        }
     }
 
     /// Handles a migration message of another member.
@@ -449,9 +473,13 @@ impl Migration {
     fn publish_status(&mut self, out: &mut Outbox) {
         let evacuation = self.evacuation.as_ref();
         let leaving =
-            evacuation.is_some_and(|it| matches!(it.until(), EvacuationDeadline::Leave(_)));
+            evacuation.is_some_and(|it| !matches!(it.until(), EvacuationDeadline::Drain(_)));
         let drained = evacuation.and_then(Evacuation::progress);
-        let moves = MigrationStatus { leaving, drained, plan: self.planned.progress() };
+        let departing = matches!(
+            evacuation.map(Evacuation::until),
+            Some(EvacuationDeadline::HandOver(Absence::Departure, _))
+        );
+        let moves = MigrationStatus { leaving, drained, plan: self.planned.progress(), departing };
         if moves != self.published {
             self.published = moves.clone();
             let value =

@@ -169,6 +169,9 @@ fn excluded(name: &Name, to: &PlacementCandidate<'_>, tables: Tables<'_>) -> Opt
     let Some(wanted) = desired_state(tables.gossip, name) else {
         return Some("removed".to_owned());
     };
+    if to.is_last_choice(&wanted.intent) {
+        return Some(format!("{}: portable", to.title()));
+    }
     let excluded = exclusions_of(tables.gossip, &wanted, to).into_iter().next()?;
     Some(format!("{}: {excluded}", to.title()))
 }

@@ -10,7 +10,9 @@ use ts_rs::TS;
 
 use crate::{
     migration::{queue::current, scheduling_of},
-    records::{MigrationFailure, MigrationStatus, NodeRecord, NodeRecordKey, PlannedMove},
+    records::{
+        MigrationFailure, MigrationStatus, NodeRecord, NodeRecordKey, PeerState, PlannedMove,
+    },
     supervision::{Supervision, Tables, desired_state, is_leaving},
 };
 
@@ -80,7 +82,9 @@ pub enum MoveState {
 #[must_use]
 pub(crate) fn scheduling_view(node: NodeId, tables: Tables<'_>) -> Option<SchedulingView> {
     let said = scheduling_of(tables, node);
-    let leaving = is_leaving(tables, node);
+    // The announcement of a sleep may be lost.
+    let is_asleep = matches!(tables.membership.state(node), PeerState::Sleeping | PeerState::Down);
+    let leaving = is_leaving(tables, node) && !is_asleep;
     let remaining = tables.gossip.agents_of(node).count();
     let drain = said.drain_until.filter(|_| said.cordoned).map(|until| {
         let drained = moves_of(node, tables).and_then(|moves| moves.drained.as_ref());

@@ -72,6 +72,9 @@ impl Command {
             | Self::Rename { .. }
             | Self::SetLabels { .. }
             | Self::SetPrograms { .. }
+            | Self::SetPortable { .. }
+            | Self::SetHome { .. }
+            | Self::HandOver { .. }
             | Self::Merged(CrdtCommand::Variable { reach: CrdtScope::Local, .. })
             | Self::NoteSettings { .. }
             | Self::NoteGuard { .. } => RequiredRole::OwnUser,
@@ -126,7 +129,7 @@ impl Node {
             RequiredRole::Role(_) | RequiredRole::OwnUser => {}
         }
         match &self.read_only {
-            Some(reason) if !matches!(command, Command::Leave) => {
+            Some(reason) if !matches!(command, Command::Leave | Command::HandOver { .. }) => {
                 Err(CommandError::ReadOnly { reason: reason.clone() })
             }
             Some(_) | None => Ok(()),
@@ -194,6 +197,7 @@ impl Node {
             Command::SetRole { node, role } => self.set_role(now, actor, (node, role))?,
             Command::LeaveCluster => return Ok(self.begin_leaving_cluster(now, ticket)),
             Command::Leave => {
+                self.finish_hand_over();
                 self.leaving = Some(ticket);
                 self.migration.leave(now, &mut self.out);
                 self.supervision.leave(&mut self.out);
@@ -219,6 +223,11 @@ impl Node {
             Command::Rename { name } => self.rename(now, &name)?,
             Command::SetLabels { labels } => self.set_labels(now, labels)?,
             Command::SetPrograms { programs } => self.set_programs(now, programs),
+            Command::SetPortable { portable } => self.set_portable(portable),
+            Command::SetHome { home } => self.set_home(home)?,
+            Command::HandOver { before, limit } => {
+                return Ok(self.begin_hand_over(ticket, before, limit));
+            }
             Command::BeginGeneration { generation, revision } => {
                 self.begin_generation(now, actor, (generation, revision));
             }

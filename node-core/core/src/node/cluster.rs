@@ -153,6 +153,9 @@ impl Node {
             disk: self.disk,
             ask: bidder::ask(self.machine.ask, NodeLoad::of(self.load, capacity)),
             requests: self.published_requests.clone(),
+            portable: self.is_portable(),
+            away_since: self.profile.whereabouts.away_since,
+            networks: self.networks.clone(),
         };
         let name = (SharedKey::NodeName(self.me), SharedValue::NodeName(summary.name.clone()));
         // Until the first report, the addresses of the last run remain.
@@ -293,9 +296,14 @@ impl Node {
                         self.profile.programs.get_or_insert(ProgramPolicy::Own);
                     }
                     self.join_cluster(now, certificate, (cluster_name, founded));
+                    self.reset_homes();
                     self.add_member(now, host_id, host, addresses);
                 }
                 PairingOutput::Admitted { node, name, certificate } => {
+                    // A request that another admin received says nothing about this network.
+                    if self.remote_join_requests().iter().all(|asked| asked.node != node) {
+                        self.add_homes();
+                    }
                     let role = certificate.role().unwrap_or(Role::Observer);
                     let value = SharedValue::Member(Arc::new(certificate));
                     self.gossip.share(now, SharedKey::Member(node), value, &mut self.out);

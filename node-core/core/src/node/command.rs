@@ -13,7 +13,10 @@ use covey_types::{
 };
 
 use crate::{
-    crdt::CrdtCommand, migration::Rebalance, monitor::AlertCommand, registry::NameCommand,
+    crdt::CrdtCommand,
+    migration::{Absence, Rebalance},
+    monitor::AlertCommand,
+    registry::NameCommand,
 };
 
 /// Command to a node; may be refused.
@@ -78,6 +81,9 @@ pub enum Command {
     LeaveCluster,
     /// Leaves gracefully before a stop: hands the agents over and keeps the membership.
     Leave,
+    /// Hands over the agents that another node can run, and replies once the members know, or after
+    /// `limit`; the remaining agents keep running.
+    HandOver { before: Absence, limit: Duration },
     /// Cordons a node, or uncordons it, which ends its drain.
     Cordon {
         node: NodeId,
@@ -100,6 +106,10 @@ pub enum Command {
     },
     /// Sets the permitted programs of remote users on this node.
     SetPrograms { programs: ProgramPolicy },
+    /// Declares this computer portable or fixed; `None` leaves that to its battery.
+    SetPortable { portable: Option<bool> },
+    /// Names the current network as a home of this node, or withdraws that.
+    SetHome { home: bool },
     /// Switches the cluster to a new generation of the Raft group, after forced recovery from a
     /// lost majority.
     BeginGeneration {

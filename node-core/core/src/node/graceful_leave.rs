@@ -20,7 +20,8 @@ use crate::{
 /// Pending graceful leave.
 #[derive(Debug)]
 pub(super) struct GracefulLeave {
-    ticket: Ticket,
+    /// Command that stops the node; `None` after a hand-over, which the node outlives.
+    ticket: Option<Ticket>,
     /// Remaining digest comparisons per member: records sent during the first comparison have
     /// arrived at the end of the second.
     pending: BTreeMap<NodeId, u8>,
@@ -36,6 +37,11 @@ impl GracefulLeave {
     pub(super) fn until(&self) -> Instant {
         self.until
     }
+
+    /// Returns `true` if the node keeps running afterwards.
+    pub(super) fn is_for_hand_over(&self) -> bool {
+        self.ticket.is_none()
+    }
 }
 
 impl Node {
@@ -43,6 +49,11 @@ impl Node {
     pub(super) fn on_all_stopped(&mut self, now: Now) {
         let Some(ticket) = self.leaving.take() else { return };
         self.registry.release_lease(&self.gossip, &mut self.out);
+        self.await_sync(now, Some(ticket), now.at + GracefulLeave::TIMEOUT);
+    }
+
+    /// Waits until the members have the last records of this node, at most `until`.
+    pub(super) fn await_sync(&mut self, now: Now, ticket: Option<Ticket>, until: Instant) {
         let present = |node: &NodeId| self.membership.is_present(*node);
         let present = self.membership.connected().into_iter().filter(present);
         let mut unheard: BTreeMap<NodeId, u8> =
@@ -50,7 +61,6 @@ impl Node {
         if !self.migration.has_handed_off_agents() {
             unheard.clear();
         }
-        let until = now.at + GracefulLeave::TIMEOUT;
         for peer in unheard.keys() {
             self.gossip.schedule_sync(now, *peer, self.events.extents(), &mut self.out);
         }
@@ -90,6 +100,7 @@ impl Node {
         let heard =
             |it: &mut GracefulLeave| it.pending.is_empty() && is_backed_up || it.until <= now.at;
         if let Some(GracefulLeave { ticket, .. }) = self.graceful_leave.take_if(heard) {
+            let Some(ticket) = ticket else { return self.finish_hand_over() };
             self.events.record_waiting(now, &mut self.out);
             self.membership.leave(&mut self.out);
             self.replies.push((ticket, Ok(CommandOutcome::Done)));

@@ -12,6 +12,7 @@ use covey_types::{
     event::EventRecord,
     ids::{Epoch, Name, NodeId, Ticket},
     lease::LockKey,
+    network::NetworkId,
     node_summary::{DiskState, LanAddress, MachineLoad},
     uplink::Uplink,
 };
@@ -144,6 +145,11 @@ pub enum Input {
     Suspending,
     /// Result of [`Effect::ProbeUplink`](crate::Effect::ProbeUplink).
     Uplink(Uplink),
+    /// The operating system reported the end of a sleep, or that it was cancelled.
+    Resumed,
+    /// Current local networks of this machine, without those whose router is not known yet; repeated
+    /// at every sample.
+    Networks(Vec<NetworkId>),
     /// Load sample of this machine.
     Sampled(MachineLoad),
     /// Exceeded thresholds of this machine and its agents; reported after every sample, even if

@@ -11,6 +11,7 @@ use covey_types::{
     certificate::{Certificate, Role},
     event::EventBudget,
     ids::{ClusterId, Epoch, Incarnation, Name, NodeId, Ticket},
+    network::NetworkId,
     node_summary::{DiskState, LanAddress, MachineLoad, RequestView},
     time::{Instant, Now, Wall},
 };
@@ -25,10 +26,13 @@ use crate::{
     message::{Message, Publication, SyncMessage},
     migration::Migration,
     monitor::AlertMonitor,
-    node::{Command, Input, Machine, graceful_leave::GracefulLeave, joining::ImportedAgents},
+    node::{
+        Command, Input, Machine, graceful_leave::GracefulLeave, hand_over::PendingHandOver,
+        joining::ImportedAgents,
+    },
     outbox::{CommandError, CommandOutcome, Effect, HostReport, Outbox},
     pairing::Pairing,
-    records::Profile,
+    records::{Profile, Whereabouts},
     registry::Registry,
     secrets::Secrets,
     supervision::Supervision,
@@ -79,6 +83,8 @@ pub struct Node {
     pub(super) lobby: Vec<String>,
     /// LAN addresses; empty before the first report.
     pub(super) lan_addresses: Vec<LanAddress>,
+    /// Current local networks; empty before the first report, and from a sleep to the next one.
+    pub(super) networks: Vec<NetworkId>,
     pub(super) gossip: GossipState,
     pub(super) roster: Roster,
     pub(super) membership: Membership,
@@ -113,6 +119,7 @@ pub struct Node {
     /// Command that requested the graceful leave.
     pub(super) leaving: Option<Ticket>,
     pub(super) graceful_leave: Option<GracefulLeave>,
+    pub(super) hand_over: Option<PendingHandOver>,
     /// Join requests last published to the other admins.
     pub(super) published_requests: Vec<RequestView>,
     /// Command that requested to leave the cluster, and the time of the departure.
@@ -218,8 +225,13 @@ impl Node {
             Input::NamesAgreed { ticket, result } => self.on_name_response(now, (ticket, result)),
             Input::Rented(paid_placements) => self.supervision.on_paid_placements(paid_placements),
             Input::Voters(voters) => self.on_voters(now, voters),
-            Input::Suspending => self.membership.suspend(now, &mut self.out),
             Input::Uplink(uplink) => self.on_uplink(now, uplink),
+            Input::Suspending => self.on_suspending(now),
+            Input::Resumed => {
+                self.membership.on_resumed(now, &mut self.out);
+                self.end_sleep();
+            }
+            Input::Networks(networks) => self.on_networks(networks),
             Input::Sampled(load) => self.on_sample(load),
             Input::Measured(found) => self.on_measured(now, found),
             Input::AlertNotified(notice) => self.on_alert_notified(&notice),
@@ -275,6 +287,7 @@ impl Node {
         let sight = migration_context!(self);
         self.migration.on_timeout(now, sight, &mut self.out);
         self.finish_leave_if_synced(now);
+        self.expire_hand_over(now);
         self.leave_cluster_if_due(now);
         self.finish(now);
     }
@@ -301,6 +314,7 @@ impl Node {
         let due = due.into_iter().chain(self.registry.next_timeout()).chain(graceful_leave);
         let due = due.chain(self.data.next_timeout());
         let due = due.chain(self.omitted_timeout()).chain(self.departure.map(|(_, at)| at));
+        let due = due.chain(self.hand_over.map(|pending| pending.until));
         due.chain(self.events.next_timeout()).chain(self.pairing.next_timeout()).min()
     }
 
@@ -411,6 +425,7 @@ impl Profile {
             programs: None,
             certificate,
             founded,
+            whereabouts: Whereabouts::default(),
         }
     }
 }

@@ -173,6 +173,8 @@ impl Node {
             frozen: freeze_of(&self.gossip)
                 .map(|(stamp, _)| FreezeView { by: stamp.node, since: stamp.wall }),
             questions: Vec::new(),
+            network: self.network_view(),
+            away: self.is_away(),
         }
     }
 
@@ -239,6 +241,8 @@ impl Node {
             seen_by: self.dissenting_views(id, judged),
             certified_by: certificate.and_then(|certificate| certificate.issuers().last()),
             certified: certificate.and_then(Certificate::issued),
+            portable: summary.portable,
+            away: summary.away_since.is_some(),
         }
     }
 
@@ -470,7 +474,9 @@ impl Node {
             colocated_replicas: place.replicas,
             excluded: place.excluded.iter().map(ToString::to_string).collect(),
             hosts: holder == Some(place.node),
-            terms: inputs.rating_terms(wanted, place.node),
+            terms: (inputs.rating_terms(wanted, place.node).into_iter())
+                .chain(place.is_last_choice.then(|| "portable: last choice".to_owned()))
+                .collect(),
         };
         PlacementView {
             candidates: explanation.places.into_iter().map(view).collect(),
@@ -538,7 +544,7 @@ impl Node {
                     let choice = desired_state(&self.gossip, &name)
                         .map(|wanted| inputs.choose(&wanted, false));
                     let nowhere = TargetChoice::Nowhere(HoldReason::Nowhere);
-                    if choice == Some(nowhere) {
+                    if choice == Some(nowhere) && !self.is_away() {
                         problems.push(ProblemView::AgentUnplaced { name });
                     }
                 }
@@ -566,6 +572,7 @@ impl Node {
         for node in nodes.iter().filter(|node| self.fast_clocks.contains(&node.id)) {
             problems.push(ProblemView::ClockAhead { node: node.id, name: node.name.clone() });
         }
+        problems.extend(self.network_problem(agents));
         if nodes.len() > 1 && self.admins() == 1 {
             problems.push(ProblemView::OneAdmin);
         }

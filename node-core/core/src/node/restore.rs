@@ -83,6 +83,8 @@ pub struct Machine {
     /// Ask of the idle node for a second of an agent's work, in thousandths of a credit; zero to
     /// take no auctioned work.
     pub ask: u32,
+    /// `true` if a battery powers the machine.
+    pub battery: bool,
 }
 
 impl Default for Machine {
@@ -96,6 +98,7 @@ impl Default for Machine {
             weight: NodeSummary::DEFAULT_WEIGHT,
             max_agents: NodeSummary::MAX_AGENTS,
             ask: Values::default().market_ask,
+            battery: false,
         }
     }
 }

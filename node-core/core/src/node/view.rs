@@ -50,6 +50,23 @@ pub struct StatusView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<OpenQuestionView>>")]
     pub questions: Vec<OpenQuestionView>,
+    /// Local network of this computer; `None` without one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub network: Option<NetworkView>,
+    /// `true` if this computer is portable and has left its home networks.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub away: bool,
+}
+
+/// Local network of a computer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct NetworkView {
+    /// Subnet, and the hardware address of the router.
+    pub name: String,
+    /// `true` for a home network, the only kind that agents are served to.
+    pub home: bool,
 }
 
 /// Author and time of a freeze of placement.
@@ -97,12 +114,15 @@ pub enum ProblemView {
     AgentFailed { name: Name, node: NodeId },
     /// No node can run an agent.
     AgentUnplaced { name: Name },
+    /// This computer is in a network that is no home, so its agents are closed to the devices there.
+    UnknownNetwork { network: String },
     /// The cluster has a single admin: after its loss no node can be admitted.
     OneAdmin,
 }
 
 /// Member as seen by this node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[expect(clippy::struct_excessive_bools, reason = "independent columns of a row")]
 pub struct NodeView {
     pub id: NodeId,
     pub name: String,
@@ -154,6 +174,14 @@ pub struct NodeView {
     pub certified_by: Option<NodeId>,
     /// Time of the admission, or of the latest change of the role.
     pub certified: Option<Wall>,
+    /// `true` for a computer that is carried around.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub portable: bool,
+    /// `true` if the computer is portable and reported that it has left its home networks.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub away: bool,
 }
 
 /// View of a member by a remote member.

@@ -13,6 +13,7 @@ use covey_types::{
     hlc::Stamp,
     ids::{Epoch, Name, NodeId, Ticket},
     lease::LockKey,
+    network::NetworkId,
     time::Wall,
 };
 use serde::{Deserialize, Serialize};
@@ -139,6 +140,8 @@ pub enum Effect {
     /// Probes the link and the default gateway; always answered by
     /// [`Input::Uplink`](crate::Input::Uplink).
     ProbeUplink,
+    /// Sets the networks that those agents are served to: the current ones that are homes.
+    AdmitNetworks(Vec<NetworkId>),
     /// Answers a command.
     Reply { ticket: Ticket, result: Result<CommandOutcome, CommandError> },
 }

@@ -78,6 +78,12 @@ pub enum CommandError {
     /// Frozen placement: resume placement first.
     #[error("placement is frozen")]
     Frozen,
+    /// No local network, or its router has not answered yet: connect the computer first.
+    #[error("this computer is in no local network")]
+    NoNetwork,
+    /// A member is in this network too, which makes it a home: declare both computers portable.
+    #[error("another member is in this network")]
+    SharedNetwork,
     /// Unknown secret.
     #[error("there is no secret {name}")]
     NoSecret { name: SecretName },

@@ -32,13 +32,16 @@ pub struct Snapshot {
 /// Migration status of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MigrationStatus {
-    /// `true` if the node is shutting down and accepts no agents.
+    /// `true` if the node is shutting down or about to sleep, and accepts no agents.
     pub leaving: bool,
     /// Progress of the last drain.
     pub drained: Option<DrainProgress>,
     /// Failed moves of this node, with the [`RebalancePlan::id`](crate::records::RebalancePlan::id)
     /// of their plan.
     pub plan: Option<(u64, Vec<MigrationFailure>)>,
+    /// `true` if the node is about to leave its cluster, so that no agent waits for its return.
+    #[serde(default)]
+    pub departing: bool,
 }
 
 /// Progress of a drain.

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::{agent::ProgramPolicy, certificate::Certificate, time::Wall};
+use covey_types::{
+    agent::ProgramPolicy, certificate::Certificate, hlc::Stamp, network::NetworkId, time::Wall,
+};
 use serde::{Deserialize, Serialize};
 
 /// Persistent profile of a node.
@@ -19,4 +21,17 @@ pub struct Profile {
     pub cluster_name: String,
     /// Time of the cluster's foundation.
     pub founded: Wall,
+    #[serde(default)]
+    pub whereabouts: Whereabouts,
+}
+
+/// Home networks of a computer, and its absence from them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Whereabouts {
+    /// Choice of the owner; `None`: a computer with a battery is portable.
+    pub portable: Option<bool>,
+    /// Home networks, oldest first; `None` until the node has seen a network in its cluster.
+    pub homes: Option<Vec<NetworkId>>,
+    /// Arrival of a portable computer in a network that is no home; `None` unless it is away.
+    pub away_since: Option<Stamp>,
 }

@@ -116,7 +116,7 @@ impl DecisionInputs<'_> {
                     && candidate.node != self.me
                     && placement::exclusions(wanted.spec, &wanted.intent, candidate).is_empty()
             });
-            if self.lacks_lease(wanted) || self.is_unpaid(wanted) {
+            if self.lacks_lease(wanted) || self.is_unpaid(wanted) || self.is_barred_away(wanted) {
                 return Decision::Stop;
             }
             return Decision::Renew((!elsewhere).then(|| (wanted.own_spec(), generation)));

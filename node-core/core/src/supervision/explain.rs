@@ -35,7 +35,8 @@ impl DecisionInputs<'_> {
     pub fn explain(&self, wanted: &DesiredState<'_>, settled: bool) -> Explanation {
         let mut places = self.places(wanted);
         let rank = |place: &NodeRating| {
-            (place.excluded.is_empty(), std::cmp::Reverse(place.replicas), place.rating, place.node)
+            let tier = std::cmp::Reverse((place.replicas, place.is_last_choice));
+            (place.excluded.is_empty(), tier, place.rating, place.node)
         };
         places.sort_by_key(|place| std::cmp::Reverse(rank(place)));
         Explanation { places, holds: self.waiting_reasons(wanted, settled) }
@@ -172,6 +173,7 @@ impl DecisionInputs<'_> {
             HoldReason::Frozen(node) => {
                 format!("placement is frozen: waits for {}", title(node))
             }
+            HoldReason::Away => "may run at home, and this computer is away".to_owned(),
             HoldReason::Nowhere => "no eligible node".to_owned(),
             HoldReason::Unpaid(node) => format!(
                 "waits for the hosting fee of {}: this needs a quorum and enough credits",

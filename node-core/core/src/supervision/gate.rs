@@ -51,6 +51,8 @@ pub enum HoldReason {
     Steward(NodeId),
     /// Placement is frozen, and the agent's node cannot run the agent now.
     Frozen(NodeId),
+    /// This computer is away, and the agent may run on a member at home.
+    Away,
     /// Constraints exclude every node.
     Nowhere,
     /// The agent pays a hosting fee, and no minute at this node is held for it.
@@ -87,6 +89,9 @@ impl DecisionInputs<'_> {
     #[must_use]
     pub fn hold_reasons(&self, wanted: &DesiredState<'_>) -> Vec<HoldReason> {
         let mut holds = Vec::new();
+        if self.is_left_at_home(wanted) {
+            holds.push(HoldReason::Away);
+        }
         if wanted.spec.class == PartitionClass::MajorityOnly {
             let side = self.side();
             if !side.is_majority() {
@@ -159,7 +164,7 @@ impl DecisionInputs<'_> {
         if wanted.spec.class == PartitionClass::MajorityOnly && !self.side().is_majority() {
             return HostedDecision::Stop;
         }
-        if self.lacks_lease(wanted) || self.is_unpaid(wanted) {
+        if self.lacks_lease(wanted) || self.is_unpaid(wanted) || self.is_barred_away(wanted) {
             return HostedDecision::Stop;
         }
         let uses_folder = hosted.spec.data.is_some() && hosted.status.phase == AgentPhase::Running;

@@ -6,7 +6,9 @@
 mod exclusion;
 mod score;
 
-pub use exclusion::{Exclusion, exclusions, is_permitted, is_suitable};
+pub use exclusion::{
+    Exclusion, exclusions, is_barred_away, is_permitted, is_suitable, travels_with,
+};
 pub use score::{score, steward};
 
 use covey_types::{
@@ -57,6 +59,13 @@ impl PlacementCandidate<'_> {
         self.summary.map_or(NodeSummary::DEFAULT_WEIGHT, |summary| summary.weight)
     }
 
+    /// Returns `true` if the node takes an agent only for lack of another: a portable computer of
+    /// another owner.
+    #[must_use]
+    pub fn is_last_choice(&self, intent: &Intent) -> bool {
+        intent.owner != self.node && self.summary.is_some_and(|summary| summary.portable)
+    }
+
     /// Returns the idle processor time of the latest sample, in percent of one processor.
     #[must_use]
     pub fn idle_percent(&self) -> u32 {
@@ -72,7 +81,7 @@ impl PlacementCandidate<'_> {
     }
 }
 
-/// Returns the permitted node with the highest score for `name`.
+/// Returns the permitted node with the highest score for `name`; last choices come last.
 #[must_use]
 pub fn highest<'a>(
     name: &Name,
@@ -81,6 +90,9 @@ pub fn highest<'a>(
 ) -> Option<NodeId> {
     let able =
         candidates.into_iter().filter(|candidate| exclusions(spec, intent, candidate).is_empty());
-    able.max_by_key(|place| (score(name.as_str(), place.node, place.weight()), place.node))
-        .map(|place| place.node)
+    let rank = |place: &&PlacementCandidate<'_>| {
+        let score = score(name.as_str(), place.node, place.weight());
+        (!place.is_last_choice(intent), score, place.node)
+    };
+    able.max_by_key(rank).map(|place| place.node)
 }

@@ -83,6 +83,9 @@ pub struct NodeRating {
     pub excluded: Vec<Exclusion>,
     /// Number of replicas of the same agent in the same location; the fewest come first.
     pub replicas: u32,
+    /// `true` for a portable computer of another owner, which follows the others regardless of its
+    /// rating.
+    pub is_last_choice: bool,
     /// Rating by the agent's strategy; the highest comes first.
     pub rating: i64,
     /// Rendezvous score, as the tie-breaker.
@@ -151,6 +154,7 @@ impl DecisionInputs<'_> {
                 node: candidate.node,
                 excluded,
                 replicas: beside.get(&group).copied().unwrap_or(0),
+                is_last_choice: candidate.is_last_choice(&wanted.intent),
                 rating: self.rating(wanted, candidate),
                 score: score(wanted.name.as_str(), candidate.node, candidate.weight()),
             }
@@ -266,6 +270,9 @@ impl DecisionInputs<'_> {
             let waits = TargetChoice::Nowhere(HoldReason::LastSnapshot(node));
             return if can_run { TargetChoice::Node(node) } else { waits };
         }
+        if let Some(node) = lineage.as_ref().and_then(|it| self.leaving_with(wanted, it)) {
+            return TargetChoice::Nowhere(HoldReason::PinAway(node));
+        }
         if let Some(target) = self.frozen_target(wanted) {
             return target;
         }
@@ -337,8 +344,9 @@ impl DecisionInputs<'_> {
                 })
         };
         let able: Vec<&NodeRating> = places.iter().filter(room).collect();
-        let least = able.iter().map(|place| place.replicas).min();
-        let able = able.into_iter().filter(|place| Some(place.replicas) == least);
+        let tier = |place: &NodeRating| (place.replicas, place.is_last_choice);
+        let least = able.iter().map(|place| tier(place)).min();
+        let able = able.into_iter().filter(|place| Some(tier(place)) == least);
         if spec.placement.strategy == PlacementStrategy::Random {
             return able.map(|place| place.node).collect();
         }

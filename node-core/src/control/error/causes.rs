@@ -76,6 +76,8 @@ impl From<CommandError> for ApiError {
             CommandError::NoPlan => ErrorCode::NoActiveRebalance,
             CommandError::Frozen => ErrorCode::PlacementFrozen,
             CommandError::Data(error) => ErrorCode::Unavailable { reason: error.to_string() },
+            CommandError::NoNetwork => ErrorCode::NoNetwork,
+            CommandError::SharedNetwork => ErrorCode::SharedNetwork,
             CommandError::NoAlert => ErrorCode::NoActiveAlert,
             CommandError::Report(ReportError::UnknownParent { parent }) => {
                 ErrorCode::UnknownParent { parent }

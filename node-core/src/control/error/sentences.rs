@@ -304,6 +304,24 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ErrorCode::PlacementFrozen => {
             ("No agent was moved.", "Placement is frozen.".into(), "Resume placement first.")
         }
+        ErrorCode::HandOverIncomplete { agents } => {
+            let agents: Vec<_> = agents.iter().map(ToString::to_string).collect();
+            (
+                "The computer is still a member.",
+                format!("Not all agents have reached another computer: {}.", agents.join(", ")),
+                "Try again once they have moved, or stop them first.",
+            )
+        }
+        ErrorCode::NoNetwork => (
+            "Nothing was changed.",
+            "This computer is in no local network, or its router does not answer.".into(),
+            "Connect the computer, and try again.",
+        ),
+        ErrorCode::SharedNetwork => (
+            "The network remains a home.",
+            "Another member is in this network too.".into(),
+            "Mark both computers as portable first.",
+        ),
         ErrorCode::NoActiveAlert => (
             "Nothing was changed.",
             "The alert does not exist, or is resolved.".into(),

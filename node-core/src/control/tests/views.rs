@@ -100,6 +100,8 @@ pub(super) fn node(id: NodeId, name: &str) -> NodeView {
         seen_by: Vec::new(),
         certified_by: None,
         certified: None,
+        portable: false,
+        away: false,
     }
 }
 
@@ -137,6 +139,8 @@ fn views() -> Views {
             problems: Vec::new(),
             frozen: None,
             questions: Vec::new(),
+            network: None,
+            away: false,
         },
         nodes: vec![node(THIS, "otter")],
         agents: vec![agent("adder")],

@@ -323,6 +323,7 @@ fn profile() -> Profile {
         certificate: Certificate::found(&SigningKey::from_bytes(&[3; 32]), A, Wall(5)),
         cluster_name: "otters".to_owned(),
         founded: Wall(5),
+        whereabouts: covey_core::records::Whereabouts::default(),
     }
 }
 

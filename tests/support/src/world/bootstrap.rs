@@ -67,6 +67,7 @@ impl World {
                 certificate,
                 cluster_name: "grown".to_owned(),
                 founded: issued,
+                whereabouts: covey_core::records::Whereabouts::default(),
             });
         }
         world

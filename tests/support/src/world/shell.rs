@@ -266,6 +266,7 @@ impl World {
             | Effect::LobbyLocated { .. }
             | Effect::Archive(_)
             | Effect::ListenForContainers(_)
+            | Effect::AdmitNetworks(_)
             | Effect::ServeLan(_) => {}
             Effect::ProbeUplink => self.probe_uplink(machine),
             Effect::Listen(ports) => {

@@ -153,6 +153,10 @@
           ? "Accepts agents from other computers"
           : "Only agents started there"}
       </dd>
+      {#if node.portable}
+        <dt>Portable</dt>
+        <dd>{node.away ? "Away from home" : "Last choice for agents of others"}</dd>
+      {/if}
       <dt>Labels</dt>
       <dd>
         {#each labels as [key, value] (key)}<code>{key}={value}</code>

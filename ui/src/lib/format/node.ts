@@ -72,7 +72,7 @@ export function schedulingWords({ leaving, drain }: SchedulingView): { word: str
 
 /** What a person wants to know first of a node: that it is not up, or else what is wrong with its disk,
  * or that it takes no agents. */
-export function nodeStanding(node: Pick<NodeView, "state" | "disk" | "scheduling">): {
+export function nodeStanding(node: Pick<NodeView, "state" | "disk" | "scheduling" | "away">): {
   word: string;
   tone: Tone;
 } {
@@ -80,6 +80,7 @@ export function nodeStanding(node: Pick<NodeView, "state" | "disk" | "scheduling
     const { word, tone } = DISK_STATES[node.disk];
     return { word, tone };
   }
+  if (node.state === "alive" && node.away === true) return { word: "Away", tone: "warn" };
   return node.state === "alive" && node.scheduling !== undefined
     ? schedulingWords(node.scheduling)
     : NODE_STATES[node.state];

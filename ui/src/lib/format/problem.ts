@@ -132,6 +132,12 @@ const SAYINGS = {
     now: "See why each node is excluded, or let other computers run its program.",
     to: { word: "View placement", agent: name },
   }),
+  unknown_network: ({ network }) => ({
+    tone: "warn",
+    what: "Unknown network: agents are closed to its devices",
+    now: `If ${network} is your home, for example with a new router, mark it as home.`,
+    to: { word: "View network", page: "computers", query: { view: "membership", do: "portable" } },
+  }),
   one_admin: () => ({
     tone: "warn",
     what: "Only one admin",

@@ -22,6 +22,8 @@ const LINES = {
   "node.rename": `covey node rename NAME`,
   "node.label": `covey node label KEY=VALUE`,
   "node.programs": `covey node allow --programs cluster`,
+  "node.portable": `covey node portable on`,
+  "node.home": `covey node home`,
   "pairing.request": `covey node ask NODE`,
   "pairing.withdraw": `covey node withdraw`,
   "pairing.confirm": `covey accept CODE`,

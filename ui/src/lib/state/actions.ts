@@ -198,6 +198,8 @@ export const ACTIONS: readonly Action[] = [
   }),
   command("node.label", { group: "Cluster", run: membership("label") }),
   command("node.programs", { group: "Cluster", run: membership("programs") }),
+  command("node.portable", { group: "Cluster", run: membership("portable") }),
+  command("node.home", { group: "Cluster", run: membership("portable") }),
   command("cluster.join", {
     group: "Cluster",
     reason: joinReason,

@@ -16,6 +16,7 @@ import { ROLES } from "$lib/format/node";
 import { changeFor } from "$lib/format/setting";
 
 import { appearance } from "./appearance.svelte";
+import { awayQuestion } from "./away.svelte";
 import { cluster, copiesOf } from "./cluster.svelte";
 import { notify } from "./notices.svelte";
 
@@ -32,10 +33,13 @@ const OPEN_CHANGES: readonly CommandName[] = [
   "node.rename",
   "node.label",
   "node.programs",
+  "node.portable",
+  "node.home",
   "setting.override",
 ];
 /** Commands that need a higher role, and change nothing. */
 const GUARDED_READS: readonly CommandName[] = ["agent.state", "node.log"];
+const CANCELLED = "Nothing was changed.";
 const OBSERVING = "Nothing was changed: this panel only observes. The top bar ends that.";
 
 function isChange(name: CommandName): boolean {
@@ -55,6 +59,10 @@ export async function ask<Name extends CommandName>(
   if (appearance().observing && isChange(name)) {
     return { ok: false, fault: new CommandFault("observing", OBSERVING), text: OBSERVING };
   }
+  const agreed = awayQuestion.ask(name, args);
+  if (agreed !== undefined && !(await agreed)) {
+    return { ok: false, fault: new CommandFault("cancelled", CANCELLED), text: CANCELLED };
+  }
   try {
     return { ok: true, value: await backend().call(name, args) };
   } catch (error) {
@@ -72,7 +80,7 @@ export async function deed<Name extends CommandName>(
 ): Promise<boolean> {
   const result = await ask(name, args);
   if (result.ok) notify("ok", done, undo);
-  else tellRefusal(result);
+  else if (result.fault.code !== "cancelled") tellRefusal(result);
   return result.ok;
 }
 
@@ -216,6 +224,14 @@ export const setPrograms = (programs: ProgramPolicy): Promise<boolean> =>
     "node.programs",
     { programs },
     () => setPrograms(programs === "cluster" ? "own" : "cluster"),
+  );
+export const setPortable = (portable: boolean): Promise<boolean> =>
+  deed(`This computer is ${portable ? "portable" : "fixed"}`, "node.portable", { portable }, () =>
+    setPortable(!portable),
+  );
+export const setHome = (home: boolean): Promise<boolean> =>
+  deed(home ? "Network marked as home" : "Network forgotten", "node.home", { home }, () =>
+    setHome(!home),
   );
 
 export const revokeLease = (lock: LockKey, token: number, who: string) =>

@@ -5,6 +5,7 @@ import { moment } from "$lib/format/time";
 import { appearance, setAppearance } from "./appearance.svelte";
 import { cluster } from "./cluster.svelte";
 import { deed } from "./commands";
+import { go } from "./route.svelte";
 
 /** A mode that stays on until a person ends it. */
 export type Mode = { word: string; hint: string; end: () => unknown };
@@ -29,6 +30,11 @@ export function modes(): Mode[] {
       word: "Placement frozen",
       hint: `Running agents stay on their computers, since ${moment(frozen.since)} by ${cluster.nodeName(frozen.by)}. Click to resume.`,
       end: () => freezePlacement(false),
+    },
+    cluster.status?.away && {
+      word: "Away from home",
+      hint: "Agents of others do not run here, and none is open to this network. Click for details.",
+      end: () => go({ page: "computers", query: { view: "membership", do: "portable" } }),
     },
     appearance().observing && {
       word: "Observe only",

@@ -34,6 +34,7 @@ use crate::{
 impl Node {
     /// Restores a node from disk; at its first start the node founds a new cluster.
     #[must_use]
+    #[expect(clippy::too_many_lines, reason = "one line for each field")]
     pub fn new(now: Now, restore: Restore) -> Self {
         let me = NodeId(restore.key.verifying_key().to_bytes());
         let mut stored = restore.stored;
@@ -65,6 +66,7 @@ impl Node {
             addresses: Vec::new(),
             lobby: Vec::new(),
             lan_addresses: Vec::new(),
+            networks: Vec::new(),
             gossip,
             roster,
             membership: Membership::new(now, me, stored.incarnation),
@@ -96,6 +98,7 @@ impl Node {
             unsynced: BTreeMap::new(),
             leaving: None,
             graceful_leave: None,
+            hand_over: None,
             published_requests: Vec::new(),
             departure: None,
             deferred_commands: Vec::new(),
@@ -120,7 +123,8 @@ impl Node {
         self.registry.apply_all_backends(&self.gossip, &mut self.out);
         self.crdt.rebuild_index(&self.gossip);
         self.on_roster(now);
-        self.publish_summary();
+        // The battery may have been removed meanwhile.
+        self.relocate(|_, _| {});
         let tables = tables!(self);
         self.migration.begin(now, tables, &mut self.out);
         self.finish(now);

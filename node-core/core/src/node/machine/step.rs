@@ -7,7 +7,7 @@ use crate::{
     event_store::StoreContext,
     node::Node,
     outbox::{Effect, InternalEvent},
-    records::SharedKey,
+    records::{NodeRecordKey, SharedKey},
     routes::RoutePublisher,
 };
 
@@ -103,6 +103,10 @@ impl Node {
             }
             InternalEvent::SharedChanged(key) => self.on_imported_agent(now, key),
             InternalEvent::AllStopped => self.on_all_stopped(now),
+            InternalEvent::HandedOver => self.on_handed_over(now),
+            InternalEvent::RecordChanged(node, NodeRecordKey::Summary) => {
+                self.on_member_seen(*node);
+            }
             InternalEvent::IncarnationSeen(node, life) => {
                 self.gossip.fence_incarnation(*node, *life, &mut self.out);
             }
@@ -116,8 +120,13 @@ impl Node {
             }
             InternalEvent::LivenessChanged(node, liveness) => {
                 self.stop_awaiting(now, *node, *liveness);
+                self.on_member_seen(*node);
             }
-            InternalEvent::Resumed => self.compare_digests(now),
+            InternalEvent::Resumed => {
+                self.on_networks(Vec::new());
+                self.end_sleep();
+                self.compare_digests(now);
+            }
             InternalEvent::Awake => self.run_deferred_commands(now),
             _ => {}
         }

@@ -70,6 +70,9 @@ pub enum Exclusion {
     /// The owner of the node allows no programs of remote users.
     #[error("does not accept agents from other computers")]
     Programs,
+    /// A portable computer in another network runs no agents of other owners.
+    #[error("away from home")]
+    Away,
     /// A start on the node failed: the program is missing or cannot be executed.
     #[error("cannot run the program: {0}")]
     StartFailure(String),
@@ -130,7 +133,35 @@ pub fn exclusions(
     if !is_permitted(spec, intent, (candidate.node, summary)) {
         found.push(Exclusion::Programs);
     }
+    if is_barred_away(spec, intent, candidate.node, summary) {
+        found.push(Exclusion::Away);
+    }
     found
+}
+
+/// Returns `true` if `node` is away from home, and the agent neither belongs to its user nor travels
+/// with it.
+#[must_use]
+pub fn is_barred_away(
+    spec: &AgentSpec,
+    intent: &Intent,
+    node: NodeId,
+    summary: &NodeSummary,
+) -> bool {
+    summary.away_since.is_some()
+        && intent.owner != node
+        && !travels_with(spec, intent, node, summary)
+}
+
+/// Returns `true` if `node` is a portable computer that was chosen for an agent with data.
+#[must_use]
+pub fn travels_with(
+    spec: &AgentSpec,
+    intent: &Intent,
+    node: NodeId,
+    summary: &NodeSummary,
+) -> bool {
+    summary.portable && spec.data.is_some() && intent.pin == Some(node)
 }
 
 /// Returns `true` if the owner of a node allows the program of an agent there.

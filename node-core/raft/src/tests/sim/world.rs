@@ -350,6 +350,7 @@ impl World {
             let next = MembershipSnapshot {
                 members,
                 alive,
+                portable: std::collections::BTreeSet::new(),
                 founder: one == 0,
                 progress: if waking { PeerProgress::Waking } else { PeerProgress::Compared },
                 generation: 0,

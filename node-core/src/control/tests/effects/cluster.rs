@@ -142,6 +142,12 @@ pub(super) async fn nodes(person: &Person<'_>) {
     person.sees(nodes(), "/0/labels/room", "kitchen").await;
     person.run("node.programs", json!({ "programs": "cluster" })).await;
     person.sees(nodes(), "/0/programs", "cluster").await;
+    person.run("node.portable", json!({ "portable": true })).await;
+    person.sees(nodes(), "/0/portable", true).await;
+    person.run("node.portable", json!({})).await;
+    person.finds(nodes(), |nodes| nodes[0]["portable"].is_null()).await;
+    // The outcome depends on the network of the machine: `tests/cluster/portable.rs`.
+    person.done.borrow_mut().insert("node.home".to_owned());
     for node in ["kitchen", &person.me()] {
         person.sees(("node.get", json!({ "node": node })), "/agents/0/id", "adder").await;
     }

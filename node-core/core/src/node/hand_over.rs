@@ -1,0 +1,89 @@
+//! Hand-over of the agents of a node that keeps running: before a sleep, or before it leaves its
+//! cluster.
+
+use std::time::Duration;
+
+use covey_types::{
+    ids::{Name, NodeId, Ticket},
+    time::{Instant, Now},
+};
+
+use crate::{
+    migration::{Absence, MigrationContext},
+    node::{Node, machine::tables},
+    outbox::CommandOutcome,
+};
+
+/// Hand-over whose command has no reply yet.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct PendingHandOver {
+    ticket: Ticket,
+    before: Absence,
+    pub(super) until: Instant,
+}
+
+impl Node {
+    /// Returns `true` if an evacuation of `member` has another node for an agent.
+    #[must_use]
+    pub fn has_other_node(&self, name: &Name, member: NodeId) -> bool {
+        let context = MigrationContext { tables: self.tables(), supervision: &self.supervision };
+        context.successor(name, member).is_some()
+    }
+
+    /// Begins a hand-over, in place of an earlier one; returns the outcome if there is nothing to
+    /// wait for.
+    pub(super) fn begin_hand_over(
+        &mut self,
+        ticket: Ticket,
+        before: Absence,
+        limit: Duration,
+    ) -> Option<CommandOutcome> {
+        if self.supervision.is_leaving() || self.present() < 2 {
+            return Some(CommandOutcome::Done);
+        }
+        self.finish_hand_over();
+        let until = self.now.at + limit;
+        self.hand_over = Some(PendingHandOver { ticket, before, until });
+        self.migration.hand_over(before, until, &mut self.out);
+        None
+    }
+
+    /// Waits for the members to learn of the agents that have left.
+    pub(super) fn on_handed_over(&mut self, now: Now) {
+        if let Some(PendingHandOver { until, .. }) = self.hand_over {
+            self.await_sync(now, None, until);
+        }
+    }
+
+    /// Ends a hand-over at its deadline.
+    pub(super) fn expire_hand_over(&mut self, now: Now) {
+        if self.hand_over.is_some_and(|pending| pending.until <= now.at) {
+            self.finish_hand_over();
+        }
+    }
+
+    /// Answers the command. Before a sleep, the node accepts no agents until it has resumed.
+    pub(super) fn finish_hand_over(&mut self) {
+        let Some(PendingHandOver { ticket, before, .. }) = self.hand_over.take() else { return };
+        self.graceful_leave.take_if(|sync| sync.is_for_hand_over());
+        self.replies.push((ticket, Ok(CommandOutcome::Done)));
+        if before == Absence::Departure {
+            self.migration.end_hand_over(tables!(self), &mut self.out);
+        }
+    }
+
+    /// Announces the sleep, and closes the agents to the network, which may be another at the
+    /// resume.
+    pub(super) fn on_suspending(&mut self, now: Now) {
+        self.on_networks(Vec::new());
+        self.membership.suspend(now, &mut self.out);
+    }
+
+    /// Accepts agents again after a sleep, or after a cancelled one.
+    pub(super) fn end_sleep(&mut self) {
+        if self.hand_over.is_none_or(|pending| pending.before == Absence::Sleep) {
+            self.finish_hand_over();
+            self.migration.end_hand_over(tables!(self), &mut self.out);
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! Home networks of a node, and portable computers that are away from them.
+//!
+//! A network is home if the node was created or paired there, if a person named it, or if a member
+//! is in it too and one of the two is a fixed computer. Agents are served to home networks alone. A
+//! portable computer is away from its arrival in another network until its return to a home: the
+//! lack of a network changes nothing.
+
+use covey_types::{agent::Port, ids::NodeId, network::NetworkId};
+
+use crate::{
+    node::{AgentView, NetworkView, Node, ProblemView},
+    outbox::{CommandError, Effect, StoreRecord},
+    records::{Profile, Whereabouts},
+    supervision::summary_of,
+};
+
+/// Location of a machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Location {
+    Home,
+    Foreign,
+    /// No network, or the subnet of a home without its router.
+    Unknown,
+}
+
+impl Whereabouts {
+    /// Maximum number of home networks; a further one replaces the oldest.
+    const MAX_HOMES: usize = 16;
+
+    fn is_home(&self, network: &NetworkId) -> bool {
+        self.homes.iter().flatten().any(|home| home == network)
+    }
+
+    fn add_homes(&mut self, networks: &[NetworkId]) {
+        for network in networks {
+            let homes = self.homes.get_or_insert_default();
+            if !homes.contains(network) {
+                homes.push(*network);
+                homes.drain(..homes.len().saturating_sub(Self::MAX_HOMES));
+            }
+        }
+    }
+
+    fn locate(&self, networks: &[NetworkId]) -> Location {
+        // An address is assigned a moment before the route to the router.
+        let may_be_home = |network: &NetworkId| {
+            let mut homes = self.homes.iter().flatten();
+            homes.any(|home| NetworkId { router: None, ..*home } == *network)
+        };
+        if networks.iter().any(|network| self.is_home(network)) {
+            Location::Home
+        } else if networks.iter().all(may_be_home) {
+            Location::Unknown
+        } else {
+            Location::Foreign
+        }
+    }
+}
+
+impl Node {
+    /// Returns `true` if this computer has a battery, unless its owner decided otherwise.
+    pub(super) fn is_portable(&self) -> bool {
+        self.profile.whereabouts.portable.unwrap_or(self.machine.battery)
+    }
+
+    /// Returns `true` if this computer is portable and has left its home networks.
+    #[must_use]
+    pub fn is_away(&self) -> bool {
+        self.profile.whereabouts.away_since.is_some()
+    }
+
+    /// Returns the members that are known to be portable, including this node.
+    pub fn portable_members(&self) -> impl Iterator<Item = NodeId> {
+        let is_portable = |node| summary_of(&self.gossip, node).is_some_and(|it| it.portable);
+        self.roster.iter().map(|(node, _)| node).filter(move |node| is_portable(*node))
+    }
+
+    /// Handles the current networks of the machine. Those seen between the announcement of a sleep
+    /// and the sleep itself would be outdated at the resume.
+    pub(super) fn on_networks(&mut self, networks: Vec<NetworkId>) {
+        if networks == self.networks || self.membership.is_asleep() && !networks.is_empty() {
+            return;
+        }
+        self.networks = networks;
+        let shared = self.networks_shared_with(self.roster.iter().map(|(node, _)| node));
+        self.relocate(|whereabouts, networks| {
+            let is_first = whereabouts.homes.is_none();
+            whereabouts.add_homes(if is_first { networks } else { &shared });
+        });
+    }
+
+    /// Adopts the networks as home in which this node meets `member`.
+    pub(super) fn on_member_seen(&mut self, member: NodeId) {
+        if self.networks.iter().all(|network| self.profile.whereabouts.is_home(network)) {
+            return;
+        }
+        let shared = self.networks_shared_with([member]);
+        if !shared.iter().all(|network| self.profile.whereabouts.is_home(network)) {
+            self.relocate(|whereabouts, _| whereabouts.add_homes(&shared));
+        }
+    }
+
+    /// Returns the current networks that a present member is in too, unless both computers are
+    /// portable. A member behind a tunnel reports another router, whatever its addresses.
+    fn networks_shared_with(&self, members: impl IntoIterator<Item = NodeId>) -> Vec<NetworkId> {
+        let present = |node: &NodeId| *node != self.me && self.membership.is_present(*node);
+        let summaries =
+            members.into_iter().filter(present).filter_map(|node| summary_of(&self.gossip, node));
+        summaries
+            .filter(|summary| !(summary.portable && self.is_portable()))
+            .flat_map(|summary| summary.networks.iter().copied())
+            .filter(|network| self.networks.contains(network))
+            .collect()
+    }
+
+    /// Makes the current networks the only homes: those of the former cluster do not count.
+    pub(super) fn reset_homes(&mut self) {
+        self.relocate(|whereabouts, networks| {
+            whereabouts.homes = None;
+            whereabouts.add_homes(networks);
+        });
+    }
+
+    /// Adds the current networks to the homes.
+    pub(super) fn add_homes(&mut self) {
+        self.relocate(Whereabouts::add_homes);
+    }
+
+    /// Names the current networks as homes, or withdraws that.
+    pub(super) fn set_home(&mut self, home: bool) -> Result<(), CommandError> {
+        if self.networks.is_empty() {
+            return Err(CommandError::NoNetwork);
+        }
+        if home {
+            self.add_homes();
+            return Ok(());
+        }
+        if !self.networks_shared_with(self.roster.iter().map(|(node, _)| node)).is_empty() {
+            return Err(CommandError::SharedNetwork);
+        }
+        self.relocate(|whereabouts, networks| {
+            whereabouts.homes.get_or_insert_default().retain(|home| !networks.contains(home));
+        });
+        Ok(())
+    }
+
+    /// Overrides the battery; `None` follows it again.
+    pub(super) fn set_portable(&mut self, portable: Option<bool>) {
+        self.relocate(|whereabouts, _| whereabouts.portable = portable);
+    }
+
+    /// Applies `change`, which gets the current networks, and draws the consequences.
+    pub(super) fn relocate(&mut self, change: impl FnOnce(&mut Whereabouts, &[NetworkId])) {
+        let before = self.profile.whereabouts.clone();
+        change(&mut self.profile.whereabouts, &self.networks);
+        self.profile.whereabouts.away_since = match self.location() {
+            _ if !self.is_portable() => None,
+            Location::Home => None,
+            Location::Foreign => before.away_since.or_else(|| Some(self.out.stamp(self.now))),
+            Location::Unknown => before.away_since,
+        };
+        let Profile { whereabouts, .. } = &self.profile;
+        if *whereabouts != before {
+            self.out.record(StoreRecord::Profile(self.profile.clone()));
+        }
+        if whereabouts.away_since != before.away_since {
+            self.supervision.schedule_all_evaluations(&self.gossip);
+        }
+        let homes = self.networks.iter().copied().filter(|network| whereabouts.is_home(network));
+        self.out.effect(Effect::AdmitNetworks(homes.collect()));
+        self.publish_summary();
+    }
+
+    fn location(&self) -> Location {
+        self.profile.whereabouts.locate(&self.networks)
+    }
+
+    /// Returns the network of this machine, a home if there are several; `None` without any.
+    pub(super) fn network_view(&self) -> Option<NetworkView> {
+        let is_home = |network: &&NetworkId| self.profile.whereabouts.is_home(network);
+        let home = self.networks.iter().find(is_home);
+        let network = home.or(self.networks.first())?;
+        Some(NetworkView { name: network.to_string(), home: home.is_some() })
+    }
+
+    /// Returns the problem of a fixed computer whose agents are closed to an unknown network.
+    pub(super) fn network_problem(&self, agents: &[AgentView]) -> Option<ProblemView> {
+        let is_closed =
+            |agent: &AgentView| agent.node == Some(self.me) && Port::is_any_on_lan(&agent.ports);
+        let network = self.network_view().filter(|network| !network.home && !self.is_away())?;
+        agents
+            .iter()
+            .any(is_closed)
+            .then_some(ProblemView::UnknownNetwork { network: network.name })
+    }
+}

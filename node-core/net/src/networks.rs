@@ -1,0 +1,110 @@
+//! Local networks of this machine, each with the hardware address of its router.
+
+use std::{fs, net::Ipv4Addr};
+
+use covey_types::network::NetworkId;
+use if_addrs::{IfAddr, Interface};
+
+use super::{
+    interfaces::is_usable,
+    uplink::{GUEST_BRIDGES, default_gateway},
+};
+
+/// Returns the networks with a default gateway; if none has one, all but those of containers and virtual
+/// machines, which travel with a computer.
+///
+/// Sends nothing: a network is missing until the system has resolved its router, at the latest for a
+/// probe of the uplink. Systems other than Linux show no routers.
+#[must_use]
+pub fn local_networks() -> Vec<NetworkId> {
+    let table = |path| fs::read_to_string(path).unwrap_or_default();
+    let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
+    networks_of(&interfaces, &table("/proc/net/route"), &table("/proc/net/arp"))
+}
+
+fn networks_of(interfaces: &[Interface], routes: &str, neighbours: &str) -> Vec<NetworkId> {
+    let (mut routed, mut unrouted) = (Vec::new(), Vec::new());
+    for interface in interfaces.iter().filter(|interface| is_usable(interface)) {
+        let IfAddr::V4(address) = &interface.addr else { continue };
+        let network = |router| NetworkId::new(address.ip, address.prefixlen, router);
+        let name = interface.name.as_str();
+        let is_bridge = GUEST_BRIDGES.iter().any(|prefix| name.starts_with(prefix));
+        if let Some(gateway) = default_gateway(routes, |other| other == name) {
+            routed.push(last_mac_of(neighbours, name, gateway).map(|mac| network(Some(mac))));
+        } else if !address.ip.is_link_local() && !is_bridge {
+            unrouted.push(network(None));
+        }
+    }
+    let mut networks =
+        if routed.is_empty() { unrouted } else { routed.into_iter().flatten().collect() };
+    networks.sort();
+    networks.dedup();
+    networks
+}
+
+/// Finds a neighbour in `/proc/net/arp`. The entry of a router that restarts keeps its address, and
+/// the system drops all entries when the link goes down.
+fn last_mac_of(neighbours: &str, interface: &str, ip: Ipv4Addr) -> Option<[u8; 6]> {
+    neighbours.lines().find_map(|line| {
+        let [address, _, _, hardware, _, name] = *line.split_whitespace().collect::<Vec<_>>()
+        else {
+            return None;
+        };
+        let bytes = hardware.split(':').map(|byte| u8::from_str_radix(byte, 16).ok());
+        let hardware: [u8; 6] = bytes.collect::<Option<Vec<_>>>()?.try_into().ok()?;
+        (name == interface && address.parse() == Ok(ip) && hardware != [0; 6]).then_some(hardware)
+    })
+}
+
+#[cfg(test)]
+#[cfg(all(unix, target_endian = "little"))]
+mod tests {
+    use if_addrs::{IfOperStatus, Ifv4Addr};
+
+    use super::*;
+
+    const ROUTES: &str = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\n\
+        wlan0\t00000000\t0101A8C0\t0003\t0\t0\t600\t00000000\t0\n\
+        wlan0\t0001A8C0\t00000000\t0001\t0\t0\t600\t00FFFFFF\t0\n";
+
+    #[test]
+    fn network_is_known_by_its_subnet_and_its_router() {
+        let neighbours = "IP address  HW type  Flags  HW address  Mask  Device\n\
+            192.168.1.7  0x1  0x2  00:00:00:00:00:07  *  wlan0\n\
+            192.168.1.1  0x1  0x2  3c:a6:2f:00:00:01  *  wlan0\n";
+
+        let found = networks_of(&laptop(), ROUTES, neighbours);
+
+        let names: Vec<_> = found.iter().map(ToString::to_string).collect();
+        assert_eq!(names, ["192.168.1.0/24, router 3c:a6:2f:00:00:01"]);
+    }
+
+    #[test]
+    fn network_is_unknown_until_its_router_is_resolved() {
+        let neighbours = "192.168.1.1  0x1  0x0  00:00:00:00:00:00  *  wlan0\n";
+
+        let found = networks_of(&laptop(), ROUTES, neighbours);
+
+        assert_eq!(found, []);
+    }
+
+    #[test]
+    fn bridge_of_containers_is_no_network() {
+        let found = networks_of(&laptop(), "", "");
+
+        assert_eq!(found, [NetworkId::new([192, 168, 1, 0].into(), 24, None)]);
+    }
+
+    fn laptop() -> [Interface; 2] {
+        [("docker0", [172, 17, 0, 1]), ("wlan0", [192, 168, 1, 20])].map(|(name, ip)| {
+            let (ip, netmask) = (Ipv4Addr::from(ip), Ipv4Addr::new(255, 255, 255, 0));
+            Interface {
+                name: name.to_owned(),
+                addr: IfAddr::V4(Ifv4Addr { ip, netmask, prefixlen: 24, broadcast: None }),
+                index: None,
+                oper_status: IfOperStatus::Up,
+                is_p2p: false,
+            }
+        })
+    }
+}

@@ -1,0 +1,43 @@
+//! Battery of the machine, from the power supply class of Linux.
+
+use std::{fs, path::Path};
+
+/// Returns `true` if a battery powers this machine; always `false` on other systems than Linux.
+pub(crate) fn has_battery() -> bool {
+    has_battery_in(Path::new("/sys/class/power_supply"))
+}
+
+/// Mice and headsets have the scope `Device`, and an uninterruptible power supply has the type `UPS`
+/// or that scope. The battery of a laptop has the scope `System`, or none.
+fn has_battery_in(supplies: &Path) -> bool {
+    fs::read_dir(supplies).into_iter().flatten().flatten().any(|supply| {
+        let is = |attribute: &str, value: &str| {
+            fs::read_to_string(supply.path().join(attribute)).is_ok_and(|it| it.trim() == value)
+        };
+        is("type", "Battery") && !is("scope", "Device") && !is("present", "0")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_battery_of_the_system_counts() {
+        let folder = tempfile::tempdir().unwrap();
+        let add = |name: &str, attributes: &[(&str, &str)]| {
+            fs::create_dir(folder.path().join(name)).unwrap();
+            for (key, value) in attributes {
+                fs::write(folder.path().join(name).join(key), format!("{value}\n")).unwrap();
+            }
+            has_battery_in(folder.path())
+        };
+
+        assert!(!add("AC", &[("type", "Mains")]));
+        assert!(!add("hidpp_battery_0", &[("type", "Battery"), ("scope", "Device")]));
+        assert!(!add("ups", &[("type", "UPS")]));
+        assert!(!add("BAT1", &[("type", "Battery"), ("present", "0")]), "an empty bay");
+        assert!(add("BAT0", &[("type", "Battery"), ("present", "1")]));
+        assert!(!has_battery_in(&folder.path().join("missing")));
+    }
+}

@@ -1,0 +1,19 @@
+<!-- @component Asks before a change of an agent that this computer left at home. -->
+<script lang="ts">
+  import Button from "$design/Button.svelte";
+  import Modal from "$design/Modal.svelte";
+
+  type Props = { agent: string; onanswer: (agreed: boolean) => void };
+  const { agent, onanswer }: Props = $props();
+</script>
+
+<Modal title="Change {agent} from away?" onclose={() => onanswer(false)}>
+  <p>
+    This computer is away and cannot see {agent}, which may run at home. The change takes effect
+    there when this computer is back.
+  </p>
+  {#snippet footer()}
+    <Button onclick={() => onanswer(false)}>Cancel</Button>
+    <Button look="primary" onclick={() => onanswer(true)}>Change anyway</Button>
+  {/snippet}
+</Modal>

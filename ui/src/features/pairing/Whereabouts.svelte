@@ -1,0 +1,63 @@
+<!-- @component Whether this computer is portable, and whether its network is a home. -->
+<script lang="ts">
+  import Button from "$design/Button.svelte";
+  import Confirm from "$design/Confirm.svelte";
+  import StatusMark from "$design/StatusMark.svelte";
+  import Toggle from "$design/Toggle.svelte";
+  import type { NetworkView } from "$lib/ipc/bindings";
+
+  type Props = {
+    portable: boolean;
+    away: boolean;
+    network: NetworkView | undefined;
+    onportable: (portable: boolean) => unknown;
+    onhome: (home: boolean) => unknown;
+  };
+  const { portable, away, network, onportable, onhome }: Props = $props();
+</script>
+
+<Toggle
+  label="Portable"
+  on={portable}
+  hint={portable
+    ? "Last choice for agents of others and for snapshots. Away from home, it runs only its own agents."
+    : "Switch this on for a computer that is carried around."}
+  onchange={onportable}
+/>
+<div class="network">
+  <div>
+    {#if away}
+      <StatusMark word="Away from home" tone="warn" />
+    {:else if network?.home}
+      <StatusMark word="Home network" tone="ok" />
+    {:else if network}
+      <StatusMark word="Unknown network" tone="warn" />
+    {/if}
+    <p class="quiet">{network?.name ?? "No local network"}</p>
+  </div>
+  {#if network?.home}
+    <Button small onclick={() => onhome(false)}>Forget network</Button>
+  {:else if network}
+    <Confirm
+      deed="Mark as home"
+      sentence="Every device in this network can then open the agents that are shared with the local network, and agents of others may run here."
+      line="covey node home"
+      onconfirm={() => onhome(true)}>Mark as home…</Confirm
+    >
+  {/if}
+</div>
+
+<style>
+  .network {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    justify-content: space-between;
+    gap: var(--space-2);
+    margin-top: var(--space-3);
+  }
+
+  p {
+    font-size: var(--text-small);
+  }
+</style>
