@@ -10,9 +10,13 @@
 //!   job that is cancelled, or that another node has got, is ended.
 //! - **J2 Nothing left.** A job has ended once all processes of its group have, and its files are
 //!   deleted.
+//! - **J3 At most once.** The program of a job with one attempt begins at most once: a marker is on the
+//!   disk before it begins and until its end is, and no job begins while the log is replayed.
+//! - **J4 Leased.** The run of a schedule that may start again elsewhere ends with its lease.
 
 mod execution;
 mod inputs;
+mod lease;
 mod output;
 mod results;
 mod runner;

@@ -43,6 +43,9 @@ impl Stewardship {
 
     /// Returns `true` if this node is the steward of `key`.
     pub(crate) fn is_steward(&self, key: &str) -> bool {
+        if self.has_overlay() {
+            return true;
+        }
         let membership = self.membership.borrow();
         membership.as_ref().is_some_and(|(_, membership)| membership.is_steward(self.me, key))
     }
@@ -54,19 +57,33 @@ impl Stewardship {
         able.any(|able| able == node)
     }
 
-    /// Reads the cluster state as applied by this node; `None` without a Raft group.
-    pub(crate) fn read_local<T>(&self, look: impl FnOnce(&ClusterState) -> T) -> Option<T> {
-        self.group.as_ref().map(|(group, _)| group.read_local(look).0)
+    /// Returns `true` if this node does the work alone, outside the log.
+    pub(crate) fn has_overlay(&self) -> bool {
+        self.is_of_tasks() && self.group.as_ref().is_some_and(|(group, _)| group.has_overlay())
     }
 
-    /// Returns the Raft group for separate tasks, if there is one.
+    /// Returns the id of this node.
+    pub(crate) fn node(&self) -> NodeId {
+        self.me
+    }
+
+    /// Reads the cluster state as applied by this node; `None` without a [group](Self::group).
+    pub(crate) fn read_local<T>(&self, look: impl FnOnce(&ClusterState) -> T) -> Option<T> {
+        let group = self.group()?;
+        Some(if self.is_of_tasks() { group.read_tasks(look) } else { group.read_local(look).0 })
+    }
+
+    /// Returns the Raft group; `None` also while it replays its log, since work that was open in an
+    /// earlier state would be done twice.
     pub(crate) fn group(&self) -> Option<Arc<RaftGroup>> {
-        self.group.as_ref().map(|(group, _)| Arc::clone(group))
+        let (group, _) = self.group.as_ref()?;
+        (self.has_overlay() || !group.is_replaying()).then(|| Arc::clone(group))
     }
 
     /// Returns a lower bound of the group clock in nanoseconds; 0 without a Raft group.
     pub(crate) fn clock(&self) -> u64 {
-        self.group.as_ref().map_or(0, |(group, _)| group.raft_clock())
+        let Some((group, _)) = &self.group else { return 0 };
+        if self.is_of_tasks() { group.task_clock() } else { group.raft_clock() }
     }
 
     /// Proposes a change; proposals with the same key are applied once, whichever node makes them.
@@ -100,6 +117,11 @@ impl Stewardship {
         };
         self.find_group();
         runs
+    }
+
+    /// Returns `true` for the parts of the cluster state that an overlay continues.
+    fn is_of_tasks(&self) -> bool {
+        matches!(self.part, StatePart::Tasks | StatePart::Schedules)
     }
 
     fn find_group(&mut self) {

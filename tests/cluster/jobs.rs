@@ -5,6 +5,8 @@ use std::{fs, path::Path, thread, time::Duration};
 use covey_cluster::{Cluster, Node, eventually};
 use serde_json::{Value, json};
 
+use crate::agreement::read;
+
 const PATIENCE: Duration = Duration::from_secs(60);
 const JOBS: usize = 60;
 /// Command line of the processes that a test looks for.
@@ -72,6 +74,39 @@ fn jobs_survive_the_loss_of_a_computer_and_end_with_their_caller() {
         count => Err(format!("{count} processes")),
     });
     println!("cancel: all processes have ended after {} ms", took.as_millis());
+}
+
+/// A forced recovery writes a snapshot in which the job runs, and a restart begins with that state.
+#[test]
+fn job_does_not_begin_again_when_its_node_replays_the_log() {
+    let Some(mut cluster) = Cluster::of_admins(2) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    let [voter, node] = &mut cluster.nodes[..] else { panic!("two nodes") };
+    let (starts, gate) = (folder.path().join("starts"), folder.path().join("gate"));
+    let script = r#"echo begun >> "$0"; until [ -e "$1" ]; do sleep 0.1; done"#;
+    let spec = json!({ "command": ["sh", "-c", script, starts, gate], "node": node.id() });
+    eventually("the group agrees", PATIENCE, || read(node));
+    let job = node.get("job.run", &json!({ "jobs": [spec] }))["tasks"][0].clone();
+    eventually("the job begins", PATIENCE, || fs::read(&starts).map_err(|error| error.to_string()));
+    voter.kill();
+    eventually("the recovery is accepted", PATIENCE, || {
+        node.ask("coordination.recover", &json!({})).map_err(|error| error.text)
+    });
+    eventually("the new group agrees", PATIENCE, || read(node));
+    fs::write(&gate, "").unwrap();
+    eventually("the end is recorded", PATIENCE, || {
+        let markers = fs::read_dir(node.data().join("jobs")).unwrap().count();
+        let view = node.ask("job.get", &json!({ "job": job })).map_err(|error| error.text)?;
+        if view["state"] == "done" && markers == 0 { Ok(()) } else { Err(view.to_string()) }
+    });
+
+    node.kill();
+    node.start();
+
+    eventually("the group agrees again", PATIENCE, || read(node));
+    let late = "covey run --timeout 3s -- sh -c 'echo so far; sleep 9999' || echo $?";
+    assert_eq!(shell(node, folder.path(), late), ["so far", "124"]);
+    assert_eq!(fs::read_to_string(starts).unwrap(), "begun\n");
 }
 
 /// Runs one job for each number up to `last`, and returns the printed lines.

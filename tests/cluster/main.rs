@@ -99,6 +99,8 @@ mod restart;
 #[cfg(test)]
 mod rolling;
 #[cfg(test)]
+mod scheduled_runs;
+#[cfg(test)]
 mod secrets;
 #[cfg(test)]
 mod servers;
@@ -118,6 +120,8 @@ mod tools;
 mod traces;
 #[cfg(test)]
 mod truth;
+#[cfg(test)]
+mod two_computers;
 #[cfg(test)]
 mod versions;
 #[cfg(test)]

@@ -108,6 +108,8 @@ test("a schedule is run at once and removed", async () => {
       name: "backup",
       cron: "0 2 * * *",
       zone: "Europe/Berlin",
+      alone: "run",
+      timeout_ms: 14_400_000,
       missed: "run",
       overlap: "skip",
       work: "restic backup /srv",
@@ -118,6 +120,7 @@ test("a schedule is run at once and removed", async () => {
     await go("#/load?tab=tasks");
     const row = page.locator('tr[data-schedule="backup"]');
     await row.getByTitle("failed: exit code 1").waitFor();
+    await row.getByRole("cell", { name: /^4\s?h/ }).waitFor();
 
     await row.getByRole("button", { name: "Run backup now" }).click();
     await row.getByTitle("running").waitFor();

@@ -380,7 +380,16 @@ fn module(job: &Job) -> &str {
 }
 
 /// Cluster tests that need further packages or take minutes, and form a separate stage.
-const SERVERS: [&str; 6] = ["chat", "divided", "gigabyte", "images", "servers", "tools"];
+const SERVERS: [&str; 8] = [
+    "chat",
+    "divided",
+    "gigabyte",
+    "images",
+    "scheduled_runs",
+    "servers",
+    "tools",
+    "two_computers",
+];
 
 fn servers(run: &mut Run) -> Result<(), Failure> {
     system_packages(run)?;

@@ -13,7 +13,7 @@ use std::{env, path::Path, pin::pin, time::Duration};
 
 use covey_node::control::{CancelTasks, GetJob, ListJobs, ListNodes, RunJobs};
 use covey_state::balancer::{JobView, TaskPhase};
-use covey_types::job::JobSpec;
+use covey_types::job::{JobExit, JobSpec};
 use tokio::time::sleep;
 
 use super::{
@@ -133,6 +133,10 @@ async fn finish(
     if let Some(text) = &fault {
         out.note(text);
     }
+    if let JobExit::Timeout(ms) = result.exit {
+        let limit = words::span(Duration::from_millis(ms));
+        out.note(&format!("covey: job {} was ended after its timeout of {limit}", view.job));
+    }
     let status = result.exit.status().max(u8::from(fault.is_some()));
     if CANNOT_RUN.contains(&status) {
         let names = node::names(client).await?;
@@ -157,7 +161,7 @@ fn describe_missing_files(view: &JobView) -> Option<String> {
 
 /// Returns the specification of a job without its command and files.
 pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
-    let JobArgs { on, needs, env, secret } = args;
+    let JobArgs { on, needs, env, secret, timeout } = args;
     let node = match on {
         Some(text) => {
             let nodes = client.request(&ListNodes {}).await?;
@@ -166,7 +170,8 @@ pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
         None => None,
     };
     let (needs, env) = (needs.into_iter().collect(), env.into_iter().collect());
-    Ok(JobSpec { node, needs, env, secrets: secret, ..JobSpec::default() })
+    let timeout_ms = timeout.map(words::millis);
+    Ok(JobSpec { node, needs, env, secrets: secret, timeout_ms, ..JobSpec::default() })
 }
 
 /// Implements `covey job`.
@@ -225,7 +230,7 @@ fn rows(jobs: &[JobView], names: &NodeNameTable) -> String {
 mod tests {
     use covey_types::{
         ContentId, NodeId, Wall,
-        job::{JobExit, JobOutput, JobResult},
+        job::{JobOutput, JobResult},
     };
 
     use super::*;

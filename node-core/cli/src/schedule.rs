@@ -1,11 +1,13 @@
 //! Implements `covey job schedule`.
 
+use std::time::Duration;
+
 use covey_node::control::{
     AddSchedule, ListSchedules, NewTaskRequest, RemoveSchedule, RunSchedule, ScheduleView,
     ScheduledWork,
 };
 use covey_os::clock;
-use covey_state::schedules::{RunState, ScheduledRun};
+use covey_state::schedules::{AloneRule, RunState, ScheduledRun};
 use covey_types::{Wall, agent::TaskPriority, event::Excerpt, job::JobSpec};
 
 use super::{
@@ -44,15 +46,16 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ScheduleVerb) -> CliRe
 }
 
 async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
-    let ScheduleArgs { name, cron, tz, missed, overlap, send, job, cap, command } = args;
+    let ScheduleArgs { name, cron, tz, missed, overlap, alone, send, job, cap, command } = args;
     let work = if cap.is_empty() {
         let send = files::send(client, send).await?;
         let job = JobSpec { command, send, ..job::spec(client, job).await? };
         ScheduledWork::Job(job)
     } else {
-        ScheduledWork::Task(task(cap, &command)?)
+        let timeout_ms = job.timeout.map(words::millis);
+        ScheduledWork::Task(NewTaskRequest { timeout_ms, ..task(cap, &command)? })
     };
-    let request = AddSchedule { name: name.clone(), cron, zone: tz, missed, overlap, work };
+    let request = AddSchedule { name: name.clone(), cron, zone: tz, missed, overlap, alone, work };
     let added = client.request(&request).await?;
     out.result(&added, || {
         format!("{name} runs next at {}; time zone {}", words::format_time(added.next), added.zone)
@@ -117,7 +120,13 @@ fn schedule_details(schedule: &ScheduleView) -> String {
     };
     let rows: Vec<_> = schedule.runs.iter().rev().map(row).collect();
     let table = table(&["PLANNED", "STATE", ">TIMES", ">TASK", "REASON"], &rows);
-    format!("{}\n\n{table}", schedule_table(std::slice::from_ref(schedule), clock::wall()))
+    let mut lines = vec![schedule_table(std::slice::from_ref(schedule), clock::wall())];
+    let timeout = schedule.timeout_ms.map(Duration::from_millis);
+    lines.extend(timeout.map(|timeout| format!("A run is ended after {}.", words::span(timeout))));
+    if schedule.alone == AloneRule::Wait {
+        lines.push("Runs wait for a majority of the voters.".to_owned());
+    }
+    format!("{}\n\n{table}", lines.join("\n"))
 }
 
 fn state_label(state: RunState) -> &'static str {

@@ -15,6 +15,16 @@ pub fn create_private(dir: &Path) -> io::Result<()> {
     builder.create(dir)
 }
 
+/// Syncs the entries of `dir`, so that files created, renamed or deleted there stay so after a power
+/// cut. Does nothing on systems that cannot open a folder.
+///
+/// # Errors
+///
+/// The error of the operating system.
+pub fn sync(dir: &Path) -> io::Result<()> {
+    if cfg!(unix) { fs::File::open(dir)?.sync_all() } else { Ok(()) }
+}
+
 /// Deletes `dir` and everything in it, unless it is missing. Programs may have left folders without
 /// write access, such as the module cache of Go.
 ///

@@ -66,6 +66,7 @@ impl RaftGroup {
                 result => RaftResponse::Proposed(result),
             },
             RaftRequest::Index => RaftResponse::Index(self.read_index(Self::ACK_TIMEOUT).await),
+            RaftRequest::HasOverlay => RaftResponse::HasOverlay(self.has_overlay()),
             RaftRequest::Leave => self.remove_leaving_voter(from).await,
             RaftRequest::Stand => match self.raft.trigger().elect().await {
                 Ok(()) => RaftResponse::Stands,

@@ -20,6 +20,7 @@ use covey_state::{
     coordination::ActiveLease,
     questions::QuestionCommand,
     request_key::{IdempotencyKey, RequestKey},
+    schedules::ScheduleCommand,
     workflows::WorkflowCommand,
 };
 use covey_types::{ClusterId, Name, NodeId, certificate::Role, event::EventRecord};
@@ -36,6 +37,7 @@ use super::{
     log::RaftLog,
     network::{HEARD, RaftLinks},
     numbers::{ProposalNumber, ProposalNumbers},
+    overlay::OverlayStore,
     packet::{RaftRequest, RaftResponse},
     state::{AppliedEnd, StateMachine},
     trust::StewardHistory,
@@ -59,6 +61,7 @@ pub struct RaftGroup {
     pub(super) calls: Arc<RaftCalls>,
     pub(super) membership: watch::Receiver<MembershipSnapshot>,
     pub(super) state: StateMachine,
+    pub(super) overlay: Arc<OverlayStore>,
     numbers: Arc<ProposalNumbers>,
     /// End of the log at startup: requests that this node queued earlier are withdrawn.
     pub(super) initial_end: AppliedEnd,
@@ -137,12 +140,16 @@ impl RaftGroup {
         })?;
         let kept = (id, RaftLog::new(disk, &mut loaded), state);
         let tuning = (thresholds, Self::config());
-        Self::start(kept, (of, me), (transport, around), tuning).await
+        let overlay = OverlayStore::open(path, of.cluster, me).await?;
+        let group = Self::start(kept, overlay, (of, me), (transport, around), tuning).await?;
+        group.follow_majority();
+        Ok(group)
     }
 
     /// Starts the member from a loaded store: Raft id, log and cluster state.
     pub(super) async fn start(
         (id, log, state): (RaftId, RaftLog, StateMachine),
+        overlay: OverlayStore,
         (of, me): (RaftGroupId, NodeId),
         (transport, around): (Arc<dyn RaftTransport>, watch::Receiver<MembershipSnapshot>),
         (thresholds, config): (watch::Receiver<VoterThresholds>, Config),
@@ -172,6 +179,7 @@ impl RaftGroup {
             membership: around,
             initial_end: state.initial_end(),
             state,
+            overlay: Arc::new(overlay),
             numbers,
             is_transferring: yields,
             leader,
@@ -215,6 +223,7 @@ impl RaftGroup {
 
     /// Stops the member; its store stays.
     pub async fn close(&self) {
+        self.overlay.close().await;
         if let Err(error) = self.raft.shutdown().await {
             tracing::warn!(%error, "the group ended by a panic");
         }
@@ -245,7 +254,8 @@ impl RaftGroup {
     }
 
     /// Submits a proposal from any member, and returns the response once a majority has the entry
-    /// on disk. A repetition under the same idempotency key has no second effect.
+    /// on disk. A repetition under the same idempotency key has no second effect. While this node
+    /// [has an overlay](Self::has_overlay), that takes the proposals of jobs and schedules.
     ///
     /// # Errors
     ///
@@ -293,6 +303,9 @@ impl RaftGroup {
             key,
             ..ProposalEntry::new(self.me, clock::wall(), proposal)
         };
+        if let Some(outcome) = self.apply_to_overlay(&entry, timeout).await {
+            return outcome;
+        }
         self.submit_to_leader(entry, timeout).await
     }
 
@@ -360,7 +373,7 @@ impl RaftGroup {
     /// See [`RaftGroup::read_linearizable`].
     pub async fn follow_tasks(&self, ids: &[u64]) -> Result<(), ProposeError> {
         let known = |agreed: &ClusterState| ids.iter().all(|id| agreed.tasks().was_accepted(*id));
-        if !self.read_local(known).0 {
+        if !self.read_tasks(known) && !self.has_overlay() {
             self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await?;
         }
         Ok(())
@@ -410,6 +423,13 @@ impl RaftGroup {
     /// Reads the cluster state as applied by this node, and its revision; both may be stale.
     pub fn read_local<T>(&self, look: impl FnOnce(&ClusterState) -> T) -> (T, u64) {
         self.state.read(|agreed| (look(agreed), agreed.revision()))
+    }
+
+    /// Returns `true` while this member applies entries again after a start, or refills its store.
+    /// Its state then shows work as open that has ended long ago (G8).
+    #[must_use]
+    pub fn is_replaying(&self) -> bool {
+        self.state.is_replaying()
     }
 
     /// Running leases, as observed by this node.
@@ -608,6 +628,7 @@ pub(super) fn required_role(proposal: &Proposal) -> Role {
         Proposal::Tasks(
             balancer::TaskCommand::Choose { .. } | balancer::TaskCommand::Cancel(_),
         ) => Role::Operator,
+        Proposal::Tasks(balancer::TaskCommand::Enter(tasks)) if tasks.cancels() => Role::Operator,
         // A job runs any program, like an agent.
         Proposal::Tasks(balancer::TaskCommand::Submit(tasks))
             if tasks.iter().any(|task| task.queue.is_job()) =>
@@ -623,6 +644,7 @@ pub(super) fn required_role(proposal: &Proposal) -> Role {
         Proposal::Sessions(act) if act.is_forced() => Role::Operator,
         Proposal::Sessions(_) => Role::Worker,
         Proposal::Schedules(act) if act.is_planned() => Role::Worker,
+        Proposal::Schedules(ScheduleCommand::Enter { added: None, .. }) => Role::Worker,
         Proposal::Schedules(_) => Role::Operator,
         // An observer changes nothing.
         Proposal::Questions(QuestionCommand::Answer { role, .. }) => (*role).max(Role::Worker),

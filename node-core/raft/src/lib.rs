@@ -18,6 +18,8 @@
 //!   member.
 //! - **G7 What was damaged is not believed.** A damaged store is quarantined, and the other members
 //!   refill an empty one. Without other members, a quarantine needs a user's confirmation.
+//! - **G8 No replay.** A member whose state is older than one that it has had reports so, and its
+//!   node starts no work for that state.
 //! - **G6 As if there were one.** Proposals and reads of all members are linearizable.
 //!
 //! Checked by `raft/tests.rs`, by seeds in `raft/tests/linear.rs`, and on real processes
@@ -40,6 +42,7 @@ mod leave;
 mod log;
 mod network;
 mod numbers;
+mod overlay;
 mod packet;
 mod primitives;
 mod recovery;
@@ -59,6 +62,7 @@ pub use follow::NewGeneration;
 pub use group::{PROPOSE_TIMEOUT, RaftGroup};
 pub use handle::ConsensusHandle;
 pub use numbers::ProposalNumber;
+pub use overlay::PeerLoss;
 pub use primitives::{
     Acquire, AgentLeaseView, Arrive, CoordinationView, Freshness, Primitives, VariableWrites,
 };

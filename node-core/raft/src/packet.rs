@@ -60,6 +60,8 @@ pub(super) enum RaftRequest {
     Leave,
     /// Asks a voter to start an election, on behalf of the former leader.
     Stand,
+    /// Asks whether the recipient has runs of schedules that may not be in the log yet.
+    HasOverlay,
 }
 
 /// Response to a [`RaftRequest`].
@@ -86,6 +88,7 @@ pub(super) enum RaftResponse {
     Stands,
     /// Another change of voters is in progress: try again.
     Changing,
+    HasOverlay(bool),
 }
 
 impl RaftPacket {

@@ -111,7 +111,7 @@ impl RaftGroup {
 
     /// Cluster state with all entries of this member, committed or not, and the number of proposals
     /// that are not known to be committed.
-    fn latest_state(&self) -> (ClusterState, u64) {
+    pub(super) fn latest_state(&self) -> (ClusterState, u64) {
         let (mut agreed, applied) = self.state.copy();
         let before = agreed.revision();
         for entry in self.log.after(applied) {

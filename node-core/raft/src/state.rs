@@ -76,6 +76,21 @@ struct StoredSnapshot {
     applied: Option<LogId>,
     membership: Membership,
     snapshot: Option<(SnapshotMeta, Vec<u8>)>,
+    /// Raft id of this member and its last entry at startup, until the state has reached both.
+    replay: Option<(RaftId, Option<LogId>)>,
+}
+
+impl StoredSnapshot {
+    /// Ends the replay if it is complete, and returns `true` in that case. An entry of a later term
+    /// follows all entries that were ever applied here, also if the end of the log was replaced. The
+    /// admission of this member follows all entries that its node applied with an earlier store.
+    fn end_replay(&mut self) -> bool {
+        let Self { applied, membership, replay, .. } = self;
+        let is_complete = |(id, last): &mut (RaftId, Option<LogId>)| {
+            *applied >= *last && membership.membership().get_node(id).is_some()
+        };
+        replay.take_if(is_complete).is_some()
+    }
 }
 
 impl StateMachine {
@@ -88,6 +103,9 @@ impl StateMachine {
             kept.applied = meta.last_log_id;
             kept.membership = meta.last_membership.clone();
         }
+        kept.replay =
+            Some((loaded.id, loaded.entries.values().next_back().map(|entry| entry.log_id)));
+        kept.end_replay();
         let index = kept.applied.map_or(0, |id| id.index);
         let revision = kept.state.revision();
         let later = loaded.entries.range(index + 1..).map(|(_, entry)| match &entry.payload {
@@ -113,6 +131,18 @@ impl StateMachine {
     /// End of the log on disk at startup.
     pub(super) fn initial_end(&self) -> AppliedEnd {
         self.initial_end
+    }
+
+    /// Returns `true` while the state may be older than one that this node has had before (G8).
+    pub(super) fn is_replaying(&self) -> bool {
+        self.stored.read().replay.is_some()
+    }
+
+    /// Wakes the subscribers of tasks and schedules, whose overlay has changed.
+    pub(super) fn notify_overlay(&self) {
+        for subscribers in [&self.notifier.tasks, &self.notifier.schedules, &self.revision] {
+            subscribers.send_modify(|_| {});
+        }
     }
 
     /// Reads the applied state.
@@ -225,6 +255,9 @@ impl RaftStateMachine<Types> for StateMachine {
         if kept.state.clock() > before {
             kept.idle = IdleTime::begin();
         }
+        if kept.end_replay() {
+            changed.extend(StatePart::ALL);
+        }
         drop(kept);
         self.notify(&changed);
         Ok(answers)
@@ -254,6 +287,7 @@ impl RaftStateMachine<Types> for StateMachine {
             kept.idle = IdleTime::begin();
             kept.applied = meta.last_log_id;
             kept.membership = meta.last_membership.clone();
+            kept.end_replay();
         }
         self.notify(&StatePart::ALL);
         Ok(())

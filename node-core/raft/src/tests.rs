@@ -6,7 +6,9 @@ mod damage;
 mod leaving;
 mod linear;
 mod links;
+mod overlay;
 mod recovery;
+mod replay;
 mod sim;
 mod storage;
 mod troubles;
@@ -655,7 +657,7 @@ impl Site {
                 portable: self.portable.iter().map(|node| id(*node)).collect(),
                 founder: *node == 0,
                 progress: PeerProgress::Compared,
-                generation: 0,
+                ..MembershipSnapshot::default()
             });
         }
     }

@@ -22,6 +22,7 @@ use tokio::{
 use super::{
     copies::matched,
     group::{RaftGroup, leader_of},
+    overlay::PeerLoss,
     packet::{RaftRequest, RaftResponse},
     state::AppliedEnd,
     types::{Metrics, RaftId, RaftNode},
@@ -41,6 +42,8 @@ pub struct MembershipSnapshot {
     pub progress: PeerProgress,
     /// Current generation of the cluster's Raft group.
     pub generation: u64,
+    /// Evidence about the other member of a cluster of two.
+    pub peer_loss: PeerLoss,
 }
 
 impl MembershipSnapshot {
@@ -50,6 +53,12 @@ impl MembershipSnapshot {
     #[must_use]
     pub fn is_steward(&self, me: NodeId, key: &str) -> bool {
         self.progress == PeerProgress::Compared && self.steward(me, key) == Some(me)
+    }
+
+    /// Returns the other member of a cluster of two, as the node `me` sees it.
+    #[must_use]
+    pub fn only_peer(&self, me: NodeId) -> Option<NodeId> {
+        self.members.keys().copied().find(|node| *node != me).filter(|_| self.members.len() == 2)
     }
 
     /// Steward for `key`, as the node `me` sees it.

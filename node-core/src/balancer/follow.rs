@@ -91,7 +91,13 @@ impl TaskSteward {
             return None;
         }
         let lost = self.lost_jobs(&queues);
-        let able = self.candidates(queues).await;
+        let mut able = self.candidates(queues).await;
+        if self.handles.stewardship.has_overlay() {
+            let me = self.handles.stewardship.node();
+            for candidates in able.values_mut() {
+                candidates.retain(|candidate| candidate.node == me);
+            }
+        }
         let clock = self.handles.stewardship.clock();
         let limits = LoadLimits::from(&*self.handles.settings.values());
         let dispatcher = &mut self.dispatcher;

@@ -88,7 +88,7 @@ async fn propose_as_former_steward(consensus: ConsensusHandle, ends: Vec<Settlem
     let began = Instant::now();
     while propose(&consensus, &ends).await.is_err() {
         let counts = |agreed: &ClusterState| ends.iter().any(|end| is_pending(agreed.tasks(), end));
-        if consensus.group().is_some_and(|group| !group.read_local(counts).0) {
+        if consensus.group().is_some_and(|group| !group.read_tasks(counts)) {
             return;
         }
         sleep((began.elapsed() / 10).clamp(RETRY_INTERVAL, MAX_RETRY_INTERVAL)).await;
@@ -131,7 +131,7 @@ fn by_queue(
 
 fn queue_of(consensus: &ConsensusHandle, task: u64) -> Option<Queue> {
     let find = |agreed: &ClusterState| Some(agreed.tasks().get(task)?.wanted.queue.clone());
-    consensus.group()?.read_local(find).0
+    consensus.group()?.read_tasks(find)
 }
 
 /// Returns the approximate size in the log, in bytes.

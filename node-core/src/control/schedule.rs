@@ -6,8 +6,8 @@ use covey_state::{
     balancer::{NewTask, QueueError},
     cluster_state::{ApplyResponse, ClusterState},
     schedules::{
-        MissedRule, OverlapRule, Schedule, ScheduleCommand, SchedulePlan, ScheduleResponse,
-        ScheduledRun,
+        AloneRule, MissedRule, OverlapRule, Schedule, ScheduleCommand, SchedulePlan,
+        ScheduleResponse, ScheduledRun,
     },
 };
 use covey_types::{Name, NodeId, Wall, job::JobSpec};
@@ -37,6 +37,10 @@ pub struct AddSchedule {
     #[serde(default)]
     #[ts(as = "Option<OverlapRule>", optional)]
     pub overlap: OverlapRule,
+    /// Rule for the computer without a majority, when the other of two is lost.
+    #[serde(default)]
+    #[ts(as = "Option<AloneRule>", optional)]
+    pub alone: AloneRule,
     pub work: ScheduledWork,
 }
 
@@ -80,6 +84,9 @@ pub struct ScheduleView {
     pub zone: String,
     pub missed: MissedRule,
     pub overlap: OverlapRule,
+    pub alone: AloneRule,
+    /// Time after which a run is ended, in milliseconds; `None`: 30 days.
+    pub timeout_ms: Option<u64>,
     /// Command line of the job, or method and capabilities of the task.
     pub work: String,
     /// Node whose user added the schedule.
@@ -91,18 +98,18 @@ pub struct ScheduleView {
 }
 
 pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<ScheduleAdded> {
-    let AddSchedule { name, cron, zone, missed, overlap, work } = request;
+    let AddSchedule { name, cron, zone, missed, overlap, alone, work } = request;
     // A system without a time zone uses UTC.
     let local = || iana_time_zone::get_timezone().unwrap_or_else(|_| "UTC".to_owned());
     let (zone, now) = (zone.unwrap_or_else(local), clock::wall());
     let next = Calendar::new(&cron, &zone).and_then(|calendar| calendar.next(now));
     let next = next.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
     let task = match work {
-        ScheduledWork::Job(job) => job_task(&job, control.node.id())?,
+        ScheduledWork::Job(job) => job_task(&job, control.node.id(), alone)?,
         ScheduledWork::Task(task) => task.task(None, &control.caller)?,
     };
     let task = NewTask { session: Some(name.clone()), ..task };
-    let plan = Box::new(SchedulePlan { cron, zone: zone.clone(), missed, overlap, task });
+    let plan = Box::new(SchedulePlan { cron, zone: zone.clone(), missed, overlap, task, alone });
     propose(control, ScheduleCommand::Add { name, plan, after: now }).await?;
     Ok(ScheduleAdded { next, zone })
 }
@@ -113,7 +120,7 @@ pub(super) async fn list(control: &Control, _: ListSchedules) -> ApiResult<Vec<S
     let views = |agreed: &ClusterState| {
         agreed.schedules().iter().map(|(name, schedule)| view(name, schedule, now)).collect()
     };
-    Ok(group.read_local(views).0)
+    Ok(group.read_tasks(views))
 }
 
 pub(super) async fn remove(control: &Control, request: RemoveSchedule) -> ApiResult<()> {
@@ -135,12 +142,14 @@ async fn propose(control: &Control, act: ScheduleCommand) -> ApiResult<ScheduleR
         return Err(ProposeError::Unknown.into());
     };
     // The change is committed, even if this node does not apply it in time.
-    drop(group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await);
+    if !group.has_overlay() {
+        drop(group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await);
+    }
     Ok(done)
 }
 
 /// Returns the task that runs a job, on another computer if the first one is lost.
-fn job_task(job: &JobSpec, owner: NodeId) -> ApiResult<NewTask> {
+fn job_task(job: &JobSpec, owner: NodeId, alone: AloneRule) -> ApiResult<NewTask> {
     if job.command.is_empty() || job.stdin.is_some() || job.arguments.is_some() {
         let reason =
             "the job of a schedule has a command, and neither standard input nor stored arguments"
@@ -148,13 +157,12 @@ fn job_task(job: &JobSpec, owner: NodeId) -> ApiResult<NewTask> {
         return Err(ErrorCode::BadArguments { reason }.into());
     }
     let invalid = |error: QueueError| ErrorCode::BadArguments { reason: error.to_string() };
-    let task = NewTask::job(job, owner).map_err(invalid)?;
-    Ok(NewTask { attempts: NewTask::ATTEMPTS, ..task })
+    Ok(NewTask::job(job, owner).and_then(|task| task.scheduled(alone)).map_err(invalid)?)
 }
 
 fn view(name: &Name, schedule: &Schedule, now: Wall) -> ScheduleView {
     let Schedule { plan, owner, last, runs } = schedule;
-    let SchedulePlan { cron, zone, missed, overlap, task } = plan;
+    let SchedulePlan { cron, zone, missed, overlap, task, alone } = plan;
     let next = Calendar::new(cron, zone).and_then(|calendar| calendar.next(now.max(*last)));
     ScheduleView {
         name: name.clone(),
@@ -162,6 +170,8 @@ fn view(name: &Name, schedule: &Schedule, now: Wall) -> ScheduleView {
         zone: zone.clone(),
         missed: *missed,
         overlap: *overlap,
+        alone: *alone,
+        timeout_ms: task.stated_timeout_ms(),
         work: work_text(task),
         owner: *owner,
         next: next.ok(),

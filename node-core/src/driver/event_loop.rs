@@ -7,11 +7,12 @@ use std::{
 };
 
 use covey_core::{
-    Command, CommandError, CommandOutcome, Input, Node, message::Message, migration::Migration,
+    Command, CommandError, CommandOutcome, Input, Node, membership::Loss, message::Message,
+    migration::Migration,
 };
 use covey_net::{DuplicateIdentity, PeerAddresses};
 use covey_os::clock::Clock;
-use covey_raft::{MembershipSnapshot, PeerProgress};
+use covey_raft::{MembershipSnapshot, PeerLoss, PeerProgress};
 use covey_state::cluster_state::LeaseUpdate;
 use covey_store::StoreEvent;
 use covey_types::{
@@ -212,7 +213,7 @@ impl Driver {
                 alive.insert(node);
             }
         }
-        let membership = MembershipSnapshot {
+        let mut membership = MembershipSnapshot {
             members,
             alive,
             portable: self.node.portable_members().collect(),
@@ -223,7 +224,15 @@ impl Driver {
                 (false, true) => PeerProgress::Compared,
             },
             generation: self.node.generation(),
+            peer_loss: PeerLoss::Unconfirmed,
         };
+        if let Some(peer) = membership.only_peer(me) {
+            membership.peer_loss = match self.node.loss(peer) {
+                Some(Loss::Announced | Loss::Seen { .. }) => PeerLoss::Seen,
+                Some(Loss::Unseen) if self.node.has_stayed_away(peer) => PeerLoss::Presumed,
+                Some(Loss::Unseen) | None => PeerLoss::Unconfirmed,
+            };
+        }
         self.parts.consensus.update_membership(self.node.cluster(), membership);
     }
 

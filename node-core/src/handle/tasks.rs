@@ -142,7 +142,7 @@ impl Workload {
                 let there = |id: &u64| agreed.tasks().get(*id);
                 ids.iter().all(|id| there(id).is_none_or(|task| task.is_over()))
             };
-            let over = group.read_local(over).0;
+            let over = group.read_tasks(over);
             if over || !matches!(timeout_at(deadline, revision.changed()).await, Ok(Ok(()))) {
                 return self.read_tasks(|tasks, clock| tasks.views(&ids, clock))?.map_err(refused);
             }
@@ -205,8 +205,8 @@ impl Workload {
         look: impl FnOnce(&Tasks, u64) -> T,
     ) -> Result<T, ProposeError> {
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
-        let clock = group.raft_clock();
-        Ok(group.read_local(|agreed| look(agreed.tasks(), clock)).0)
+        let clock = group.task_clock();
+        Ok(group.read_tasks(|agreed| look(agreed.tasks(), clock)))
     }
 }
 

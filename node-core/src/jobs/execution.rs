@@ -5,6 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     ffi::OsStr,
     fs,
+    future::pending,
     io::{self, ErrorKind},
     path::{Path, PathBuf},
     sync::Arc,
@@ -27,7 +28,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::Jobs;
+use super::{Jobs, lease::RunLease};
 use crate::{content::ContentFetchError, handle::RequestQueue};
 
 /// Maximum time that a job waits for a processor here. Afterwards another node may be free.
@@ -43,8 +44,8 @@ pub(crate) struct JobExecution {
     requests: RequestQueue,
     /// Parent of the jobs' folders; holds nothing else.
     folder: PathBuf,
-    /// Permits of each level of jobs, one per processor; see [`Queue::job_level`].
-    processors: [Arc<Semaphore>; Queue::JOB_LEVELS],
+    /// Permits of each class of jobs, one per processor; see [`Queue::job_class`].
+    processors: [Arc<Semaphore>; Queue::JOB_CLASSES],
 }
 
 /// Job that is ready to run.
@@ -55,6 +56,7 @@ struct PreparedJob {
     program: JobProgram,
     /// `true` if another node may have the program, should it be missing here.
     has_alternative: bool,
+    lease: Option<RunLease>,
     _processor: OwnedSemaphorePermit,
 }
 
@@ -109,16 +111,28 @@ impl JobExecution {
         let end = match prepared {
             Ok(job) => {
                 let limit = Duration::from_millis(task.wanted.timeout_ms);
-                let begun = Instant::now();
+                let (begun, lease) = (Instant::now(), job.lease);
+                let expiry = async {
+                    match lease {
+                        Some(lease) => lease.hold(|| self.confirms(id, task)).await,
+                        None => pending().await,
+                    }
+                };
+                let (mut is_late, mut has_expired) = (false, false);
                 let stop = async {
                     tokio::select! {
                         _ = &mut stopped => {}
-                        () = sleep(limit) => {}
+                        () = sleep(limit) => is_late = true,
+                        () = expiry => has_expired = true,
                     }
                 };
                 match self.execute((id, job), &folder, stop).await {
-                    Ok(_) if begun.elapsed() >= limit => {
-                        AttemptEnd::Failed { reason: format!("it took more than {limit:?}") }
+                    _ if has_expired => {
+                        AttemptEnd::Lost { reason: "its computer lost the others".to_owned() }
+                    }
+                    Ok(result) if is_late => {
+                        let exit = JobExit::Timeout(task.wanted.timeout_ms);
+                        done(&JobResult { exit, ..result }, begun.elapsed())
                     }
                     Ok(result) => done(&result, begun.elapsed()),
                     Err(error) => failure(&error),
@@ -128,21 +142,20 @@ impl JobExecution {
         };
         self.jobs.close_spool(id);
         let has_begun = !matches!(end, AttemptEnd::Untaken { .. } | AttemptEnd::Unable { .. });
-        let clear = move || {
-            // The empty folder shows after a restart that the job has run, until its end is reported.
-            if has_begun && empty(&folder).is_ok() {
-                return Ok(());
-            }
-            remove(&folder);
-            if has_begun { folder::create_private(&folder) } else { Ok(()) }
-        };
-        if let Ok(Err(error)) = spawn_blocking(clear).await {
-            tracing::warn!(job = id, %error, "a restart of the node would repeat a job");
+        let clear = move || if has_begun { keep_marker(&folder) } else { remove(&folder) };
+        if let Err(error) = spawn_blocking(clear).await {
+            tracing::warn!(job = id, %error, "the files of a job stay");
         }
         end
     }
 
-    /// Deletes the empty folder of a job whose end is reported.
+    /// Returns `true` if the run of a schedule is still assigned to this node.
+    async fn confirms(&self, id: u64, task: &Task) -> bool {
+        let Some(group) = self.jobs.consensus.group() else { return false };
+        group.confirms_run(id, &task.wanted.queue).await
+    }
+
+    /// Deletes the marker of a job whose end is reported.
     pub(super) fn forget(&self, id: u64) {
         let folder = self.folder.join(id.to_string());
         // Missing if the job did not begin.
@@ -155,7 +168,7 @@ impl JobExecution {
         (id, task): (u64, &Task),
         folder: &Path,
     ) -> Result<PreparedJob, ExecutionError> {
-        let processors = self.processors.get(task.wanted.queue.job_level()).cloned();
+        let processors = self.processors.get(task.wanted.queue.job_class()).cloned();
         let processor = async { processors?.acquire_owned().await.ok() };
         let Ok(Some(_processor)) = timeout(BEGIN_TIMEOUT, processor).await else {
             return Err(ExecutionError::NotBegun("all processors of the node are busy"));
@@ -200,7 +213,17 @@ impl JobExecution {
             None => Vec::new(),
         };
         let program = JobProgram { program, secrets: spec.secrets.clone(), stdin, arguments };
-        Ok(PreparedJob { by: task.by, spec, program, has_alternative, _processor })
+        // Other jobs may run twice, and a map has thousands.
+        if task.wanted.attempts == 1 {
+            let parent = self.folder.clone();
+            let synced = spawn_blocking(move || folder::sync(&parent)).await;
+            synced.map_err(io::Error::other)?.map_err(io::Error::other)?;
+        }
+        let mut lease = None;
+        if task.wanted.queue.is_leased() {
+            lease = Some(RunLease::acquire(|| self.confirms(id, task)).await);
+        }
+        Ok(PreparedJob { by: task.by, spec, program, has_alternative, lease, _processor })
     }
 
     /// Runs the program, and collects its output and the requested files.
@@ -320,14 +343,25 @@ fn interrupted(parent: &Path) -> io::Result<BTreeSet<u64>> {
     let folders: Vec<PathBuf> = fs::read_dir(parent)?.flatten().map(|job| job.path()).collect();
     let mut jobs = BTreeSet::new();
     for folder in folders {
-        remove(&folder);
         let name = folder.file_name().and_then(OsStr::to_str);
         if let Some(job) = name.and_then(|name| name.parse().ok()) {
-            folder::create_private(&folder)?;
+            keep_marker(&folder);
             jobs.insert(job);
+        } else {
+            remove(&folder);
         }
     }
     Ok(jobs)
+}
+
+/// Deletes the files of a job that has begun. Its folder is never absent: it marks the job as begun,
+/// until the end is reported (J3).
+fn keep_marker(folder: &Path) {
+    if let Err(error) = empty(folder)
+        && error.kind() != ErrorKind::NotFound
+    {
+        tracing::warn!(path = %folder.display(), %error, "the files of a job stay");
+    }
 }
 
 /// Returns the path below `folder` of a file that was there already, if this is the reason of `error`.
@@ -540,6 +574,20 @@ mod tests {
             assert_eq!(interrupted(root.path()).unwrap(), BTreeSet::from([17]));
             assert!(!root.path().join("17/work").exists());
         }
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn marker_of_a_job_is_never_absent_during_a_start() {
+        use std::os::unix::fs::MetadataExt as _;
+
+        let root = tempfile::tempdir().unwrap();
+        fs::create_dir_all(root.path().join("17/work")).unwrap();
+        let marker = fs::File::open(root.path().join("17")).unwrap();
+
+        interrupted(root.path()).unwrap();
+
+        assert_ne!(marker.metadata().unwrap().nlink(), 0, "the folder was deleted");
     }
 
     #[test]

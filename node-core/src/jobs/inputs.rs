@@ -1,10 +1,12 @@
 //! Files for jobs of this node's users: kept until the jobs, or their workflows, have ended, and
 //! their schedules are removed.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use covey_core::Input;
-use covey_raft::ConsensusHandle;
+use covey_raft::{ConsensusHandle, RaftGroup};
+use covey_state::cluster_state::ClusterState;
+use covey_types::ContentId;
 use tokio::sync::mpsc;
 
 use super::Jobs;
@@ -23,9 +25,17 @@ pub(crate) async fn keep_inputs(
 ) {
     let mut ticks = Ticks::new(INTERVAL, &inputs);
     while ticks.next().await {
-        // Without a Raft group, the open jobs are unknown.
-        let Some(group) = consensus.group() else { continue };
-        let mut needed = group.read_local(|state| state.job_inputs(jobs.node())).0;
+        // Without a current state, the open jobs are unknown.
+        let is_current = |group: &Arc<RaftGroup>| group.has_overlay() || !group.is_replaying();
+        let Some(group) = consensus.group().filter(is_current) else { continue };
+        let mut needed =
+            BTreeSet::from_iter(group.read_tasks(|state| state.job_inputs(jobs.node())));
+        if group.has_overlay() {
+            // An overlay has no workflows.
+            needed.extend(group.read_local(|state| state.job_inputs(jobs.node())).0);
+        }
+        needed.extend(fetch_peer_inputs(&jobs, &group).await);
+        let mut needed = Vec::from_iter(needed);
         let kept = jobs.content().run(move |store| {
             let kept = store.owners()?.remove(OWNER).unwrap_or_default();
             // The files of a step may be on the node that ran the previous one.
@@ -43,4 +53,22 @@ pub(crate) async fn keep_inputs(
             tracing::warn!(%error, "files may be deleted before their jobs begin");
         }
     }
+}
+
+/// Fetches the files of the other member's schedules in a cluster of two, since this node runs them
+/// after the loss of that member. Returns those that are here.
+async fn fetch_peer_inputs(jobs: &Jobs, group: &RaftGroup) -> Vec<ContentId> {
+    let membership = jobs.consensus.membership().borrow().clone();
+    let Some((_, membership)) = membership else { return Vec::new() };
+    let Some(peer) = membership.only_peer(jobs.node()) else { return Vec::new() };
+    let inputs = group.read_tasks(ClusterState::schedule_inputs).into_iter();
+    let inputs: Vec<ContentId> =
+        inputs.filter_map(|(files, owner)| (owner == peer).then_some(files)).collect();
+    let mut here = jobs.content().find(jobs.node(), inputs.clone()).await;
+    for files in inputs.into_iter().filter(|_| membership.alive.contains(&peer)) {
+        if !here.contains(&files) && jobs.content().fetch(files, &[peer]).await.is_ok() {
+            here.push(files);
+        }
+    }
+    here
 }

@@ -145,7 +145,7 @@ impl Jobs {
         let mut position = OutputPosition::default();
         loop {
             changes.mark_unchanged();
-            let view = group.read_local(|state| state.tasks().view(job, state.clock())).0;
+            let view = group.read_tasks(|state| state.tasks().view(job, state.clock()));
             let view = view.map_err(|error| ProposeError::Refused(error.into()))?;
             let node = view.agent.and_then(|agent| agent.as_str().parse::<NodeId>().ok());
             let changed = match (view.state, node) {

@@ -26,7 +26,7 @@ impl Jobs {
     /// have any more.
     pub(crate) async fn without_files(&self, jobs: Vec<u64>) -> BTreeSet<u64> {
         let Some(group) = self.consensus.group() else { return BTreeSet::new() };
-        let mut files = group.read_local(|state| result_files(state, jobs)).0;
+        let mut files = group.read_tasks(|state| result_files(state, jobs));
         let ids: BTreeSet<ContentId> = files.iter().map(|file| file.id).collect();
         let here = self.find(self.node(), ids).await;
         files.retain(|file| !here.contains(&file.id));

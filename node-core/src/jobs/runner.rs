@@ -96,7 +96,7 @@ impl JobRunner {
 
     /// Starts, ends and reports jobs as the cluster state requires (J1).
     async fn reconcile(&mut self) {
-        // Without a Raft group, jobs continue.
+        // Without a current state, jobs continue (J3).
         let Some(assigned) = self.assigned() else { return };
         for (id, job) in &mut self.jobs {
             if !assigned.contains_key(id) && matches!(job.phase, JobPhase::Running { .. }) {
@@ -167,8 +167,11 @@ impl JobRunner {
     }
 
     fn start(&mut self, id: u64, attempt: u32) {
-        let task = self.cluster.read_local(|state| state.tasks().get(id).cloned()).flatten();
-        let Some(task) = task else { return };
+        let Some(group) = self.cluster.group() else { return };
+        let Some(task) = group.read_tasks(|state| state.tasks().get(id).cloned()) else { return };
+        if group.withholds(id) && !self.interrupted.contains(&id) {
+            return;
+        }
         let (stop, stopped) = oneshot::channel();
         let (execution, is_interrupted) = (self.execution.clone(), self.interrupted.remove(&id));
         self.running.spawn(async move {

@@ -56,22 +56,32 @@ async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
     let (mut pause, mut proposals) = (CHECK_INTERVAL, Vec::new());
     for (name, after, due) in stewardship.read_local(steps).unwrap_or_default() {
         let act = match due {
-            Due::Run(planned) => ScheduleCommand::Run { name, after, planned },
-            Due::Missed { planned, count } => ScheduleCommand::Miss { name, after, planned, count },
+            Due::Run(planned) => ScheduleCommand::Run { name: name.clone(), after, planned },
+            Due::Missed { planned, count } => {
+                ScheduleCommand::Miss { name: name.clone(), after, planned, count }
+            }
             Due::Later(planned) => {
                 pause = pause.min(Duration::from_millis(planned.0.saturating_sub(now.0)));
                 continue;
             }
         };
         pause = pause.min(RETRY_INTERVAL);
-        proposals.push(stewardship.propose(act, None));
+        proposals.push(propose(stewardship, name, act));
     }
-    for result in join_all(proposals).await {
-        if let Err(error) = result {
-            tracing::debug!(%error, "a planned run was not accepted");
-        }
-    }
+    join_all(proposals).await;
     pause
+}
+
+/// Proposes the decision on a planned time, unless the other member of two may make it.
+async fn propose(stewardship: &Stewardship, name: Name, act: ScheduleCommand) {
+    let Some(group) = stewardship.group() else { return };
+    let plan = group.read_tasks(|agreed| Some(agreed.schedules().get(&name)?.plan.clone()));
+    let Some(plan) = plan else { return };
+    if group.may_start_runs(|node| plan.runs_alone_on(node)).await
+        && let Err(error) = stewardship.propose(act, None).await
+    {
+        tracing::debug!(%error, "a planned run was not accepted");
+    }
 }
 
 /// Returns the wall clock, corrected if most other nodes have another time.

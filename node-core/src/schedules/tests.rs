@@ -185,7 +185,8 @@ impl Log {
         let spec = JobSpec { command: vec!["true".to_owned()], ..JobSpec::default() };
         let task = NewTask::job(&spec, NODE).unwrap();
         let (cron, zone, overlap) = (String::new(), String::new(), OverlapRule::Skip);
-        let plan = Box::new(SchedulePlan { cron, zone, missed, overlap, task });
+        let plan =
+            Box::new(SchedulePlan { cron, zone, missed, overlap, task, alone: Default::default() });
         let after = planned[0];
         let state = ClusterState::default();
         let mut log = Self { state, planned, rule: missed, runs: 0, missed: 0 };

@@ -30,6 +30,7 @@ mod apply;
 mod command;
 mod derived;
 mod dispatch;
+mod entered;
 mod ewma;
 mod job;
 mod pace;
@@ -53,6 +54,7 @@ pub use command::{
     AttemptEnd, Price, Settlement, TaskAssignment, TaskCommand, TaskError, TaskResponse,
 };
 pub use dispatch::{DispatchRound, Dispatcher, TaskCall, TaskCandidate, worker};
+pub use entered::OverlayTasks;
 pub use ewma::PeakEwma;
 pub use job::{JobConstraints, JobView};
 pub use pace::CompletionInterval;

@@ -22,6 +22,7 @@ mod entry;
 mod keys;
 mod lease_update;
 mod machine;
+mod overlay;
 mod proposals;
 mod schedule_runs;
 mod task_payments;
@@ -35,5 +36,6 @@ pub use entry::{ApplyError, ApplyResponse, ApplyResult, Proposal, ProposalEntry,
 pub use keys::KeyError;
 pub use lease_update::{LeaseUpdate, NameCommandError, PATIENCE, Voters};
 pub use machine::ClusterState;
+pub use overlay::Overlay;
 pub use proposals::ProposalId;
 pub use trust::Assertion;

@@ -8,7 +8,9 @@
 //!
 //! - **P1 Once.** Each planned time is decided once: as a run, as skipped, or as missed. A proposal
 //!   names the latest decided time, and is rejected if another decision came first.
-//! - **P2 One at a time.** A run starts only after the previous run of the schedule has ended.
+//! - **P2 One at a time.** A run starts only after the previous run of the schedule has ended. The
+//!   run of a lost node starts again elsewhere only after its lease. In a cluster of two, P1 and P2
+//!   hold for each side of a partition, unless the schedule has [`AloneRule::Wait`].
 //! - **P3 Bounded.** Schedules, their size and their recorded runs have bounds.
 //!
 //! Checked by `schedules/tests.rs`, and with seeded stewards and clocks by
@@ -26,4 +28,6 @@ mod tests;
 
 pub use command::{ScheduleCommand, ScheduleError, ScheduleResponse};
 pub use machine::Schedules;
-pub use schedule::{MissedRule, OverlapRule, RunState, Schedule, SchedulePlan, ScheduledRun};
+pub use schedule::{
+    AloneRule, MissedRule, OverlapRule, RunState, Schedule, SchedulePlan, ScheduledRun,
+};

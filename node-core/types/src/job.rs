@@ -37,6 +37,10 @@ pub struct JobSpec {
     /// `arguments`, in which each ends with a null byte.
     #[ts(optional = nullable)]
     pub arguments: Option<ContentId>,
+    /// Time after which the program is ended, in milliseconds; `None`: 30 days.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub timeout_ms: Option<u64>,
 }
 
 /// Result of a job.
@@ -72,6 +76,8 @@ pub enum JobExit {
     Code(i32),
     /// Number of the signal that ended the program.
     Signal(i32),
+    /// Timeout in milliseconds, after which the program was ended.
+    Timeout(u64),
 }
 
 /// Output of a program: text, or base64 if a terminal would not show the bytes as they are.
@@ -118,12 +124,14 @@ impl JobExit {
         self == Self::Code(0)
     }
 
-    /// Returns the exit code of a shell for this end: 128 plus the number of a signal.
+    /// Returns the exit code of a shell for this end: 128 plus the number of a signal, and 124
+    /// after a timeout, as of `timeout` in GNU coreutils.
     #[must_use]
     pub fn status(self) -> u8 {
         let code = match self {
             Self::Code(code) => code,
             Self::Signal(signal) => signal.saturating_add(128),
+            Self::Timeout(_) => 124,
         };
         u8::try_from(code & 0xff).unwrap_or(u8::MAX)
     }
@@ -186,6 +194,7 @@ mod tests {
     fn exit_status_is_that_of_a_shell() {
         assert_eq!(JobExit::Code(3).status(), 3);
         assert_eq!(JobExit::Signal(15).status(), 143);
+        assert_eq!(JobExit::Timeout(1).status(), 124);
         assert_eq!(JobExit::Code(-1).status(), 255);
     }
 }

@@ -98,6 +98,10 @@ pub(crate) const MISSED_RULES: Choices = &[
     ("run", "Start the latest missed run as soon as a computer can"),
     ("skip", "Report missed runs, and wait for the next time"),
 ];
+pub(crate) const ALONE_RULES: Choices = &[
+    ("run", "Start runs; two computers that have only lost each other may both start one"),
+    ("wait", "Wait for the other computer; a run never starts on both"),
+];
 pub(crate) const OVERLAP_RULES: Choices = &[
     ("skip", "Skip the run"),
     ("wait", "Start the run when its predecessor has ended; at most one run waits"),
@@ -108,7 +112,7 @@ mod tests {
     use covey_core::registry::NameState;
     use covey_state::{
         balancer::TaskPhase,
-        schedules::{MissedRule, OverlapRule},
+        schedules::{AloneRule, MissedRule, OverlapRule},
         sessions::SessionPriority,
     };
     use covey_types::{
@@ -141,6 +145,7 @@ mod tests {
         assert_eq!(names(METRIC_FORMATS), variants::<ExportFormat>());
         assert_eq!(names(MISSED_RULES), variants::<MissedRule>());
         assert_eq!(names(OVERLAP_RULES), variants::<OverlapRule>());
+        assert_eq!(names(ALONE_RULES), variants::<AloneRule>());
     }
 
     fn names(choices: Choices) -> Vec<String> {

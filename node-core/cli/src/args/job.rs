@@ -1,11 +1,12 @@
 //! Arguments of `covey run`, `covey map` and `covey job`.
 
-use std::{ffi::OsString, path::PathBuf};
+use std::{ffi::OsString, path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand};
 use covey_types::{Name, secret::SecretName};
 
 use super::{ScheduleVerb, WorkflowVerb, pair};
+use crate::words::parse_span;
 
 #[derive(Debug, Args)]
 #[command(
@@ -93,6 +94,9 @@ pub(crate) struct JobArgs {
     /// Secret that the command gets as an environment variable; set by `covey secret set`
     #[arg(long, value_name = "NAME")]
     pub(crate) secret: Vec<SecretName>,
+    /// Time after which the command is ended, with the exit code 124; default and maximum: 30 days
+    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    pub(crate) timeout: Option<Duration>,
 }
 
 #[derive(Debug, Subcommand)]

@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use covey_state::schedules::{MissedRule, OverlapRule};
+use covey_state::schedules::{AloneRule, MissedRule, OverlapRule};
 use covey_types::Name;
 
 use super::{
     JobArgs,
-    choices::{MISSED_RULES, OVERLAP_RULES, choice},
+    choices::{ALONE_RULES, MISSED_RULES, OVERLAP_RULES, choice},
 };
 
 #[derive(Debug, Subcommand)]
@@ -36,7 +36,7 @@ pub(crate) enum ScheduleVerb {
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
-  covey job schedule add backup '0 2 * * *' -- restic backup /srv
+  covey job schedule add backup '0 2 * * *' --timeout 4h -- restic backup /srv
   covey job schedule add report '30 7 * * mon-fri' --tz Europe/Berlin --send report -- ./report
   covey job schedule add digest @daily --cap mail -- send '{\"to\": \"ada\"}'")]
 pub(crate) struct ScheduleArgs {
@@ -54,6 +54,9 @@ pub(crate) struct ScheduleArgs {
     /// Rule for runs whose predecessor has not ended
     #[arg(long, value_parser = choice::<OverlapRule>(OVERLAP_RULES), default_value = "skip")]
     pub(crate) overlap: OverlapRule,
+    /// Rule for the computer without a majority, when the other of two is lost
+    #[arg(long, value_parser = choice::<AloneRule>(ALONE_RULES), default_value = "run")]
+    pub(crate) alone: AloneRule,
     /// Files and folders to send along; their paths in the current folder stay the same
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(crate) send: Vec<PathBuf>,

@@ -66,6 +66,10 @@ impl Tasks {
                 Ok(TaskResponse::Moved(count(expired.count())))
             }
             TaskCommand::Choose { queue, strategy } => self.choose(queue, strategy),
+            TaskCommand::Enter(entered) => {
+                self.enter(mark, entered);
+                Ok(TaskResponse::Moved(0))
+            }
         }
     }
 
@@ -190,6 +194,7 @@ impl Tasks {
             prices: BTreeMap::new(),
             state: state.clone(),
             unable: BTreeSet::new(),
+            held_until: 0,
         };
         self.bytes.0 += task.size();
         self.tasks.insert(id, task);
@@ -211,12 +216,16 @@ impl Tasks {
             (Some(_), None) | (None, Some(_)) => false,
         };
         let is_full = !task.wanted.queue.is_job() && self.record(agent).in_flight >= most;
-        if !(ready && next && in_time && fair) || is_full {
+        let holder = task.lease_holder(mark.clock);
+        let (is_held, continues) = (holder.is_some(), holder == Some(agent));
+        if !(ready && next && in_time && fair) || is_full || is_held && !continues {
             return false;
         }
         self.remove_from_queue(*id, mark.clock);
         if let Some(task) = self.tasks.get_mut(id) {
-            task.attempt = *attempt;
+            (task.attempt, task.held_until) = (*attempt, 0);
+            // The node has returned within its lease, so no attempt was lost.
+            task.failures = task.failures.saturating_sub(continues.into());
             task.prices.extend(price.map(|price| (*attempt, price)));
         }
         self.record_mut(agent).record_assignment(mark.clock);
@@ -266,6 +275,9 @@ impl Tasks {
             {
                 if let Some(task) = self.tasks.get_mut(&id) {
                     task.misfits += u32::from(misfit);
+                    if late && task.wanted.queue.is_leased() {
+                        task.held_until = clock.saturating_add(Task::RUN_HOLD);
+                    }
                     let prefers = if late { Preference::Same } else { Preference::Other };
                     task.prefers = Some(prefers(agent.clone()));
                 }

@@ -7,7 +7,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{NewTask, Queue, StrategyKind, Tasks};
+use super::{NewTask, OverlayTasks, Queue, StrategyKind, Tasks};
 
 /// Command that changes tasks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,13 +41,23 @@ pub enum TaskCommand {
         /// New strategy; `None` restores the default.
         strategy: Option<StrategyKind>,
     },
+    /// Enters tasks that the proposing node accepted or ran without a majority; a repetition has no
+    /// effect.
+    Enter(OverlayTasks),
 }
 
 impl TaskCommand {
     /// Returns `true` if the command may end tasks.
     #[must_use]
     pub const fn ends_tasks(&self) -> bool {
-        matches!(self, Self::Settle(_) | Self::Cancel(_) | Self::Withdraw { .. } | Self::Expire(_))
+        matches!(
+            self,
+            Self::Settle(_)
+                | Self::Cancel(_)
+                | Self::Withdraw { .. }
+                | Self::Expire(_)
+                | Self::Enter(_)
+        )
     }
 
     /// Returns the tasks that the command may end.
@@ -57,6 +67,7 @@ impl TaskCommand {
             Self::Cancel(tasks) | Self::Withdraw { tasks, .. } | Self::Expire(tasks) => {
                 tasks.clone()
             }
+            Self::Enter(entered) => entered.tasks.keys().copied().collect(),
             Self::Submit(_) | Self::Assign { .. } | Self::Choose { .. } => Vec::new(),
         }
     }

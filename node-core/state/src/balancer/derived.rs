@@ -1,5 +1,7 @@
 //! Tasks that other parts of the cluster state submit in the log, and their outcomes.
 
+use std::time::Duration;
+
 use covey_types::{event::Excerpt, job::JobExit};
 use serde::Deserialize;
 
@@ -61,6 +63,9 @@ impl Task {
                 JobExit::Code(0) => None,
                 JobExit::Code(code) => Some(Excerpt::of(&format!("exit code {code}"))),
                 JobExit::Signal(signal) => Some(Excerpt::of(&format!("signal {signal}"))),
+                JobExit::Timeout(ms) => {
+                    Some(Excerpt::of(&format!("timeout of {:?}", Duration::from_millis(ms))))
+                }
             },
             TaskEnd::Failed { reason } => Some(Excerpt::of(reason)),
             TaskEnd::Expired => Some(Excerpt::of("expired")),

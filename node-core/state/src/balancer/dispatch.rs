@@ -163,7 +163,7 @@ impl Dispatcher {
         let pool = self.pools.entry(queue.clone()).or_insert_with(|| Pool::new(kind, limits));
         pool.set_rules(kind, limits);
         pool.retain(|name| there.contains_key(name));
-        let others = tasks.jobs_at_other_levels(queue);
+        let others = tasks.jobs_of_other_classes(queue);
         for able in there.values() {
             let worker = worker(tasks, clock, able).beside(others.get(&able.agent));
             pool.set(&able.agent, worker);
@@ -185,7 +185,13 @@ impl Dispatcher {
             }
             let Some(task) = tasks.get(id) else { continue };
             let TaskState::Queued { not_before, .. } = task.state else { continue };
+            let is_held = task.lease_holder(clock).is_some_and(|agent| !there.contains_key(agent));
+            let not_before = if is_held { not_before.max(task.held_until) } else { not_before };
             if not_before > clock {
+                // The holder may return at any moment.
+                if is_held {
+                    round.stuck.entry(queue.clone()).or_insert(NoCandidate::NoSuitableAgent);
+                }
                 round.again = Some(round.again.map_or(not_before, |at| at.min(not_before)));
                 continue;
             }

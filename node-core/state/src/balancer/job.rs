@@ -5,7 +5,10 @@
 //! Each node takes the jobs that are assigned to it from the cluster state, and reports their ends
 //! itself.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use covey_types::{
     ContentId,
@@ -18,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{NewTask, Queue, QueueError, Task, TaskEnd, TaskPhase, TaskState, TaskView, Tasks};
+use crate::schedules::AloneRule;
 
 /// Capability of every job.
 const JOB: &str = "covey-run";
@@ -26,6 +30,9 @@ const OWNER: &str = "from:";
 /// Prefix of the capability that states the level of a job that another job submitted. It sorts before
 /// the submitter: versions without levels read it as a submitter, and then the actual one.
 const LEVEL: &str = "from:/";
+/// Capabilities of the runs of schedules, in place of a level: for [`AloneRule::Run`], and for
+/// [`AloneRule::Wait`].
+const SCHEDULED: [&str; 2] = ["from:/schedule", "from:/schedule-with-majority"];
 /// Prefix of the capability that names the requested node.
 const NODE: &str = "on:";
 /// Number of hexadecimal digits that name a node: no two members share 64 bits of their keys.
@@ -96,6 +103,30 @@ impl Queue {
     /// Number of levels with their own processors. Jobs within jobs beyond the last level share its
     /// processors, so that a command that submits itself does not fill the memory.
     pub const JOB_LEVELS: usize = 8;
+    /// Number of job classes: the levels, and the runs of schedules.
+    pub const JOB_CLASSES: usize = Self::JOB_LEVELS + 1;
+
+    /// Returns the class of the jobs of this queue. Each node has a place per processor for every
+    /// class, so the run of a schedule waits behind no other kind of job.
+    #[must_use]
+    pub fn job_class(&self) -> usize {
+        if self.alone_rule().is_some() { Self::JOB_LEVELS } else { self.job_level() }
+    }
+
+    /// Returns the rule of the schedules whose runs are in this queue; `None` for other queues.
+    #[must_use]
+    pub fn alone_rule(&self) -> Option<AloneRule> {
+        let has = |capability| self.capabilities().any(|stated| stated == capability);
+        let [runs, waits] = SCHEDULED.map(has);
+        runs.then_some(AloneRule::Run).or(waits.then_some(AloneRule::Wait))
+    }
+
+    /// Returns `true` if a job of this queue needs a lease: it is the run of a schedule, and may
+    /// start again on another node. See [`Task::RUN_LEASE`].
+    #[must_use]
+    pub fn is_leased(&self) -> bool {
+        self.alone_rule().is_some() && self.job().is_some_and(|job| job.node.is_none())
+    }
 
     /// Returns the number of jobs within which the jobs of this queue were submitted.
     ///
@@ -139,6 +170,16 @@ impl Queue {
     }
 }
 
+impl Task {
+    /// Time for which the run of a schedule continues after its node last confirmed the assignment:
+    /// longer than a gap of the Wi-Fi, and short enough that the run continues elsewhere within two
+    /// minutes of a power cut.
+    pub const RUN_LEASE: Duration = Duration::from_secs(75);
+    /// Time from the loss of a node until another node may get its run, in nanoseconds: the lease,
+    /// and 15 s in which the node notices the end of the lease and ends the program.
+    pub const RUN_HOLD: u64 = (Self::RUN_LEASE.as_secs() + 15) * 1_000_000_000;
+}
+
 impl NewTask {
     /// Returns the task that runs a job once, without another attempt after the loss of its node.
     /// `owner` is the submitter of the task: the job runs on nodes that run programs of that user.
@@ -153,7 +194,7 @@ impl NewTask {
             params: params(spec),
             priority: TaskPriority::default(),
             ttl_ms: None,
-            timeout_ms: Self::MAX_TIMEOUT_MS,
+            timeout_ms: spec.timeout_ms.unwrap_or(Self::MAX_TIMEOUT_MS),
             attempts: 1,
             key: None,
             session: None,
@@ -172,8 +213,29 @@ impl NewTask {
         if level == 0 {
             return Ok(self);
         }
-        let stated = format!("{LEVEL}{level}");
-        let queue = Queue::of(&self.queue.capabilities().chain([&*stated]).collect::<Vec<_>>())?;
+        self.with_capability(&format!("{LEVEL}{level}"))
+    }
+
+    /// Returns a job of level 0 as the run of a schedule, which starts again on another node after
+    /// the loss of its node.
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::at_level`].
+    pub fn scheduled(self, alone: AloneRule) -> Result<Self, QueueError> {
+        let [runs, waits] = SCHEDULED;
+        let capability = if alone == AloneRule::Run { runs } else { waits };
+        Self { attempts: Self::ATTEMPTS, ..self }.with_capability(capability)
+    }
+
+    /// Returns the time limit of an attempt in milliseconds, unless it is the maximum.
+    #[must_use]
+    pub fn stated_timeout_ms(&self) -> Option<u64> {
+        Some(self.timeout_ms).filter(|timeout| *timeout < Self::MAX_TIMEOUT_MS)
+    }
+
+    fn with_capability(self, capability: &str) -> Result<Self, QueueError> {
+        let queue = Queue::of(&self.queue.capabilities().chain([capability]).collect::<Vec<_>>())?;
         Ok(Self { queue, ..self })
     }
 
@@ -190,7 +252,8 @@ impl JobView {
     /// Returns the view of a job at `clock`; `None` for other tasks.
     fn new(id: u64, task: &Task, clock: u64) -> Option<Self> {
         let spec = Some(&task.wanted).filter(|wanted| wanted.queue.is_job())?;
-        let spec = serde_json::from_str(&spec.params).ok()?;
+        let timeout_ms = spec.stated_timeout_ms();
+        let spec = JobSpec { timeout_ms, ..serde_json::from_str(&spec.params).ok()? };
         let TaskView { state, agent, by, session, at, elapsed_ms, value, reason, .. } =
             TaskView::new(id, task, clock);
         Some(Self {
@@ -229,14 +292,14 @@ impl Tasks {
     }
 
     /// Returns for each node the number of running jobs that take no place from the jobs of `queue`, since
-    /// they have another level.
-    pub(super) fn jobs_at_other_levels(&self, queue: &Queue) -> BTreeMap<&Name, u32> {
+    /// they have another class.
+    pub(super) fn jobs_of_other_classes(&self, queue: &Queue) -> BTreeMap<&Name, u32> {
         let mut counts = BTreeMap::new();
         if !queue.is_job() {
             return counts;
         }
-        let level = queue.job_level();
-        let others = self.lines().filter(|(other, _)| other.is_job() && other.job_level() != level);
+        let class = queue.job_class();
+        let others = self.lines().filter(|(other, _)| other.is_job() && other.job_class() != class);
         for id in others.flat_map(|(_, jobs)| jobs.running()) {
             if let Some(TaskState::Running { agent, .. }) = self.get(id).map(|job| &job.state) {
                 *counts.entry(agent).or_default() += 1;
@@ -286,10 +349,12 @@ fn fetches(params: &str) -> bool {
     serde_json::from_str(params).is_ok_and(|spec: JobSpec| !spec.fetch.is_empty())
 }
 
-/// Returns a specification as JSON without its empty fields: a submission contains hundreds.
+/// Returns a specification as JSON without its empty fields: a submission contains hundreds. The
+/// timeout is a field of the task, so jobs that differ only in it are equal.
 fn params(spec: &JobSpec) -> String {
     let mut spec = serde_json::to_value(spec).unwrap_or_default();
     if let Some(fields) = spec.as_object_mut() {
+        fields.remove("timeout_ms");
         fields.retain(|_, value| {
             let is_empty = value.as_array().is_some_and(Vec::is_empty)
                 || value.as_object().is_some_and(serde_json::Map::is_empty);
@@ -356,6 +421,42 @@ mod tests {
         assert_eq!(begin_after_two_more(None), [1]);
         assert_eq!(begin_after_two_more(Some(1)), [3]);
         assert_eq!(begin_after_two_more(Some(3)), [5]);
+    }
+
+    #[test]
+    fn run_of_a_schedule_does_not_wait_behind_other_jobs() {
+        let job = NewTask::job(&JobSpec::default(), OWN).unwrap();
+        let run = job.clone().scheduled(AloneRule::Run).unwrap();
+        let (agent, places) = (Name::of_node(OWN), Some(1));
+        let node = TaskCandidate { agent, node: OWN, extra: 0, node_load: None, ask: None, places };
+        let able = [&job, &run].map(|task| (task.queue.clone(), vec![node.clone()])).into();
+        let mark = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
+        let mut tasks = Tasks::default();
+
+        let begun = [vec![job.clone(), job], vec![run]].map(|submitted| {
+            tasks.apply(mark, TaskCommand::Submit(submitted), &mut Vec::new()).unwrap();
+            let round = Dispatcher::new(7).round(&tasks, 1, &able, LoadLimits::default());
+            let begun: Vec<u64> = round.choices.iter().map(|choice| choice.task).collect();
+            let assign = TaskCommand::Assign { choices: round.choices, most: 1 };
+            tasks.apply(mark, assign, &mut Vec::new()).unwrap();
+            begun
+        });
+
+        assert_eq!(begun, [[1], [3]]);
+        assert_eq!(tasks.level_within(3), 1);
+    }
+
+    #[test]
+    fn timeout_is_shown_and_makes_no_job_different() {
+        let limited = JobSpec { timeout_ms: Some(5_000), ..JobSpec::default() };
+        let jobs = [&JobSpec::default(), &limited].map(|spec| NewTask::job(spec, OWN).unwrap());
+        let mark = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
+        let mut tasks = Tasks::default();
+
+        tasks.apply(mark, TaskCommand::Submit(jobs.to_vec()), &mut Vec::new()).unwrap();
+
+        assert_eq!(jobs[0].params, jobs[1].params);
+        assert_eq!([1, 2].map(|id| tasks.job(id, 1).unwrap().spec), [JobSpec::default(), limited]);
     }
 
     #[test]

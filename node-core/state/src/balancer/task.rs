@@ -93,6 +93,9 @@ pub struct Task {
     /// Agents that cannot do the open task.
     #[serde(default)]
     pub unable: BTreeSet<Name>,
+    /// Raft clock until which a lost node may still run the task under its lease; else 0.
+    #[serde(default)]
+    pub held_until: u64,
 }
 
 /// Constraint on the agent of the next attempt.
@@ -162,6 +165,13 @@ impl Task {
         }
     }
 
+    /// Returns the agent that alone may get the next attempt at `clock`, because its lease may not
+    /// have ended.
+    pub(super) fn lease_holder(&self, clock: u64) -> Option<&Name> {
+        let Some(Preference::Same(agent)) = &self.prefers else { return None };
+        (clock < self.held_until).then_some(agent)
+    }
+
     /// Returns `true` if the task has ended.
     #[must_use]
     pub fn is_over(&self) -> bool {
@@ -178,7 +188,7 @@ impl Task {
     }
 
     /// Returns the approximate size in bytes.
-    pub(super) fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         let ending = match &self.state {
             TaskState::Over { ending: TaskEnd::Done { value }, .. } => {
                 value.as_ref().map_or(0, String::len)

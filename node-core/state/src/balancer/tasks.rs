@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use covey_types::ids::Name;
+use covey_types::ids::{Name, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -27,6 +27,9 @@ pub struct Tasks {
     pub(super) records: BTreeMap<Name, TaskRecord>,
     pub(super) strategy: StrategyKind,
     pub(super) chosen: BTreeMap<Queue, StrategyKind>,
+    /// Highest id that each node has entered from its overlay.
+    #[serde(default)]
+    pub(super) entered: BTreeMap<NodeId, u64>,
 }
 
 /// Retained ended tasks of a queue.
@@ -212,7 +215,9 @@ impl Tasks {
     ) {
         self.remove_from_queue(id, at);
         let Some(task) = self.tasks.get_mut(&id) else { return };
-        if !matches!(ending, TaskEnd::Done { .. }) {
+        if matches!(ending, TaskEnd::Done { .. }) {
+            task.held_until = 0;
+        } else {
             task.prices.clear();
             bills.extend(task.wanted.pay.as_ref().map(|_| TaskBill::Return { task: id }));
         }

@@ -338,7 +338,7 @@ impl Tasks {
             let line = self.line(queue);
             let first = line.and_then(|line| self.get(line.waiting().next()?));
             let mut pool = Pool::new(self.strategy(queue), limits.of(queue));
-            let others = self.jobs_at_other_levels(queue);
+            let others = self.jobs_of_other_classes(queue);
             for able in agents {
                 let worker = worker(self, clock, able).beside(others.get(&able.agent));
                 pool.set(&able.agent, worker);

@@ -15,8 +15,11 @@ impl ClusterState {
     pub(super) fn apply_task_command(
         &mut self,
         wished: &ProposalOrigin,
-        act: TaskCommand,
+        mut act: TaskCommand,
     ) -> ApplyResult {
+        if let TaskCommand::Enter(entered) = &mut act {
+            entered.tasks.retain(|id, task| self.may_enter(wished.by, *id, task));
+        }
         let TaskCommand::Submit(tasks) = act else { return self.apply_and_pay(wished, act) };
         let (mut next, mut keys) = (self.tasks.next_id(), KeyedResponses::default());
         let (mut ids, mut new) = (Vec::new(), Vec::new());

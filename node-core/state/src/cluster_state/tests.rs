@@ -1,6 +1,7 @@
 //! Wishes that are repeated, and what is kept of them.
 
 mod change_log;
+mod overlay;
 mod submission;
 mod trust;
 

@@ -23,6 +23,14 @@ impl ClusterState {
         files.into_iter().collect()
     }
 
+    /// Returns the files that the schedules of all nodes need, each with the node that keeps them.
+    #[must_use]
+    pub fn schedule_inputs(&self) -> Vec<(ContentId, NodeId)> {
+        let schedules = self.schedules.iter().map(|(_, schedule)| schedule);
+        let inputs = schedules.map(|schedule| (schedule.plan.task.job_inputs(), schedule.owner));
+        inputs.flat_map(|(files, owner)| files.map(move |files| (files, owner))).collect()
+    }
+
     /// Applies a command of workflows, and submits the tasks that follow.
     pub(super) fn apply_workflow_command(
         &mut self,

@@ -4,7 +4,7 @@ use covey_types::{ids::Name, time::Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::SchedulePlan;
+use super::{SchedulePlan, ScheduledRun};
 
 /// Command that changes schedules.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +36,16 @@ pub enum ScheduleCommand {
         planned: Wall,
         /// Number of the passed times.
         count: u32,
+    },
+    /// Enters the runs that the proposing node decided without a majority, after their tasks; a
+    /// repetition has no effect.
+    Enter {
+        name: Name,
+        /// Plan, if the schedule was added there: it replaces another plan under the name.
+        added: Option<Box<SchedulePlan>>,
+        /// Latest decided time there.
+        last: Wall,
+        runs: Vec<ScheduledRun>,
     },
 }
 

@@ -87,6 +87,20 @@ impl Schedules {
                 self.decide(&name, (after, planned))?.record(ScheduledRun { count, ..run });
                 facts.push(EventKind::ScheduleMissed { schedule: name, planned, count });
             }
+            ScheduleCommand::Enter { name, added, last, runs } => {
+                if let Some(plan) = added {
+                    self.replace(mark, &name, *plan, tasks)?;
+                }
+                let schedule = self.find(&name)?;
+                for run in runs {
+                    facts.extend(schedule.enter(&name, run, tasks, mark.clock));
+                }
+                schedule.last = schedule.last.max(last);
+                let running = schedule.runs.iter().filter(|run| run.state == RunState::Running);
+                let running: Vec<u64> = running.filter_map(|run| run.task).collect();
+                self.open.extend(running.into_iter().map(|task| (task, name.clone())));
+                self.settle(mark, tasks, facts);
+            }
         }
         self.changes += 1;
         Ok(done)
@@ -112,7 +126,9 @@ impl Schedules {
                 }));
             }
             self.changes += 1;
-            if let Some(planned) = schedule.take_waiting() {
+            if schedule.open_task().is_none()
+                && let Some(planned) = schedule.take_waiting()
+            {
                 self.begin((name, planned), mark, tasks, facts);
             }
         }
@@ -124,6 +140,11 @@ impl Schedules {
         self.schedules.get(name)
     }
 
+    /// Returns the schedule whose run is the open task `task`.
+    pub(crate) fn of_task(&self, task: u64) -> Option<&Schedule> {
+        self.get(self.open.get(&task)?)
+    }
+
     /// Iterates over the schedules by name.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&Name, &Schedule)> {
         self.schedules.iter()
@@ -133,6 +154,28 @@ impl Schedules {
     #[must_use]
     pub fn changes(&self) -> u64 {
         self.changes
+    }
+
+    /// Adds a schedule in place of one with another plan.
+    fn replace(
+        &mut self,
+        mark: ApplyContext,
+        name: &Name,
+        plan: SchedulePlan,
+        tasks: &Tasks,
+    ) -> Result<(), ScheduleError> {
+        if self.get(name).is_some_and(|schedule| schedule.plan == plan) {
+            return Ok(());
+        }
+        let former = self.schedules.remove_entry(name);
+        if let Err(error) = self.check(name, &plan, tasks) {
+            self.schedules.extend(former);
+            return Err(error);
+        }
+        self.open.retain(|_, schedule| schedule != name);
+        let (owner, runs) = (mark.by, Default::default());
+        self.schedules.insert(name.clone(), Schedule { plan, owner, last: Wall(0), runs });
+        Ok(())
     }
 
     /// Checks a new schedule.

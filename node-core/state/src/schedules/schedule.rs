@@ -2,11 +2,15 @@
 
 use std::collections::VecDeque;
 
-use covey_types::{event::Excerpt, ids::NodeId, time::Wall};
+use covey_types::{
+    event::{EventKind, Excerpt},
+    ids::{Name, NodeId},
+    time::Wall,
+};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::balancer::{ApplyContext, NewTask, TaskError, Tasks};
+use crate::balancer::{ApplyContext, NewTask, Task, TaskError, Tasks};
 
 /// Times and task of a schedule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,6 +23,19 @@ pub struct SchedulePlan {
     pub overlap: OverlapRule,
     /// Task of each run, without key and payment.
     pub task: NewTask,
+    #[serde(default)]
+    pub alone: AloneRule,
+}
+
+/// Rule for the computer without a majority, in a cluster of two whose other computer is lost.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum AloneRule {
+    /// Runs start. If the two computers have only lost each other, a run may start on both.
+    #[default]
+    Run,
+    /// Runs wait for a majority, and never start on both computers.
+    Wait,
 }
 
 /// Rule for planned times that passed without a run, since no node could start one.
@@ -89,6 +106,12 @@ pub enum RunState {
 }
 
 impl SchedulePlan {
+    /// Returns `true` if `node` starts runs without a majority, as the survivor of two.
+    #[must_use]
+    pub fn runs_alone_on(&self, node: NodeId) -> bool {
+        self.alone == AloneRule::Run && self.task.queue.job().is_none_or(|job| job.permits(node))
+    }
+
     /// Returns the approximate size in bytes.
     pub(super) fn size(&self) -> usize {
         self.cron.len() + self.zone.len() + self.task.size()
@@ -107,7 +130,15 @@ impl Schedule {
 
     /// Submits the task as the owner, and returns the id.
     pub(super) fn submit(&self, mark: ApplyContext, tasks: &mut Tasks) -> Result<u64, TaskError> {
-        tasks.submit_one(ApplyContext { by: self.owner, ..mark }, self.plan.task.clone())
+        let previous = self.runs.iter().rev().find_map(|run| tasks.get(run.task?));
+        let held_until = previous.map_or(0, |task| task.held_until);
+        let id =
+            tasks.submit_one(ApplyContext { by: self.owner, ..mark }, self.plan.task.clone())?;
+        // The previous run was given up, and may continue on a lost node until its lease ends.
+        if held_until > mark.clock {
+            tasks.postpone(id, held_until);
+        }
+        Ok(id)
     }
 
     /// Records a run. Consecutive times without a run become one entry, so that the latest real
@@ -121,6 +152,60 @@ impl Schedule {
             }
             Some(_) | None => self.runs.push_back(run),
         }
+        self.trim();
+    }
+
+    /// Records a run of an overlay unless it is known, and returns its event.
+    pub(super) fn enter(
+        &mut self,
+        name: &Name,
+        run: ScheduledRun,
+        tasks: &mut Tasks,
+        clock: u64,
+    ) -> Option<EventKind> {
+        if let Some(task) = run.task {
+            let is_own = |task: &Task| task.wanted.queue == self.plan.task.queue;
+            let is_known = self.runs.iter().any(|known| known.task == run.task);
+            if is_known || !tasks.get(task).is_some_and(is_own) {
+                return None;
+            }
+            // The other node has decided the time too, and has started no program for it.
+            let is_unbegun = |known: &ScheduledRun| {
+                let is_queued = |task| tasks.get(task).is_some_and(|task| task.attempt == 0);
+                known.planned == run.planned && known.task.is_none_or(is_queued)
+            };
+            if let Some(at) = self.runs.iter().position(is_unbegun)
+                && let Some(task) = self.runs.remove(at).and_then(|known| known.task)
+            {
+                tasks.discard(task, clock);
+            }
+        } else if run.planned <= self.last || run.state == RunState::Running {
+            return None;
+        } else if self
+            .runs
+            .back()
+            .is_some_and(|last| last.task.is_none() && last.state == run.state)
+        {
+            // The overlay has continued this record.
+            self.runs.pop_back();
+        }
+        let ScheduledRun { planned, count, task, .. } = run;
+        let schedule = name.clone();
+        let event = match (run.state, run.reason.clone()) {
+            (RunState::Missed, _) => Some(EventKind::ScheduleMissed { schedule, planned, count }),
+            (_, Some(reason)) => {
+                Some(EventKind::ScheduleFailed { schedule, planned, task, reason })
+            }
+            (_, None) => None,
+        };
+        let earlier = self.runs.iter().rposition(|known| known.planned <= planned);
+        self.runs.insert(earlier.map_or(0, |at| at + 1), run);
+        self.trim();
+        event
+    }
+
+    /// Drops the oldest record beyond [`Self::KEPT_RUNS`].
+    fn trim(&mut self) {
         if self.runs.len() > Self::KEPT_RUNS {
             // Without the record of the open run, another would start beside it.
             let is_open =

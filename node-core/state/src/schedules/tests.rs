@@ -10,11 +10,14 @@ use covey_types::{
 };
 
 use super::{
-    MissedRule, OverlapRule, RunState, Schedule, ScheduleCommand, ScheduleError, SchedulePlan,
-    ScheduledRun,
+    AloneRule, MissedRule, OverlapRule, RunState, Schedule, ScheduleCommand, ScheduleError,
+    SchedulePlan, ScheduledRun,
 };
 use crate::{
-    balancer::{AttemptEnd, NewTask, Settlement, TaskAssignment, TaskCommand},
+    balancer::{
+        AttemptEnd, Dispatcher, LoadLimits, NewTask, Settlement, Task, TaskAssignment,
+        TaskCandidate, TaskCommand,
+    },
     cluster_state::{ApplyError, ApplyResult, ClusterState, Proposal, ProposalEntry},
 };
 
@@ -150,6 +153,64 @@ fn files_of_a_schedule_are_needed_until_it_is_removed() {
     assert_eq!(log.value.job_inputs(OWNER), []);
 }
 
+#[test]
+fn run_of_a_lost_node_starts_elsewhere_only_after_its_lease() {
+    let mut log = Log::with(OverlapRule::Skip);
+    log.run(20).unwrap();
+    log.lose(OWNER, 0);
+
+    let begun = [Task::RUN_HOLD - 1, Task::RUN_HOLD].map(|clock| log.dispatch(STEWARD, clock));
+
+    assert_eq!(begun, [false, true]);
+}
+
+#[test]
+fn log_rejects_another_node_during_the_lease() {
+    let mut log = Log::with(OverlapRule::Skip);
+    log.run(20).unwrap();
+    log.lose(OWNER, 0);
+    let choice = TaskAssignment { task: 1, attempt: 2, agent: Name::of_node(STEWARD), price: None };
+
+    log.apply_at(Task::RUN_HOLD - 1, TaskCommand::Assign { choices: vec![choice], most: 1 });
+
+    assert_eq!(log.value.tasks().get(1).unwrap().attempt, 1);
+}
+
+#[test]
+fn run_outlasts_any_number_of_short_gaps() {
+    let mut log = Log::with(OverlapRule::Skip);
+    log.run(20).unwrap();
+
+    for gap in 0..20 {
+        log.lose(OWNER, gap * Task::RUN_HOLD / 2);
+    }
+
+    assert_eq!(log.runs(), [(20, 1, RunState::Running)]);
+}
+
+#[test]
+fn next_run_waits_for_the_lease_of_a_cancelled_one() {
+    let mut log = Log::with(OverlapRule::Skip);
+    log.run(20).unwrap();
+    log.lose(OWNER, 0);
+    log.apply(TaskCommand::Cancel(vec![1])).unwrap();
+    log.run(30).unwrap();
+
+    let begun = [Task::RUN_HOLD - 1, Task::RUN_HOLD].map(|clock| log.dispatch(STEWARD, clock));
+
+    assert_eq!(begun, [false, true]);
+}
+
+#[test]
+fn run_that_times_out_has_failed() {
+    let mut log = Log::with(OverlapRule::Skip);
+    log.run(20).unwrap();
+
+    log.end(1, r#"{"exit":{"timeout":5000}}"#);
+
+    assert_eq!(log.schedule().runs[0].reason, Some(Excerpt::of("timeout of 5s")));
+}
+
 /// The state after a log with one schedule, which was added at 10.
 struct Log {
     value: ClusterState,
@@ -169,6 +230,32 @@ impl Log {
     fn run(&mut self, planned: u64) -> ApplyResult {
         let after = self.schedule().last;
         self.apply(ScheduleCommand::Run { name: name(), after, planned: Wall(planned) })
+    }
+
+    fn apply_at(&mut self, clock: u64, act: TaskCommand) {
+        let entry = ProposalEntry { clock, ..ProposalEntry::new(STEWARD, Wall(60), act) };
+        self.value.apply_its_parts(entry).unwrap();
+    }
+
+    /// Runs a round of the steward in which only `node` is up; returns `true` if it gets a task.
+    fn dispatch(&mut self, node: NodeId, clock: u64) -> bool {
+        let (agent, places) = (Name::of_node(node), Some(1));
+        let candidate = TaskCandidate { agent, node, extra: 0, node_load: None, ask: None, places };
+        let able = [(self.schedule().plan.task.queue.clone(), vec![candidate])].into();
+        let round =
+            Dispatcher::new(7).round(self.value.tasks(), clock, &able, LoadLimits::default());
+        let has_task = !round.choices.is_empty();
+        self.apply_at(clock, TaskCommand::Assign { choices: round.choices, most: 1 });
+        has_task
+    }
+
+    /// Gives the first task to `node`, which is lost at once.
+    fn lose(&mut self, node: NodeId, clock: u64) {
+        assert!(self.dispatch(node, clock));
+        let attempt = self.value.tasks().get(1).unwrap().attempt;
+        let end = AttemptEnd::Late { reason: String::new() };
+        let settlement = Settlement { task: 1, attempt, agent: Name::of_node(node), end };
+        self.apply_at(clock, TaskCommand::Settle(vec![settlement]));
     }
 
     /// A node runs the job of a task.
@@ -198,7 +285,8 @@ fn add(overlap: OverlapRule) -> ScheduleCommand {
         zone: "UTC".to_owned(),
         missed: MissedRule::Run,
         overlap,
-        task: NewTask::job(&spec, OWNER).unwrap(),
+        task: NewTask::job(&spec, OWNER).unwrap().scheduled(AloneRule::Run).unwrap(),
+        alone: AloneRule::Run,
     };
     ScheduleCommand::Add { name: name(), plan: Box::new(plan), after: Wall(10) }
 }

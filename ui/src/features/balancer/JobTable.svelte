@@ -22,6 +22,12 @@
   const { jobs, shown, output, nodeName, reason, onshow, oncancel }: Props = $props();
 
   const commandOf = (job: JobView) => job.spec.command.map(quoted).join(" ");
+
+  /** Duration so far, and the timeout of a job that has not ended. */
+  function durationOf({ state, spec, result, elapsed_ms }: JobView): string {
+    const took = span(result?.took_ms ?? elapsed_ms);
+    return state === "running" && spec.timeout_ms ? `${took} of ${span(spec.timeout_ms)}` : took;
+  }
 </script>
 
 <Table dense label="Recent jobs">
@@ -32,7 +38,7 @@
       <th scope="col">State</th>
       <th scope="col" class="roomy">Computer</th>
       <th scope="col" class="number slim">Exit code</th>
-      <th scope="col" class="number slim roomy">Duration</th>
+      <th scope="col" class="number roomy">Duration</th>
       <th scope="col" class="deeds"><span class="unseen">Actions</span></th>
     </tr>
   </thead>
@@ -44,7 +50,7 @@
         <td title={job.reason}><StatusMark {...jobStanding(job)} /></td>
         <td class="roomy">{job.node === undefined ? "–" : nodeName(job.node)}</td>
         <td class="number">{exitWord(job.result?.exit)}</td>
-        <td class="number roomy">{span(job.result?.took_ms ?? job.elapsed_ms)}</td>
+        <td class="number roomy">{durationOf(job)}</td>
         <td>
           <Button
             small

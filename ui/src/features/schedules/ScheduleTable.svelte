@@ -6,7 +6,7 @@
   import Table from "$design/Table.svelte";
   import { runMark, runWords } from "$lib/format/schedule";
   import { lineOf } from "$lib/format/shell";
-  import { moment, timeWords } from "$lib/format/time";
+  import { moment, span, timeWords } from "$lib/format/time";
   import type { ScheduleView } from "$lib/ipc/bindings";
 
   /** Latest runs that a row has room for. */
@@ -29,17 +29,19 @@
       <th scope="col">Schedule</th>
       <th scope="col" class="roomy">Times</th>
       <th scope="col" class="wide roomy">Work</th>
+      <th scope="col" class="slim roomy">Timeout</th>
       <th scope="col">Next run</th>
       <th scope="col">Latest runs</th>
       <th scope="col" class="deeds"><span class="unseen">Actions</span></th>
     </tr>
   </thead>
   <tbody>
-    {#each schedules as { name, cron, zone, work, next, runs } (name)}
+    {#each schedules as { name, cron, zone, work, timeout_ms, alone, next, runs } (name)}
       <tr data-schedule={name}>
         <th scope="row" title={name}>{name}</th>
-        <td class="roomy" title="{cron} ({zone})">{cron}</td>
+        <td class="roomy" title="{cron} ({zone}){alone === 'wait' ? ', only with a majority' : ''}">{cron}</td>
         <td class="roomy" title={work}>{work}</td>
+        <td class="roomy">{timeout_ms ? span(timeout_ms) : "–"}</td>
         <td title={next === null ? undefined : moment(next)}>
           {next === null ? "–" : timeWords(next, now)}
         </td>
@@ -67,6 +69,10 @@
 </Table>
 
 <style>
+  .slim {
+    width: 9%;
+  }
+
   .wide {
     width: 24%;
   }

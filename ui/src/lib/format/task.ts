@@ -35,8 +35,9 @@ export function jobStanding({ state, result }: Pick<JobView, "state" | "result">
   return TASK_STANDINGS[failed ? "failed" : state];
 }
 
-/** Exit code of a job, or the signal that ended it. */
+/** Exit code of a job, or the signal or timeout that ended it. */
 export function exitWord(exit: JobExit | undefined): string {
   if (exit === undefined) return "–";
+  if ("timeout" in exit) return "timeout";
   return "code" in exit ? String(exit.code) : `signal ${exit.signal}`;
 }

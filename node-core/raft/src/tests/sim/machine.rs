@@ -113,7 +113,9 @@ impl Machine {
             let kept = (loaded.id, log, state);
             let names = (CLUSTER, id(self.number));
             let tuning = (watch::channel(thresholds()).1, config);
-            RaftGroup::start(kept, names, (port, membership), tuning).await.unwrap()
+            RaftGroup::start(kept, Default::default(), names, (port, membership), tuning)
+                .await
+                .unwrap()
         });
         let seen = group.applied();
         self.running = Some(Running { runtime, group, around, seen });

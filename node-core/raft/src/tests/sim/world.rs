@@ -353,7 +353,7 @@ impl World {
                 portable: std::collections::BTreeSet::new(),
                 founder: one == 0,
                 progress: if waking { PeerProgress::Waking } else { PeerProgress::Compared },
-                generation: 0,
+                ..MembershipSnapshot::default()
             };
             running.around.send_if_modified(|around| {
                 let differs = *around != next;

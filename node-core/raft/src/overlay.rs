@@ -1,0 +1,332 @@
+//! Jobs and schedules on the survivor of two nodes, without a majority.
+//!
+//! After the loss of the voter was seen, the other member creates an [`Overlay`] over its latest
+//! state. Proposals and reads of tasks and schedules go there, so stewards and the runner of jobs
+//! continue unchanged. Once a majority is back, the member enters the overlay into the log and
+//! deletes it. Votes never change, and all other proposals fail as before.
+
+mod journal;
+
+use std::{
+    io,
+    path::Path,
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+
+use covey_os::clock;
+use covey_state::{
+    balancer::Queue,
+    cluster_state::{ApplyResponse, ClusterState, Overlay, Proposal, ProposalEntry},
+    schedules::AloneRule,
+};
+use covey_types::{ClusterId, NodeId, certificate::Role};
+use parking_lot::{Mutex, RwLock};
+use tokio::{
+    sync::OwnedMutexGuard,
+    task::{JoinHandle, spawn_blocking},
+    time::{Instant, sleep, timeout},
+};
+
+use self::journal::Journal;
+use super::{
+    batch::size_of,
+    error::{ConsensusError, ProposeError},
+    group::{PROPOSE_TIMEOUT, RaftGroup},
+    packet::{RaftRequest, RaftResponse},
+};
+
+/// Interval between two checks whether the majority is lost, or back.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// Pause after the disk has refused an overlay.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Evidence that the other member of a cluster of two is lost.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum PeerLoss {
+    /// The member is present, may return soon, or this node is the one that is cut off.
+    #[default]
+    Unconfirmed,
+    /// The loss was not seen, and the member has had its time to return.
+    Presumed,
+    /// The loss was seen or announced.
+    Seen,
+}
+
+/// Overlay of a member, if it has one, and its journal.
+#[derive(Debug, Default)]
+pub(super) struct OverlayStore {
+    current: RwLock<Option<RunningOverlay>>,
+    /// Locked during each change of `current`, and while the overlay is entered into the log.
+    journal: Arc<tokio::sync::Mutex<Journal>>,
+    task: Mutex<Option<JoinHandle<()>>>,
+    /// Set from the evidence of a loss until the return of the other member.
+    was_alone: AtomicBool,
+}
+
+#[derive(Debug)]
+struct RunningOverlay {
+    overlay: Overlay,
+    /// Clock of the overlay at `since`, in nanoseconds.
+    clock: u64,
+    since: Instant,
+}
+
+type LockedJournal = OwnedMutexGuard<Journal>;
+
+impl RunningOverlay {
+    fn new(overlay: Overlay) -> Self {
+        Self { clock: overlay.state().clock(), overlay, since: Instant::now() }
+    }
+
+    fn clock(&self) -> u64 {
+        self.clock.saturating_add(u64::try_from(self.since.elapsed().as_nanos()).unwrap_or(0))
+    }
+}
+
+impl OverlayStore {
+    /// Opens the journal beside the Raft store `store`. It belongs to the cluster, so it outlasts a
+    /// forced recovery and the quarantine of the store.
+    pub(super) async fn open(
+        store: &Path,
+        cluster: ClusterId,
+        me: NodeId,
+    ) -> Result<Self, ConsensusError> {
+        let path = store.with_file_name(format!("{cluster}-{:.8}.overlay", me.to_string()));
+        let opened = blocking({
+            let path = path.clone();
+            move || Journal::open(&path)
+        });
+        let (journal, overlay) =
+            opened.await.map_err(|error| ConsensusError::Disk { path, source: error.into() })?;
+        let current = RwLock::new(overlay.map(RunningOverlay::new));
+        Ok(Self { current, journal: Arc::new(journal.into()), ..Self::default() })
+    }
+
+    /// Ends all changes of the journal.
+    pub(super) async fn close(&self) {
+        let task = self.task.lock().take();
+        if let Some(task) = task {
+            task.abort();
+            // The task ended by the abort.
+            drop(task.await);
+        }
+        self.journal.lock().await.close();
+    }
+
+    fn read<T>(&self, look: impl FnOnce(&RunningOverlay) -> T) -> Option<T> {
+        self.current.read().as_ref().map(look)
+    }
+
+    /// Stores an entry, and applies it; `None` unless an overlay admits the entry.
+    fn apply(
+        &self,
+        journal: &mut Journal,
+        mut entry: ProposalEntry,
+    ) -> Option<Result<ApplyResponse, ProposeError>> {
+        let admitted = |it: &RunningOverlay| it.overlay.admits(&entry.proposal).then(|| it.clock());
+        entry.clock = self.read(admitted)??;
+        // The entry has no copies.
+        entry.id = None;
+        if let Err(error) = journal.append(&entry) {
+            return Some(Err(ProposeError::Stopped { reason: error.to_string() }));
+        }
+        let outcome = self.current.write().as_mut()?.overlay.apply(entry);
+        if journal.is_long()
+            && let Err(error) = self.read(|it| journal.replace(&it.overlay))?
+        {
+            tracing::warn!(%error, "journal of the overlay was not compacted");
+        }
+        Some(outcome.map_err(Into::into))
+    }
+
+    /// Changes a copy of the overlay, which takes effect once it is on the disk.
+    fn replace<T>(
+        &self,
+        journal: &mut Journal,
+        mut overlay: Overlay,
+        change: impl FnOnce(&mut Overlay) -> T,
+    ) -> io::Result<T> {
+        let changed = change(&mut overlay);
+        journal.replace(&overlay)?;
+        *self.current.write() = Some(RunningOverlay::new(overlay));
+        Ok(changed)
+    }
+}
+
+impl RaftGroup {
+    /// Returns `true` if this node runs jobs and schedules outside the log, or has not entered them
+    /// into the log yet.
+    #[must_use]
+    pub fn has_overlay(&self) -> bool {
+        self.overlay.read(|_| ()).is_some()
+    }
+
+    /// Reads tasks and schedules like [`Self::read_local`], with those of the overlay.
+    pub fn read_tasks<T>(&self, look: impl FnOnce(&ClusterState) -> T) -> T {
+        match &*self.overlay.current.read() {
+            Some(running) => look(running.overlay.state()),
+            None => self.state.read(look),
+        }
+    }
+
+    /// Returns the clock of [`Self::read_tasks`] in nanoseconds.
+    #[must_use]
+    pub fn task_clock(&self) -> u64 {
+        self.overlay.read(RunningOverlay::clock).unwrap_or_else(|| self.raft_clock())
+    }
+
+    /// Returns `true` if the program of a job must not begin before a majority is back.
+    #[must_use]
+    pub fn withholds(&self, job: u64) -> bool {
+        self.overlay.read(|running| running.overlay.withholds(job)).unwrap_or(false)
+    }
+
+    /// Returns `true` if this node may start runs of a schedule, for which `runs_alone_on` states
+    /// whether a node starts them without a majority. The voter of two needs evidence that the other
+    /// member does not start them, and has entered all that it started.
+    pub async fn may_start_runs(&self, runs_alone_on: impl Fn(NodeId) -> bool) -> bool {
+        let membership = self.membership.borrow().clone();
+        let is_alone = membership.peer_loss != PeerLoss::Unconfirmed;
+        if self.has_overlay() {
+            return is_alone && runs_alone_on(self.me);
+        }
+        let is_able = |peer: &NodeId| membership.members.get(peer) != Some(&Role::Observer);
+        let peer = membership.only_peer(self.me).filter(is_able);
+        let Some(peer) = peer.filter(|peer| runs_alone_on(*peer) && !is_alone) else { return true };
+        let response = self.calls.request((peer, None), RaftRequest::HasOverlay, PROPOSE_TIMEOUT);
+        matches!(response.await, Ok(RaftResponse::HasOverlay(false)))
+    }
+
+    /// Returns `true` if the run of a schedule was assigned to this node at some moment during the
+    /// call, and so renews its lease.
+    pub async fn confirms_run(&self, job: u64, queue: &Queue) -> bool {
+        let is_here =
+            |state: &ClusterState| state.tasks().get(job).is_some_and(|job| job.runs_on(self.me));
+        let runs_alone = queue.alone_rule() == Some(AloneRule::Run);
+        let overlay = self.overlay.read(|running| is_here(running.overlay.state()));
+        // A later restart of the router gives the absent member no reason to take the run over.
+        let stays_alone = runs_alone
+            && self.overlay.was_alone.load(Ordering::Relaxed)
+            && self.membership.borrow().alive.is_empty();
+        if !stays_alone && !self.may_start_runs(|_| runs_alone).await {
+            return false;
+        }
+        match overlay {
+            Some(is_here) => is_here,
+            None => matches!(self.read_linearizable(PROPOSE_TIMEOUT, is_here).await, Ok((true, _))),
+        }
+    }
+
+    /// Applies an entry to the overlay; `None` if the entry is one for the log.
+    pub(super) async fn apply_to_overlay(
+        &self,
+        entry: &ProposalEntry,
+        limit: Duration,
+    ) -> Option<Result<ApplyResponse, ProposeError>> {
+        let is_work = matches!(entry.proposal, Proposal::Tasks(_) | Proposal::Schedules(_));
+        if !is_work || entry.key.is_some() || !self.has_overlay() {
+            return None;
+        }
+        if let Err(error) = size_of(entry) {
+            return Some(Err(error));
+        }
+        let Ok(mut journal) = timeout(limit, self.lock_journal()).await else {
+            return Some(Err(ProposeError::NoLeader));
+        };
+        let (store, state, entry) = (Arc::clone(&self.overlay), self.state.clone(), entry.clone());
+        let applied = spawn_blocking(move || {
+            let outcome = store.apply(&mut journal, entry)?;
+            state.notify_overlay();
+            Some(outcome)
+        });
+        applied.await.unwrap_or(Some(Err(ProposeError::Unknown)))
+    }
+
+    /// Starts the task that creates and enters overlays, until the group is closed.
+    pub(super) fn follow_majority(self: &Arc<Self>) {
+        *self.overlay.task.lock() = Some(tokio::spawn(follow(Arc::downgrade(self))));
+    }
+
+    async fn lock_journal(&self) -> LockedJournal {
+        Arc::clone(&self.overlay.journal).lock_owned().await
+    }
+
+    /// Creates an overlay after the loss of the voter, and enters it after the return.
+    async fn reconcile_overlay(&self) -> io::Result<()> {
+        let (loss, is_absent) = {
+            let membership = self.membership.borrow();
+            (membership.peer_loss, membership.alive.is_empty())
+        };
+        if loss != PeerLoss::Unconfirmed || !is_absent {
+            self.overlay.was_alone.store(is_absent, Ordering::Relaxed);
+        }
+        if self.has_overlay() {
+            if self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.is_ok() {
+                self.enter_overlay().await?;
+            }
+        } else if loss == PeerLoss::Seen && self.voters().is_lost() {
+            let (store, mut journal) = (Arc::clone(&self.overlay), self.lock_journal().await);
+            let overlay = Overlay::new(self.me, self.latest_state().0);
+            blocking(move || store.replace(&mut journal, overlay, |_| ())).await?;
+            self.state.notify_overlay();
+            tracing::info!("jobs and schedules continue without a majority");
+        }
+        Ok(())
+    }
+
+    /// Enters the overlay into the log and deletes it; it stays if the majority is lost meanwhile.
+    async fn enter_overlay(&self) -> io::Result<()> {
+        let (store, mut journal) = (Arc::clone(&self.overlay), self.lock_journal().await);
+        let Some(overlay) = store.read(|running| running.overlay.clone()) else { return Ok(()) };
+        let sealed = blocking(move || {
+            let proposals = store.replace(&mut journal, overlay, Overlay::seal)?;
+            Ok((proposals, journal))
+        });
+        let (proposals, journal) = sealed.await?;
+        for proposal in proposals {
+            let entry = ProposalEntry::new(self.me, clock::wall(), proposal);
+            match self.submit_to_leader(entry, PROPOSE_TIMEOUT).await {
+                Ok(_) => {}
+                // The other node has removed the schedule, or has lowered the role of this one.
+                Err(error @ (ProposeError::Refused(_) | ProposeError::Forbidden)) => {
+                    tracing::warn!(%error, "the log rejected a part of the overlay");
+                }
+                Err(error) => {
+                    tracing::debug!(%error, "overlay is entered again");
+                    return Ok(());
+                }
+            }
+        }
+        // The state of this node must show all of it before it replaces the overlay.
+        if self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.is_err() {
+            return Ok(());
+        }
+        let store = Arc::clone(&self.overlay);
+        blocking(move || journal.remove().map(|()| *store.current.write() = None)).await?;
+        self.state.notify_overlay();
+        tracing::info!("jobs and schedules were entered into the log");
+        Ok(())
+    }
+}
+
+async fn follow(group: Weak<RaftGroup>) {
+    while let Some(group) = group.upgrade() {
+        let reconciled = group.reconcile_overlay().await;
+        drop(group);
+        if let Err(error) = reconciled {
+            tracing::warn!(%error, "overlay cannot be written");
+            sleep(RETRY_INTERVAL).await;
+        }
+        sleep(CHECK_INTERVAL).await;
+    }
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    spawn_blocking(work).await.map_err(io::Error::other)?
+}

@@ -1,0 +1,78 @@
+//! Lease of the run of a schedule (J4): the steward gives the run of a lost node to another one only
+//! after [`Task::RUN_HOLD`], and the lost node has ended the program by then.
+
+use std::time::Duration;
+
+use covey_os::clock;
+use covey_state::balancer::Task;
+use tokio::time::{Instant, sleep, timeout};
+
+/// Interval between two checks; also the delay until a run ends after a long sleep.
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// Age at which a lease is renewed, and the timeout of a renewal.
+const RENEW_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Start of a lease: the moment before its confirmation was requested.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct RunLease {
+    at: Instant,
+    /// Time since boot, which continues while the computer sleeps.
+    uptime: Duration,
+}
+
+impl RunLease {
+    /// Waits until `confirm` grants a lease.
+    pub(super) async fn acquire<F: Future<Output = bool>>(confirm: impl Fn() -> F) -> Self {
+        loop {
+            let requested = Self::now();
+            if confirm().await && requested.age() < Task::RUN_LEASE {
+                return requested;
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    /// Renews the lease, and returns once it has expired.
+    pub(super) async fn hold<F: Future<Output = bool>>(mut self, confirm: impl Fn() -> F) {
+        while self.age() < Task::RUN_LEASE {
+            let requested = Self::now();
+            if self.age() >= RENEW_INTERVAL && timeout(RENEW_INTERVAL, confirm()).await == Ok(true)
+            {
+                self = requested;
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    fn now() -> Self {
+        Self { at: Instant::now(), uptime: clock::uptime() }
+    }
+
+    fn age(self) -> Duration {
+        self.at.elapsed().max(clock::uptime().saturating_sub(self.uptime))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::pending;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn run_outlasts_a_short_gap_and_ends_before_another_node_gets_it() {
+        let start = Instant::now();
+        let confirm = || async move {
+            match start.elapsed().as_secs() {
+                100..160 => false,
+                1_000.. => pending().await,
+                _ => true,
+            }
+        };
+
+        RunLease::acquire(confirm).await.hold(confirm).await;
+
+        let after_loss = start.elapsed().checked_sub(Duration::from_secs(1_000)).unwrap();
+        assert!(after_loss + RENEW_INTERVAL < Duration::from_nanos(Task::RUN_HOLD));
+    }
+}

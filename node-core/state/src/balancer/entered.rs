@@ -1,0 +1,135 @@
+//! Tasks of an [overlay](crate::cluster_state::Overlay): withheld there, and entered into the log.
+
+use std::collections::BTreeMap;
+
+use covey_types::ids::{Name, NodeId};
+use serde::{Deserialize, Serialize};
+
+use super::{ApplyContext, Task, TaskEnd, TaskState, Tasks};
+
+/// Tasks in the state that they have in an overlay.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OverlayTasks {
+    /// Highest id that the overlay took from the log.
+    pub base: u64,
+    /// Highest id of a task that the overlay accepted, or 0. The log continues behind it.
+    pub last: u64,
+    /// Clock of the overlay in nanoseconds, to which the times of the tasks refer.
+    pub clock: u64,
+    /// Tasks by id; batches follow in the order of their ids.
+    pub tasks: BTreeMap<u64, Task>,
+}
+
+impl OverlayTasks {
+    /// Returns `true` if a task was cancelled, which takes the role of an operator.
+    #[must_use]
+    pub fn cancels(&self) -> bool {
+        let is_cancelled =
+            |task: &Task| matches!(task.state, TaskState::Over { ending: TaskEnd::Cancelled, .. });
+        self.tasks.values().any(is_cancelled)
+    }
+}
+
+impl Task {
+    /// Returns `true` if both tasks stem from one submission.
+    #[must_use]
+    pub fn is_same_submission(&self, other: &Self) -> bool {
+        (self.by, self.at, &self.wanted.queue) == (other.by, other.at, &other.wanted.queue)
+    }
+
+    /// Returns `true` if the task is a job that runs on `node`.
+    #[must_use]
+    pub fn runs_on(&self, node: NodeId) -> bool {
+        matches!(&self.state, TaskState::Running { agent, .. } if *agent == Name::of_node(node))
+    }
+}
+
+impl Tasks {
+    /// Distance of the ids of an overlay from those of the log. The other node accepts fewer tasks
+    /// in a partition, unless it runs several maps of the greatest size.
+    const OVERLAY_GAP: u64 = 100_000;
+
+    /// Skips the ids that the other node may assign meanwhile, and returns the last of them.
+    pub(crate) fn skip_ids(&mut self) -> u64 {
+        self.last = (self.last + Self::OVERLAY_GAP) / 1_000 * 1_000;
+        self.last
+    }
+
+    /// Keeps an open task from any further attempt.
+    pub(crate) fn withhold(&mut self, id: u64, clock: u64) {
+        let last = Some("it waits for the other computer".to_owned());
+        self.remove_from_queue(id, clock);
+        self.add_to_queue(id, TaskState::Queued { not_before: u64::MAX, last });
+    }
+
+    /// Cancels an unpaid task that has had no result yet.
+    pub(crate) fn discard(&mut self, id: u64, clock: u64) {
+        if self.get(id).is_some_and(|task| !task.is_over() && task.wanted.pay.is_none()) {
+            self.end(id, TaskEnd::Cancelled, (None, clock), &mut Vec::new());
+        }
+    }
+
+    pub(super) fn enter(&mut self, mark: ApplyContext, entered: OverlayTasks) {
+        let OverlayTasks { base, last, clock, tasks } = entered;
+        // A bound keeps the ids that follow from overflowing.
+        self.last = self.last.max(last.min(u64::MAX / 2));
+        for (id, task) in tasks.into_iter().filter(|(_, task)| task.wanted.pay.is_none()) {
+            let known = self.entered.get(&mark.by).copied().unwrap_or(0).max(base);
+            if self.get(id).is_some_and(|there| there.is_same_submission(&task)) {
+                self.update_entered(mark, id, task);
+            } else if known < id && id <= self.last {
+                self.entered.insert(mark.by, id);
+                // The other node has assigned the id, too.
+                if self.tasks.contains_key(&id) {
+                    self.last += 1;
+                    self.insert_entered(mark, self.last, renumbered(task, clock), clock);
+                } else {
+                    self.insert_entered(mark, id, task, clock);
+                }
+            }
+        }
+    }
+
+    /// Inserts a task that is new to the log; `clock` is that of the overlay.
+    fn insert_entered(&mut self, mark: ApplyContext, id: u64, task: Task, clock: u64) {
+        let accepted = mark.clock.saturating_sub(clock.saturating_sub(task.accepted));
+        let lifetime = task.expires.map(|expires| expires.saturating_sub(task.accepted));
+        let expires = lifetime.map(|lifetime| accepted.saturating_add(lifetime));
+        self.expiries.extend(expires.map(|expires| (expires, id)));
+        let state = TaskState::Queued { not_before: 0, last: None };
+        let (prefers, held_until) = (None, 0);
+        let queued =
+            Task { accepted, expires, prefers, held_until, state: state.clone(), ..task.clone() };
+        self.bytes.0 += queued.size();
+        self.tasks.insert(id, queued);
+        self.add_to_queue(id, state);
+        self.update_entered(mark, id, task);
+    }
+
+    /// Gives an open task the end or the attempt that it has in the overlay.
+    fn update_entered(&mut self, mark: ApplyContext, id: u64, entered: Task) {
+        let is_open = |task: &&mut Task| !task.is_over() && task.wanted.pay.is_none();
+        let Some(task) = self.tasks.get_mut(&id).filter(is_open) else { return };
+        let is_taken_over = entered.runs_on(mark.by) && !task.runs_on(mark.by);
+        task.attempt = task.attempt.max(entered.attempt);
+        if let TaskState::Over { ending, agent, at } = entered.state {
+            let at = task.accepted.saturating_add(at.saturating_sub(entered.accepted));
+            self.end(id, ending, (agent, at), &mut Vec::new());
+        } else if is_taken_over {
+            task.held_until = 0;
+            let agent = Name::of_node(mark.by);
+            self.remove_from_queue(id, mark.clock);
+            self.record_mut(&agent).record_assignment(mark.clock);
+            self.add_to_queue(id, TaskState::Running { agent, since: mark.clock });
+        }
+    }
+}
+
+/// Returns a task for entry under another id. Its node ends a running job, whose id is gone.
+fn renumbered(task: Task, at: u64) -> Task {
+    let TaskState::Running { agent, .. } = &task.state else { return task };
+    let reason = "the other computer gave its number to another job".to_owned();
+    let state =
+        TaskState::Over { ending: TaskEnd::Failed { reason }, agent: Some(agent.clone()), at };
+    Task { state, ..task }
+}

@@ -1,0 +1,259 @@
+//! Overlay: the copy of the cluster state in which the survivor of two nodes runs jobs and
+//! schedules without a majority.
+//!
+//! The overlay applies proposals with the rules of the log. Once a majority is back,
+//! [`Overlay::seal`] returns the proposals that enter its tasks and runs into the log. The key of a
+//! task is its id, and that of a run its task or its planned time.
+//!
+//! # Invariants
+//!
+//! - **A4 Entered once.** Every task and run of an overlay is in the log once, however often its
+//!   proposals are repeated, and wherever they were interrupted.
+//! - **A5 One owner.** An overlay starts no task that the log may start too, unless the task allows
+//!   several attempts and does not wait for a majority.
+//!
+//! Checked by `cluster_state/tests/overlay.rs`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use covey_types::ids::{Name, NodeId};
+use serde::{Deserialize, Serialize};
+
+use super::{ApplyResult, ClusterState, Proposal, ProposalEntry};
+use crate::{
+    balancer::{OverlayTasks, Task, TaskAssignment, TaskCommand, TaskEnd, TaskState, Tasks},
+    schedules::{AloneRule, Schedule, ScheduleCommand, Schedules},
+    workflows::Workflows,
+};
+
+/// Cluster state with the jobs and runs of one node that are not in the log yet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Overlay {
+    node: NodeId,
+    state: ClusterState,
+    /// Highest id of a task from the log.
+    base: u64,
+    /// Highest skipped id: later tasks were never offered to the log.
+    skipped: u64,
+    /// Tasks that were open in the log.
+    inherited: BTreeSet<u64>,
+    /// Open tasks that only the log may start (A5).
+    withheld: BTreeSet<u64>,
+    /// Schedules as they were in the log.
+    schedules: Schedules,
+    /// Names of the schedules that were added or removed here.
+    edited: BTreeSet<Name>,
+}
+
+impl Overlay {
+    /// Creates the overlay of `node` over the latest state that the node knows.
+    #[must_use]
+    pub fn new(node: NodeId, mut state: ClusterState) -> Self {
+        // The log submits the further steps, once it has the ends of their predecessors.
+        state.workflows = Workflows::default();
+        let base = state.tasks.next_id() - 1;
+        let skipped = state.tasks.skip_ids();
+        let (inherited, schedules) = (open_tasks(&state.tasks), state.schedules.clone());
+        let (withheld, edited) = Default::default();
+        let mut new = Self { node, state, base, skipped, inherited, withheld, schedules, edited };
+        new.withhold_open_tasks();
+        new
+    }
+
+    /// Returns the state; only its tasks and schedules are current.
+    #[must_use]
+    pub fn state(&self) -> &ClusterState {
+        &self.state
+    }
+
+    /// Returns `true` if the program of a task must not begin before the log confirms the task.
+    #[must_use]
+    pub fn withholds(&self, task: u64) -> bool {
+        self.withheld.contains(&task)
+    }
+
+    /// Returns `true` if the overlay applies the proposal; all others need a majority.
+    #[must_use]
+    pub fn admits(&self, proposal: &Proposal) -> bool {
+        let tasks = &self.state.tasks;
+        if let Proposal::Schedules(command) = proposal {
+            return match command {
+                ScheduleCommand::Add { .. } | ScheduleCommand::Remove { .. } => true,
+                ScheduleCommand::Start { name }
+                | ScheduleCommand::Run { name, .. }
+                | ScheduleCommand::Miss { name, .. } => {
+                    let schedule = self.state.schedules.get(name);
+                    schedule.is_none_or(|schedule| schedule.plan.runs_alone_on(self.node))
+                }
+                ScheduleCommand::Enter { .. } => false,
+            };
+        }
+        let Proposal::Tasks(command) = proposal else { return false };
+        let is_local = |choice: &TaskAssignment| {
+            let is_job = tasks.get(choice.task).is_some_and(|task| task.wanted.queue.is_job());
+            !is_job || choice.agent == Name::of_node(self.node)
+        };
+        match command {
+            TaskCommand::Submit(new) => new
+                .iter()
+                .all(|task| task.queue.is_job() && task.pay.is_none() && task.key.is_none()),
+            TaskCommand::Assign { choices, .. } => choices.iter().all(is_local),
+            TaskCommand::Cancel(ids) | TaskCommand::Withdraw { tasks: ids, .. } => {
+                ids.iter().filter_map(|id| tasks.get(*id)).all(|task| task.wanted.pay.is_none())
+            }
+            TaskCommand::Settle(_) | TaskCommand::Expire(_) => true,
+            TaskCommand::Choose { .. } | TaskCommand::Enter(_) => false,
+        }
+    }
+
+    /// Applies a proposal that the overlay [admits](Self::admits).
+    ///
+    /// # Errors
+    ///
+    /// See [`ClusterState::apply`].
+    pub fn apply(&mut self, entry: ProposalEntry) -> ApplyResult {
+        let (mut ending, mut edited) = (Vec::new(), None);
+        if let Proposal::Tasks(command) = &entry.proposal {
+            ending = command.ending_tasks();
+        } else if let Proposal::Schedules(
+            ScheduleCommand::Add { name, .. } | ScheduleCommand::Remove { name },
+        ) = &entry.proposal
+        {
+            edited = Some(name.clone());
+        }
+        let response = self.state.apply(entry)?;
+        self.edited.extend(edited);
+        for id in ending {
+            self.keep_withheld(id);
+        }
+        Ok(response)
+    }
+
+    /// Returns the proposals that enter the overlay into the log, in their order. Any of them may be
+    /// applied from here on, so the overlay leaves the open tasks and the next ids to the log.
+    pub fn seal(&mut self) -> Vec<Proposal> {
+        let tasks = &self.state.tasks;
+        let own = tasks.iter().filter(|(id, _)| *id > self.base);
+        let mut proposals = self.batches(own.collect());
+        // The end of an inherited run would start a waiting one that has run here.
+        proposals.extend(self.schedule_commands().into_iter().map(Proposal::from));
+        let inherited = self.inherited.iter().filter_map(|id| Some((*id, tasks.get(*id)?)));
+        proposals
+            .extend(self.batches(inherited.filter(|(_, task)| self.has_handled(task)).collect()));
+        // Results that were evicted here: without an end, these jobs would run again.
+        let evicted = self.inherited.iter().copied().filter(|id| tasks.get(*id).is_none());
+        let evicted: Vec<u64> = evicted.collect();
+        let cancel = |ids: &[u64]| Proposal::from(TaskCommand::Cancel(ids.to_vec()));
+        proposals.extend(evicted.chunks(Tasks::MAX_SUBMISSION).map(cancel));
+        if tasks.next_id() > self.skipped + 1 {
+            self.skipped = self.state.tasks.skip_ids();
+        }
+        self.withhold_open_tasks();
+        proposals
+    }
+
+    /// Returns `true` if this node runs an inherited task, or has ended it. The other node reports
+    /// its own attempts: it may have completed one that counts as lost here.
+    fn has_handled(&self, task: &Task) -> bool {
+        let TaskState::Over { ending, agent, .. } = &task.state else {
+            return task.runs_on(self.node);
+        };
+        match ending {
+            TaskEnd::Done { .. } | TaskEnd::Cancelled => true,
+            TaskEnd::Failed { .. } => {
+                !task.wanted.queue.is_job() || *agent == Some(Name::of_node(self.node))
+            }
+            TaskEnd::Expired => false,
+        }
+    }
+
+    /// Splits tasks into proposals of about [`Tasks::MAX_ENTRY`] bytes.
+    fn batches(&self, tasks: Vec<(u64, &Task)>) -> Vec<Proposal> {
+        /// Size of the numbers and names of a task, in bytes.
+        const OTHERS: usize = 256;
+        let (mut batches, mut bytes) = (Vec::<BTreeMap<u64, Task>>::new(), usize::MAX);
+        for (id, task) in tasks {
+            if bytes > Tasks::MAX_ENTRY {
+                batches.push(BTreeMap::new());
+                bytes = 0;
+            }
+            bytes += task.size() + OTHERS;
+            if let Some(batch) = batches.last_mut() {
+                batch.insert(id, task.clone());
+            }
+        }
+        let last = self.state.tasks.iter().next_back().map_or(0, |(id, _)| id);
+        let last = if last > self.base { last } else { 0 };
+        let (base, clock) = (self.base, self.state.clock());
+        let enter = |tasks| TaskCommand::Enter(OverlayTasks { base, last, clock, tasks }).into();
+        batches.into_iter().map(enter).collect()
+    }
+
+    fn schedule_commands(&self) -> Vec<ScheduleCommand> {
+        let schedules = &self.state.schedules;
+        let removed = self.edited.iter().filter(|name| schedules.get(name).is_none());
+        let removed = removed.map(|name| ScheduleCommand::Remove { name: name.clone() });
+        let changed = schedules.iter().filter(|(name, now)| self.schedules.get(name) != Some(now));
+        let enter = |(name, schedule): (&Name, &Schedule)| {
+            let runs = schedule.runs.iter().filter(|run| run.task.is_none_or(|id| id > self.base));
+            ScheduleCommand::Enter {
+                name: name.clone(),
+                added: self.edited.contains(name).then(|| Box::new(schedule.plan.clone())),
+                last: schedule.last,
+                runs: runs.cloned().collect(),
+            }
+        };
+        removed.chain(changed.map(enter)).collect()
+    }
+
+    fn withhold_open_tasks(&mut self) {
+        for id in open_tasks(&self.state.tasks) {
+            if !self.may_repeat(id) {
+                self.withheld.insert(id);
+                self.keep_withheld(id);
+            }
+        }
+    }
+
+    /// Keeps a withheld task from its next attempt; a job that runs continues.
+    fn keep_withheld(&mut self, id: u64) {
+        let waits = |task: &Task| match task.state {
+            TaskState::Queued { .. } => true,
+            TaskState::Running { .. } => !task.wanted.queue.is_job(),
+            TaskState::Over { .. } => false,
+        };
+        if self.withholds(id) && self.state.tasks.get(id).is_some_and(waits) {
+            let clock = self.state.clock();
+            self.state.tasks.withhold(id, clock);
+        }
+    }
+
+    /// Returns `true` if a task may run here although the other node may run it, too.
+    fn may_repeat(&self, id: u64) -> bool {
+        let Some(Task { wanted, .. }) = self.state.tasks.get(id) else { return false };
+        let is_allowed = match self.state.schedules.of_task(id) {
+            Some(schedule) => schedule.plan.runs_alone_on(self.node),
+            None => wanted.queue.is_job() && wanted.queue.alone_rule() != Some(AloneRule::Wait),
+        };
+        is_allowed && wanted.attempts > 1
+    }
+}
+
+impl ClusterState {
+    /// Returns `false` for a task of an overlay that would start a program in the name of another
+    /// node, outside its schedules.
+    pub(super) fn may_enter(&self, node: NodeId, id: u64, task: &Task) -> bool {
+        let is_own = task.by == node && task.wanted.queue.job().is_none_or(|job| job.is_from(node));
+        let is_known = self.tasks.get(id).is_some_and(|known| known.is_same_submission(task));
+        let mut schedules = self.schedules.iter().map(|(_, schedule)| schedule);
+        is_own
+            || is_known
+            || task.is_over()
+            || schedules
+                .any(|schedule| schedule.owner == task.by && schedule.plan.task == task.wanted)
+    }
+}
+
+fn open_tasks(tasks: &Tasks) -> BTreeSet<u64> {
+    tasks.lines().flat_map(|(_, line)| line.waiting().chain(line.running())).collect()
+}

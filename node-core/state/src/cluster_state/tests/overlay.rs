@@ -1,0 +1,279 @@
+//! Histories of two nodes: the voter keeps the log, and the survivor has an overlay.
+
+use covey_types::{
+    ids::{Name, NodeId},
+    job::JobSpec,
+    time::Wall,
+};
+
+use crate::{
+    balancer::{
+        AttemptEnd, NewTask, OverlayTasks, Settlement, TaskAssignment, TaskCommand, TaskPhase,
+    },
+    cluster_state::{ApplyResult, ClusterState, Overlay, Proposal, ProposalEntry},
+    coordination::CoordinationCommand,
+    schedules::{AloneRule, MissedRule, OverlapRule, RunState, ScheduleCommand, SchedulePlan},
+};
+
+const VOTER: NodeId = NodeId([1; 32]);
+const SURVIVOR: NodeId = NodeId([2; 32]);
+const FIRST: u64 = 100_001;
+
+#[test]
+fn work_is_entered_once_wherever_the_entering_is_interrupted() {
+    let log = log_with(AloneRule::Run);
+    let mut overlay = Overlay::new(SURVIVOR, log.clone());
+    overlay.submit(SURVIVOR, 1);
+    overlay.complete(SURVIVOR, FIRST);
+    overlay.decide(20);
+    overlay.complete(SURVIVOR, FIRST + 1);
+    overlay.decide(30);
+    assert!(overlay.assign(SURVIVOR, FIRST + 2));
+    overlay.decide(40);
+    overlay.submit(SURVIVOR, 1);
+
+    for applied in 0..=overlay.clone().seal().len() {
+        let (mut log, mut overlay) = (log.clone(), overlay.clone());
+        enter(&mut log, &overlay.seal()[..applied]);
+        enter(&mut log, &overlay.seal());
+
+        let (done, running, queued) = (TaskPhase::Done, TaskPhase::Running, TaskPhase::Queued);
+        let ids = [FIRST, FIRST + 1, FIRST + 2, FIRST + 3];
+        assert_eq!(
+            log.jobs(),
+            ids.into_iter().zip([done, done, running, queued]).collect::<Vec<_>>()
+        );
+        assert_eq!(
+            log.runs(),
+            [(20, RunState::Done), (30, RunState::Running), (40, RunState::Skipped)]
+        );
+        log.end(SURVIVOR, FIRST + 2, done_attempt());
+        assert_eq!(log.runs()[1], (30, RunState::Done));
+        assert_eq!(log.tasks().record(&Name::of_node(SURVIVOR)).in_flight, 0);
+        assert_eq!(log.tasks().next_id(), FIRST + 4);
+    }
+}
+
+#[test]
+fn job_with_one_attempt_starts_on_one_side_only() {
+    let mut log = log_with(AloneRule::Run);
+    log.submit(VOTER, 1);
+    log.submit(VOTER, 5);
+    let mut overlay = Overlay::new(SURVIVOR, log);
+    overlay.submit(SURVIVOR, 1);
+
+    overlay.seal();
+    overlay.submit(SURVIVOR, 1);
+
+    let begun = [1, 2, FIRST, 2 * FIRST - 1].map(|job| overlay.assign(SURVIVOR, job));
+    assert_eq!(begun, [false, true, false, true]);
+}
+
+#[test]
+fn each_node_reports_the_jobs_that_ran_there_before_the_loss() {
+    let mut log = log_with(AloneRule::Run);
+    for (job, node) in [(1, SURVIVOR), (2, VOTER)] {
+        log.submit(VOTER, 1);
+        log.assign(node, job);
+    }
+    let mut overlay = Overlay::new(SURVIVOR, log.clone());
+    overlay.end(SURVIVOR, 1, done_attempt());
+    overlay.end(VOTER, 2, AttemptEnd::Late { reason: String::new() });
+
+    enter(&mut log, &overlay.seal());
+
+    assert_eq!(overlay.jobs(), [(1, TaskPhase::Done), (2, TaskPhase::Failed)]);
+    assert_eq!(log.jobs(), [(1, TaskPhase::Done), (2, TaskPhase::Running)]);
+    assert_eq!(log.tasks().next_id(), 3);
+}
+
+#[test]
+fn run_that_the_survivor_took_over_continues_there() {
+    let mut log = log_with(AloneRule::Run);
+    log.decide(20);
+    log.assign(VOTER, 1);
+    let mut overlay = Overlay::new(SURVIVOR, log.clone());
+    overlay.end(VOTER, 1, AttemptEnd::Lost { reason: String::new() });
+    assert!(overlay.assign(SURVIVOR, 1));
+
+    enter(&mut log, &overlay.seal());
+
+    assert!(log.tasks().get(1).unwrap().runs_on(SURVIVOR));
+    assert_eq!(log.runs(), [(20, RunState::Running)]);
+}
+
+#[test]
+fn time_that_ran_on_both_sides_shows_both_runs() {
+    let mut log = log_with(AloneRule::Run);
+    let mut overlay = Overlay::new(SURVIVOR, log.clone());
+    log.decide(20);
+    log.complete(VOTER, 1);
+    log.decide(30);
+    for (planned, job) in [(20, FIRST), (30, FIRST + 1)] {
+        overlay.decide(planned);
+        overlay.complete(SURVIVOR, job);
+    }
+
+    enter(&mut log, &overlay.seal());
+
+    assert_eq!(log.runs(), [20, 20, 30].map(|planned| (planned, RunState::Done)));
+    assert_eq!(log.jobs()[1], (2, TaskPhase::Cancelled), "it had not begun");
+}
+
+#[test]
+fn all_that_must_not_happen_twice_waits_for_the_majority() {
+    let mut log = log_with(AloneRule::Wait);
+    log.decide(20);
+    let mut overlay = Overlay::new(SURVIVOR, log);
+    let run = ScheduleCommand::Run { name: name(), after: Wall(20), planned: Wall(30) };
+
+    assert!(!overlay.assign(SURVIVOR, 1));
+    assert!(!overlay.admits(&run.into()));
+    assert!(!overlay.admits(&CoordinationCommand::Add { counter: name(), by: 1 }.into()));
+}
+
+#[test]
+fn schedules_are_added_and_removed_without_a_majority() {
+    let mut log = log_with(AloneRule::Run);
+    let mut overlay = Overlay::new(SURVIVOR, log.clone());
+    let other = Name::new("other").unwrap();
+    let plan = plan(SURVIVOR, AloneRule::Run);
+    overlay.propose(SURVIVOR, ScheduleCommand::Remove { name: name() }).unwrap();
+    let add = ScheduleCommand::Add { name: other.clone(), plan, after: Wall(15) };
+    overlay.propose(SURVIVOR, add).unwrap();
+
+    enter(&mut log, &overlay.seal());
+
+    assert!(log.schedules().iter().eq(overlay.state().schedules().iter()));
+    assert_eq!(log.schedules().get(&other).unwrap().last, Wall(15));
+}
+
+#[test]
+fn number_that_both_sides_gave_loses_no_record() {
+    let mut log = log_with(AloneRule::Run);
+    let mut overlay = Overlay::new(SURVIVOR, log.clone());
+    overlay.submit(SURVIVOR, 1);
+    overlay.complete(SURVIVOR, FIRST);
+    log.tasks.skip_ids();
+    log.submit(VOTER, 1);
+
+    for _repetition in 0..2 {
+        enter(&mut log, &overlay.seal());
+    }
+
+    assert_eq!(log.jobs(), [(FIRST, TaskPhase::Queued), (FIRST + 1, TaskPhase::Done)]);
+}
+
+#[test]
+fn no_job_is_entered_in_the_name_of_another_node() {
+    let (mut forged, mut log) = (ClusterState::default(), ClusterState::default());
+    forged.submit(VOTER, 1);
+    let tasks = [(FIRST, forged.tasks().get(1).unwrap().clone())].into();
+
+    let entered = OverlayTasks { base: 0, last: FIRST, clock: 0, tasks };
+    log.propose(SURVIVOR, TaskCommand::Enter(entered)).unwrap();
+
+    assert_eq!(log.jobs(), []);
+}
+
+/// The log or an overlay.
+trait Side {
+    fn value(&self) -> &ClusterState;
+
+    fn apply_entry(&mut self, entry: ProposalEntry) -> ApplyResult;
+
+    /// Applies a proposal, ten seconds after the last one.
+    fn propose(&mut self, by: NodeId, proposal: impl Into<Proposal>) -> ApplyResult {
+        let clock = self.value().clock() + 10_000_000_000;
+        self.apply_entry(ProposalEntry { clock, ..ProposalEntry::new(by, Wall(clock), proposal) })
+    }
+
+    fn submit(&mut self, by: NodeId, attempts: u32) {
+        let job = NewTask { attempts, ..NewTask::job(&JobSpec::default(), by).unwrap() };
+        self.propose(by, TaskCommand::Submit(vec![job])).unwrap();
+    }
+
+    fn decide(&mut self, planned: u64) {
+        let after = self.value().schedules().get(&name()).unwrap().last;
+        let run = ScheduleCommand::Run { name: name(), after, planned: Wall(planned) };
+        self.propose(SURVIVOR, run).unwrap();
+    }
+
+    /// Returns `true` if the node has got the job.
+    fn assign(&mut self, node: NodeId, task: u64) -> bool {
+        let attempt = self.value().tasks().get(task).unwrap().attempt + 1;
+        let choice = TaskAssignment { task, attempt, agent: Name::of_node(node), price: None };
+        self.propose(node, TaskCommand::Assign { choices: vec![choice], most: 1 }).unwrap();
+        self.value().tasks().get(task).unwrap().runs_on(node)
+    }
+
+    fn end(&mut self, node: NodeId, task: u64, end: AttemptEnd) {
+        let attempt = self.value().tasks().get(task).unwrap().attempt;
+        let settlement = Settlement { task, attempt, agent: Name::of_node(node), end };
+        self.propose(node, TaskCommand::Settle(vec![settlement])).unwrap();
+    }
+
+    fn complete(&mut self, node: NodeId, task: u64) {
+        assert!(self.assign(node, task));
+        self.end(node, task, done_attempt());
+    }
+
+    fn jobs(&self) -> Vec<(u64, TaskPhase)> {
+        let jobs = self.value().tasks().jobs(None, 100, 0);
+        jobs.iter().rev().map(|job| (job.job, job.state)).collect()
+    }
+
+    fn runs(&self) -> Vec<(u64, RunState)> {
+        let runs = &self.value().schedules().get(&name()).unwrap().runs;
+        runs.iter().map(|run| (run.planned.0, run.state)).collect()
+    }
+}
+
+impl Side for ClusterState {
+    fn value(&self) -> &ClusterState {
+        self
+    }
+
+    fn apply_entry(&mut self, entry: ProposalEntry) -> ApplyResult {
+        self.apply_its_parts(entry)
+    }
+}
+
+impl Side for Overlay {
+    fn value(&self) -> &ClusterState {
+        self.state()
+    }
+
+    fn apply_entry(&mut self, entry: ProposalEntry) -> ApplyResult {
+        assert!(self.admits(&entry.proposal), "{entry:?}");
+        self.apply(entry)
+    }
+}
+
+fn enter(log: &mut ClusterState, proposals: &[Proposal]) {
+    for proposal in proposals {
+        log.propose(SURVIVOR, proposal.clone()).unwrap();
+    }
+}
+
+/// Returns a log with a schedule of the voter.
+fn log_with(alone: AloneRule) -> ClusterState {
+    let mut log = ClusterState::default();
+    let add = ScheduleCommand::Add { name: name(), plan: plan(VOTER, alone), after: Wall(10) };
+    log.propose(VOTER, add).unwrap();
+    log
+}
+
+fn plan(owner: NodeId, alone: AloneRule) -> Box<SchedulePlan> {
+    let task = NewTask::job(&JobSpec::default(), owner).unwrap().scheduled(alone).unwrap();
+    let (cron, zone, missed) = (String::new(), String::new(), MissedRule::Run);
+    Box::new(SchedulePlan { cron, zone, missed, overlap: OverlapRule::Skip, task, alone })
+}
+
+fn done_attempt() -> AttemptEnd {
+    AttemptEnd::Done { value: r#"{"exit":{"code":0}}"#.to_owned(), took_us: 1 }
+}
+
+fn name() -> Name {
+    Name::new("backup").unwrap()
+}

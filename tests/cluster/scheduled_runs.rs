@@ -1,0 +1,57 @@
+//! The run of a schedule ends before it starts again elsewhere.
+
+use std::{fs, time::Duration};
+
+use covey_cluster::{Cluster, eventually};
+use serde_json::json;
+
+use crate::agreement::seat_voters;
+
+/// The lease of a run, and as much again for a busy machine.
+const PATIENCE: Duration = Duration::from_mins(4);
+
+#[test]
+fn run_whose_computer_loses_its_network_never_runs_twice_at_once() {
+    let Some(cluster) = Cluster::with_router(3) else { return };
+    seat_voters(&cluster);
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name).display().to_string();
+    let starts = |name: &str, count: usize| {
+        let text = fs::read_to_string(path(name)).unwrap_or_default();
+        let lines: Vec<String> = text.lines().map(str::to_owned).collect();
+        if lines.len() == count { Ok(lines) } else { Err(text) }
+    };
+    // The lock is free only after all processes of the earlier run have ended.
+    let script =
+        r#"exec 9>>"$0"; flock -n 9 && echo $COVEY_NODE >&9 || echo overlap >&9; sleep 900"#;
+    let (first, backup, once) = (&cluster.nodes[0], path("backup"), path("once"));
+    first.does(&[
+        "job",
+        "schedule",
+        "add",
+        "backup",
+        "0 2 29 2 *",
+        "--",
+        "sh",
+        "-c",
+        script,
+        &backup,
+    ]);
+    first.does(&["job", "schedule", "run", "backup"]);
+    let (begun, _) = eventually("the run begins", PATIENCE, || starts("backup", 1));
+    let lost = &cluster.nodes[cluster.place_of(&begun[0])];
+    first.does(&["run", "--detach", "--on", lost.id(), "--", "sh", "-c", script, &once]);
+    eventually("the job begins", PATIENCE, || starts("once", 1));
+
+    lost.unplug();
+
+    let (begun, took) = eventually("the run begins again", PATIENCE, || starts("backup", 2));
+    println!("the run began again after {} s", took.as_secs());
+    assert_ne!(cluster.nodes[cluster.place_of(&begun[1])].id(), lost.id());
+    lost.plug();
+    eventually("the lost computer knows the new attempt", PATIENCE, || {
+        let job = lost.ask("job.get", &json!({ "job": 1 })).map_err(|error| error.text)?;
+        if job["node"] == *begun[1] { Ok(()) } else { Err(job.to_string()) }
+    });
+    assert!(starts("backup", 2).is_ok() && starts("once", 1).is_ok());
+}
