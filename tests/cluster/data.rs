@@ -41,8 +41,7 @@ pub(crate) fn follow_data(database: &str, rounds: u32) {
             instance = relocate(&cluster, &journal);
         }
         journal.await_entries(entries);
-        let folder = scratch.path().join(round.to_string());
-        instance = lose_node(&mut cluster, (&journal, &instance), &folder);
+        instance = lose_node(&mut cluster, &journal, &instance);
     }
 }
 
@@ -59,13 +58,9 @@ fn relocate(cluster: &Cluster, journal: &Journal) -> Value {
     found
 }
 
-/// Kills the node of the program, which continues from the last copy. The former files are recovered to
-/// `folder`. Returns the first report of the new instance.
-fn lose_node(
-    cluster: &mut Cluster,
-    (journal, instance): (&Journal, &Value),
-    folder: &Path,
-) -> Value {
+/// Kills the node of the program, which continues from the last snapshot; the former files become a
+/// conflict. Returns the first report of the new instance.
+fn lose_node(cluster: &mut Cluster, journal: &Journal, instance: &Value) -> Value {
     let lost = home(cluster);
     let asked = (lost + 1) % 3;
     let (copied, _) = eventually("a second node has a copy", PATIENCE, || {
@@ -79,12 +74,16 @@ fn lose_node(
     cluster.nodes[lost].kill();
     let (found, earlier) = journal.await_instance(before);
     check(&found, last_entry(&earlier, copied));
+    // A successor without changes would give way to the node that returns.
+    journal.await_entries(1);
 
     cluster.nodes[lost].start();
     let (lost, asked) = (&cluster.nodes[lost], &cluster.nodes[asked]);
-    let recovered = journal.recovered(asked, found["ms"].as_u64().unwrap(), folder);
-    let last: u64 = recovered.split_whitespace().last().unwrap().parse().unwrap();
-    assert!(last >= last_entry(&earlier, u64::MAX), "{last} is the last in the former folder");
+    let last = last_entry(&earlier, u64::MAX);
+    // The last snapshot may have had every entry.
+    if found["file"].as_u64() < Some(last) {
+        journal.recovered(asked, last);
+    }
     let events = asked.does(&["event", "query", "--kind", "data_restored"]);
     let event = &events["events"][0];
     assert_eq!(event["fact"]["node"], lost.id(), "{events}");
@@ -104,7 +103,7 @@ fn home(cluster: &Cluster) -> usize {
 }
 
 /// Checks that an instance has found all entries up to `last`, in a file and in a sound database.
-fn check(found: &Value, last: u64) {
+pub(crate) fn check(found: &Value, last: u64) {
     assert!(last > 0);
     assert_eq!(found["check"], "ok", "{found}");
     for place in ["file", "database"] {
@@ -124,7 +123,7 @@ fn check_age(event: &Value, found: &Value, earlier: &[Value]) {
 }
 
 /// Returns the last entry that an instance reported before the time `until`.
-fn last_entry(reports: &[Value], until: u64) -> u64 {
+pub(crate) fn last_entry(reports: &[Value], until: u64) -> u64 {
     let mut entries = reports.iter().rev().filter(|report| report["ms"].as_u64() < Some(until));
     entries.find_map(|report| report["entry"].as_u64()).unwrap()
 }
@@ -149,6 +148,14 @@ impl Journal {
         let program = ["--", "python3", "agents/journal.py", file.to_str().unwrap(), database];
         node.does(&[&start[..], options, &program[..]].concat());
         Self { name, file }
+    }
+
+    /// Starts an agent with the name of its database, and with all defaults.
+    pub(crate) fn with_defaults(node: &Node, database: &'static str, folder: &Path) -> Self {
+        let file = folder.join(database);
+        let program = ["python3", "agents/journal.py", file.to_str().unwrap(), database, "0.05"];
+        node.does(&[&["start", database, "--keep-data", "--"], &program[..]].concat());
+        Self { name: database, file }
     }
 
     pub(crate) fn reports(&self) -> Vec<Value> {
@@ -182,18 +189,28 @@ impl Journal {
         found
     }
 
-    /// Writes the recovered copy that was made after the time `after` to `folder`, and returns the file
-    /// with its entries.
-    pub(crate) fn recovered(&self, asked: &Node, after: u64, folder: &Path) -> String {
-        let (id, _) = eventually("the former folder is listed", PATIENCE, || {
-            let copies = asked.does(&["agent", "data", self.name]);
-            let is_it =
-                |copy: &&Value| copy["recovered"] == true && copy["at"].as_u64() > Some(after);
-            let copy = copies.as_array().unwrap().iter().find(is_it);
-            copy.map(|copy| copy["id"].as_str().unwrap().to_owned())
-                .ok_or_else(|| copies.to_string())
+    /// Returns the ids of the snapshots without which the agent continues.
+    pub(crate) fn conflicts(&self, asked: &Node) -> Vec<String> {
+        let history = asked.does(&["data", "ls", self.name]);
+        let is_conflict =
+            |it: &&Value| it["standing"] == "conflict" || it["standing"] == "last_seconds";
+        let conflicts = history["snapshots"].as_array().unwrap().iter().filter(is_conflict);
+        conflicts.map(|conflict| conflict["id"].as_str().unwrap().to_owned()).collect()
+    }
+
+    /// Waits for a conflict with the entry `last`, and discards it. Returns the file with its entries.
+    pub(crate) fn recovered(&self, asked: &Node, last: u64) -> String {
+        let ((id, entries), _) = eventually("the former folder is listed", PATIENCE, || {
+            let id = self.conflicts(asked).pop().ok_or("no conflict")?;
+            let scratch = tempfile::tempdir().unwrap();
+            let folder = scratch.path().join("files");
+            // A later snapshot of that side may replace this one meanwhile.
+            drop(asked.cli(&["data", "get", self.name, &id, folder.to_str().unwrap()]));
+            let entries = fs::read_to_string(folder.join("entries")).unwrap_or_default();
+            let found = entries.split_whitespace().last().and_then(|it| it.parse().ok());
+            if found >= Some(last) { Ok((id, entries)) } else { Err(format!("{found:?}")) }
         });
-        asked.does(&["agent", "data", self.name, "get", &id, folder.to_str().unwrap()]);
-        fs::read_to_string(folder.join("entries")).unwrap()
+        asked.does(&["data", "discard", self.name, &id]);
+        entries
     }
 }

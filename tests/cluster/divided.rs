@@ -29,23 +29,25 @@ fn files_of_both_sides_of_a_split_are_kept() {
     let journals = [start("both", "any-partition"), start("single", "exclusive")];
 
     cluster.lan.split(&[&[1], &[2, 3]]);
-    let seconds = journals.each_ref().map(|(journal, before)| journal.await_instance(*before).0);
+    for (journal, before) in &journals {
+        journal.await_instance(*before);
+    }
     hold(SPLIT);
     cluster.lan.heal();
     cluster.await_all();
 
-    for ((journal, _), second) in journals.iter().zip(&seconds) {
+    for (journal, _) in &journals {
         eventually("one instance stays", PATIENCE, || {
             match processes_of(journal.name, &cluster.nodes).as_slice() {
                 [_] => Ok(()),
                 several => Err(format!("{several:?}")),
             }
         });
-        let since = second["ms"].as_u64().unwrap();
-        let recovered =
-            journal.recovered(asked, since, &folder.path().join(format!("{}-files", journal.name)));
-        let recovered: BTreeSet<&str> = recovered.lines().collect();
         let reports = journal.reports();
+        let is_of_first = |it: &&Value| it["epoch"] == reports[0]["epoch"] && it["entry"].is_u64();
+        let last = reports.iter().rfind(is_of_first).and_then(|it| it["entry"].as_u64());
+        let recovered = journal.recovered(asked, last.unwrap());
+        let recovered: BTreeSet<&str> = recovered.lines().collect();
         for report in reports.iter().filter(|report| report["entry"].is_u64()) {
             let line = format!("{} {}", report["epoch"], report["entry"]);
             let is_of_first = report["epoch"] == reports[0]["epoch"];

@@ -23,6 +23,8 @@ mod crowd;
 #[cfg(test)]
 mod data;
 #[cfg(test)]
+mod days;
+#[cfg(test)]
 mod discovery;
 #[cfg(test)]
 mod disk;

@@ -380,7 +380,7 @@ fn module(job: &Job) -> &str {
 }
 
 /// Cluster tests that need further packages or take minutes, and form a separate stage.
-const SERVERS: [&str; 8] = [
+const SERVERS: &[&str] = &["days", 
     "chat",
     "divided",
     "gigabyte",

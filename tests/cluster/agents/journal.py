@@ -1,7 +1,8 @@
 """Writes numbered entries to a file and to a database in its data folder, and reports each entry to a
 file that all instances share.
 
-The arguments are that file, and the database: `sqlite` or `postgresql`."""
+The arguments are that file, the database (`sqlite`, `postgresql` or `redis`), and optionally the
+seconds between two entries."""
 
 import glob
 import json
@@ -9,6 +10,7 @@ import os
 import sqlite3
 import subprocess
 import sys
+import tempfile
 import time
 
 TABLE = "CREATE TABLE IF NOT EXISTS entries (number INTEGER PRIMARY KEY)"
@@ -42,8 +44,11 @@ def postgresql():
     # PostgreSQL refuses to run as root, as the nodes do here.
     user = ["unshare", "--user", "--map-user=postgres", "--map-group=postgres"]
     if not os.path.exists(data):
-        make = [*user, f"{programs}/initdb", "--no-sync", "--auth=trust", "-D", data]
+        # A snapshot of a half-made server would never start.
+        draft = tempfile.mkdtemp(dir=folder)
+        make = [*user, f"{programs}/initdb", "--no-sync", "--auth=trust", "-D", draft]
         subprocess.run(make, check=True)
+        os.rename(draft, data)
     lock = os.path.join(data, "postmaster.pid")
     if os.path.exists(lock):
         # Its process ran on another computer.
@@ -65,10 +70,31 @@ def postgresql():
     return "ok" if is_sound else "damaged", query
 
 
+def redis():
+    """Starts a server, and returns the same for the two queries of this program."""
+    server = ["redis-server", "--port", "6390", "--dir", folder, "--appendonly", "yes"]
+    subprocess.Popen([*server, "--appendfsync", "always"])
+
+    def ask(*words):
+        client = ["redis-cli", "-p", "6390", *words]
+        return subprocess.run(client, capture_output=True, text=True).stdout.strip()
+
+    while ask("PING") != "PONG":
+        time.sleep(0.1)
+
+    def query(text):
+        number = "".join(filter(str.isdigit, text))
+        if text.startswith("INSERT"):
+            return number if ask("SET", "last", number) == "OK" else 0
+        return ask("GET", "last") or 0
+
+    return "ok", query
+
+
 file = open(os.path.join(folder, "entries"), "a+")
 file.seek(0)
 in_file = int((file.read().split() or [0])[-1])
-check, query = {"sqlite": sqlite, "postgresql": postgresql}[sys.argv[2]]()
+check, query = {"sqlite": sqlite, "postgresql": postgresql, "redis": redis}[sys.argv[2]]()
 in_database = int(query("SELECT coalesce(max(number), 0) FROM entries"))
 report(file=in_file, database=in_database, check=check)
 
@@ -80,4 +106,4 @@ while True:
     if int(query(f"INSERT INTO entries VALUES ({number}) RETURNING number")) != number:
         sys.exit("the entry was not written")
     report(entry=number)
-    time.sleep(0.005)
+    time.sleep(float(sys.argv[3]) if sys.argv[3:] else 0.005)

@@ -43,11 +43,37 @@ impl Volume {
     /// If the volume cannot be created or mounted.
     #[must_use]
     pub fn that_may_break(node: &Node, mib: u32) -> Self {
+        // A journal would take most of the space.
+        Self::ext4(node, mib, "^has_journal")
+    }
+
+    /// Mounts an ext4 volume that survives [`Self::cut_power`].
+    ///
+    /// # Panics
+    ///
+    /// If the volume cannot be created or mounted.
+    #[must_use]
+    pub fn journaled(node: &Node, mib: u32) -> Self {
+        Self::ext4(node, mib, "has_journal")
+    }
+
+    /// Drops all writes that were not synced, and refuses further ones until [`Self::remount`].
+    ///
+    /// # Panics
+    ///
+    /// If the volume is in memory.
+    pub fn cut_power(&self) {
+        // EXT4_IOC_SHUTDOWN, without a flush of the journal.
+        let script = "import fcntl, os, struct, sys; \
+                      fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587d, struct.pack('I', 2))";
+        run("shutdown", Command::new("python3").args(["-c", script]).arg(&self.path));
+    }
+
+    fn ext4(node: &Node, mib: u32, features: &str) -> Self {
         let image = node.data().with_extension("image");
         let made = File::create(&image).and_then(|file| file.set_len(u64::from(mib) << 20));
         made.unwrap_or_else(|error| panic!("no {}: {error}", image.display()));
-        // A journal would take most of the space.
-        run("mkfs.ext4", Command::new("mkfs.ext4").args(["-q", "-O", "^has_journal"]).arg(&image));
+        run("mkfs.ext4", Command::new("mkfs.ext4").args(["-q", "-O", features]).arg(&image));
         let volume = Self { path: node.data(), image: Some(image) };
         volume.take(|_| volume.mount_image());
         volume

@@ -11,7 +11,7 @@ use std::{
 };
 
 use covey_types::{
-    Name,
+    Name, Wall,
     agent::{
         AgentSpec, AgentState, DataFolder, DataOutcome, DataStart, ExitReason, LogStream,
         SnapshotCause,
@@ -213,20 +213,20 @@ impl InstanceFolder {
             host.on_disk(move |folders| folders.scan(&name))
         };
         let _guard = host.programs.folders.guard();
-        let (mut files, mut pause) = (scan().await?, Duration::ZERO);
+        let (mut files, mut pause) = (scan().await?, (host.programs.folders.now(), Duration::ZERO));
         if !host.programs.folders.catalog(name).is_unchanged(&files) {
-            let begun = Instant::now();
+            let (taken, begun) = (host.programs.folders.now(), Instant::now());
             let Some(others) = self.pause().await? else { return Ok(false) };
             let scanned = scan().await;
             drop(others);
             self.resume().await;
-            (files, pause) = (scanned?, begun.elapsed());
+            (files, pause) = (scanned?, (taken, begun.elapsed()));
         }
         let (name, occasion) = (name.clone(), self.occasion(SnapshotCause::Running, Some(pause)));
         host.on_disk(move |folders| folders.record(&name, files, occasion)).await.map(|()| true)
     }
 
-    fn occasion(&self, cause: SnapshotCause, pause: Option<Duration>) -> Occasion {
+    fn occasion(&self, cause: SnapshotCause, pause: Option<(Wall, Duration)>) -> Occasion {
         Occasion { cause, pause, has_served: self.has_served.load(Ordering::Acquire) }
     }
 

@@ -63,7 +63,8 @@ struct FolderUse {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Occasion {
     pub(crate) cause: SnapshotCause,
-    pub(crate) pause: Option<Duration>,
+    /// Start and duration of the standstill of a running program.
+    pub(crate) pause: Option<(Wall, Duration)>,
     pub(crate) has_served: bool,
 }
 
@@ -116,6 +117,11 @@ impl DataFolders {
     pub(crate) fn catalogs(&self) -> Vec<(Name, Arc<Catalog>)> {
         let places = self.places.lock();
         places.iter().map(|(name, it)| (name.clone(), Arc::clone(&it.catalog.read()))).collect()
+    }
+
+    /// Returns the time of a snapshot that begins.
+    pub(super) fn now(&self) -> Wall {
+        (self.wall)()
     }
 
     /// Protects the objects that are stored from now on, until the result is dropped.
@@ -389,7 +395,15 @@ impl DataFolders {
     fn capture(&self, files: SnapshotFiles, occasion: Occasion) -> io::Result<Capture> {
         let Occasion { cause, pause, has_served } = occasion;
         let writer = u64::from_le_bytes(entropy::bytes().map_err(io::Error::other)?);
-        Ok(Capture { files, taken: (self.wall)(), cause, pause, has_served, writer })
+        let (taken, pause) = pause.unzip();
+        Ok(Capture {
+            files,
+            taken: taken.unwrap_or_else(self.wall),
+            cause,
+            pause,
+            has_served,
+            writer,
+        })
     }
 
     fn place(&self, name: &Name) -> Arc<Place> {
