@@ -15,7 +15,7 @@ use super::{
     group::{RaftGroup, required_role},
     log::failed,
     packet::{RaftPacket, RaftRequest, RaftResponse},
-    types::{RaftId, Types},
+    types::{RaftId, Types, Vote},
 };
 
 type AppendedEntry = AppendEntriesResponse<RaftId>;
@@ -39,6 +39,7 @@ impl RaftGroup {
             }
             Some(RaftPacket::Tell { of, to, append }) => {
                 if of == self.of() && to == self.id {
+                    self.hear_leader(from, append.vote);
                     let raft = self.raft.clone();
                     drop(tokio::spawn(async move {
                         // A former leader learns of a later term from its next request.
@@ -52,9 +53,22 @@ impl RaftGroup {
 
     async fn answer(&self, from: NodeId, question: RaftRequest) -> RaftResponse {
         match question {
-            RaftRequest::Append(rpc) => RaftResponse::Append(self.append(rpc).await),
-            RaftRequest::Vote(rpc) => RaftResponse::Vote(self.raft.vote(rpc).await),
+            RaftRequest::Append(rpc) => {
+                self.hear_leader(from, rpc.vote);
+                RaftResponse::Append(self.append(rpc).await)
+            }
+            RaftRequest::Vote(rpc) => {
+                let response = self.raft.vote(rpc).await;
+                if response.as_ref().is_ok_and(|response| response.vote_granted) {
+                    self.calls.timing().end_silence();
+                }
+                RaftResponse::Vote(response)
+            }
+            RaftRequest::PreVote { last } => {
+                RaftResponse::PreVote { is_granted: self.grants_pre_vote(last) }
+            }
             RaftRequest::Install(rpc) => {
+                self.hear_leader(from, rpc.vote);
                 RaftResponse::Install(self.raft.install_snapshot(rpc).await)
             }
             RaftRequest::Who => {
@@ -65,13 +79,20 @@ impl RaftGroup {
                 Err(ProposeError::NoLeader) => RaftResponse::NotLeader,
                 result => RaftResponse::Proposed(result),
             },
-            RaftRequest::Index => RaftResponse::Index(self.read_index(Self::ACK_TIMEOUT).await),
             RaftRequest::HasOverlay => RaftResponse::HasOverlay(self.has_overlay()),
+            RaftRequest::Index => RaftResponse::Index(self.read_index(self.ack_timeout()).await),
             RaftRequest::Leave => self.remove_leaving_voter(from).await,
-            RaftRequest::Stand => match self.raft.trigger().elect().await {
-                Ok(()) => RaftResponse::Stands,
-                Err(_) => RaftResponse::NotLeader,
-            },
+            RaftRequest::Stand if self.stand().await => RaftResponse::Stands,
+            RaftRequest::Stand => RaftResponse::NotLeader,
+        }
+    }
+
+    /// Records a message of a node that leads under `vote`, or did so.
+    fn hear_leader(&self, from: NodeId, vote: Vote) {
+        let timing = self.calls.timing();
+        timing.record_leader(from, vote);
+        if vote >= self.raft.metrics().borrow().vote {
+            timing.end_silence();
         }
     }
 
@@ -101,6 +122,6 @@ impl RaftGroup {
         self.check_reporter(&entry).await?;
         let metrics = self.raft.metrics().borrow().clone();
         self.check_quorum(&metrics)?;
-        self.append_as_leader(entry, Self::ACK_TIMEOUT * 2).await
+        self.append_as_leader(entry, self.ack_timeout() * 2).await
     }
 }

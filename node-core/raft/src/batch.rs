@@ -4,6 +4,8 @@
 //! openraft appends entry by entry and confirms leadership reader by reader, so that a hundred
 //! callers would wait for each other's disks.
 
+use std::{sync::Arc, time::Duration};
+
 use covey_state::cluster_state::{ApplyResponse, ApplyResult, ProposalEntry};
 use covey_types::wire;
 use openraft::error::{ClientWriteError, RaftError};
@@ -13,6 +15,7 @@ use tokio::{
 };
 
 use super::{
+    calls::RaftCalls,
     copies::LearnerAcks,
     error::ProposeError,
     group::RaftGroup,
@@ -38,10 +41,10 @@ pub(super) struct ProposalBatcher {
 }
 
 impl ProposalBatcher {
-    pub(super) fn new(raft: Raft, around: watch::Receiver<MembershipSnapshot>) -> Self {
+    pub(super) fn new(raft: Raft, around: watch::Receiver<MembershipSnapshot>, calls: Arc<RaftCalls>) -> Self {
         let (queue, proposals) = mpsc::channel(QUEUE);
         let copies = LearnerAcks::new(&raft, around);
-        drop(tokio::spawn(write_all(raft, copies, proposals)));
+        drop(tokio::spawn(write_all(raft, calls, copies, proposals)));
         Self { queue }
     }
 
@@ -57,6 +60,7 @@ impl ProposalBatcher {
 
 async fn write_all(
     raft: Raft,
+    calls: Arc<RaftCalls>,
     mut copies: LearnerAcks,
     mut proposals: mpsc::Receiver<(ProposalEntry, oneshot::Sender<WriteResult>)>,
 ) {
@@ -80,10 +84,11 @@ async fn write_all(
         if entries.is_empty() {
             continue;
         }
-        let written = write(&raft, ProposalBatch(entries.into())).await;
+        let limit = calls.timing().stretch(RaftGroup::ACK_TIMEOUT);
+        let written = write(&raft, ProposalBatch(entries.into()), limit).await;
         let written = match written {
             Ok((index, outcomes)) => {
-                copies.made(index).await;
+                copies.made(index, calls.timing()).await;
                 Ok(outcomes)
             }
             Err(error) => Err(error),
@@ -99,8 +104,8 @@ async fn write_all(
     }
 }
 
-async fn write(raft: &Raft, batch: ProposalBatch) -> Result<(u64, Vec<ApplyResult>), ProposeError> {
-    match timeout(RaftGroup::ACK_TIMEOUT, raft.client_write(batch)).await {
+async fn write(raft: &Raft, batch: ProposalBatch, limit: Duration) -> Result<(u64, Vec<ApplyResult>), ProposeError> {
+    match timeout(limit, raft.client_write(batch)).await {
         Err(_) => Err(ProposeError::Unknown),
         Ok(Ok(written)) => Ok((written.log_id.index, written.data.0)),
         Ok(Err(RaftError::APIError(
@@ -132,9 +137,9 @@ pub(super) struct ReadIndexBatcher {
 }
 
 impl ReadIndexBatcher {
-    pub(super) fn new(raft: Raft) -> Self {
+    pub(super) fn new(raft: Raft, calls: Arc<RaftCalls>) -> Self {
         let (queue, readers) = mpsc::channel(QUEUE);
-        drop(tokio::spawn(read_all(raft, readers)));
+        drop(tokio::spawn(read_all(raft, calls, readers)));
         Self { queue }
     }
 
@@ -147,14 +152,15 @@ impl ReadIndexBatcher {
     }
 }
 
-async fn read_all(raft: Raft, mut readers: mpsc::Receiver<oneshot::Sender<u64>>) {
+async fn read_all(raft: Raft, calls: Arc<RaftCalls>, mut readers: mpsc::Receiver<oneshot::Sender<u64>>) {
     while let Some(first) = readers.recv().await {
         // Later readers wait for the next round: this round may predate their call.
         let mut waiting = vec![first];
         while let Ok(reader) = readers.try_recv() {
             waiting.push(reader);
         }
-        let read = timeout(RaftGroup::ACK_TIMEOUT, raft.get_read_log_id()).await;
+        let limit = calls.timing().stretch(RaftGroup::ACK_TIMEOUT);
+        let read = timeout(limit, raft.get_read_log_id()).await;
         let Ok(Ok((index, _))) = read else { continue };
         for reader in waiting {
             // The caller may be gone.

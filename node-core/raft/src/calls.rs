@@ -1,7 +1,7 @@
 //! Requests to other members, each with a deadline.
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     fmt,
     sync::{
         Arc,
@@ -13,14 +13,15 @@ use std::{
 use bytes::Bytes;
 use covey_os::entropy;
 use covey_state::cluster_state::Assertion;
-use covey_types::{Epoch, Name, NodeId};
+use covey_types::{Epoch, Name, NodeId, limits::SILENCE_TIMEOUT};
 use futures::future::{BoxFuture, ready};
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
+use tokio::{sync::oneshot, time::Instant};
 
 use super::{
     packet::{RaftPacket, RaftRequest, RaftResponse},
+    timing::Timing,
     types::{RaftGroupId, RaftId, Types},
 };
 
@@ -54,6 +55,19 @@ pub(super) struct RaftCalls {
     waiting: Mutex<HashMap<u64, oneshot::Sender<RaftResponse>>>,
     /// Members whose nodes reported a new Raft id.
     replaced: Mutex<BTreeSet<RaftId>>,
+    /// Requests whose response measures a round trip, also after their timeout.
+    measured: Mutex<BTreeMap<u64, MeasuredRequest>>,
+    timing: Timing,
+}
+
+#[derive(Debug)]
+struct MeasuredRequest {
+    node: NodeId,
+    /// Time at which the slowest supported link has carried the request.
+    sent: Instant,
+    /// Greatest round trip that the response counts as. Timeouts thus double at most per round
+    /// trip, and a node that was frozen once does not count as slow.
+    most: Duration,
 }
 
 /// Reason for a missing response.
@@ -93,21 +107,29 @@ impl RaftCalls {
             next,
             waiting: Mutex::default(),
             replaced: Mutex::default(),
+            measured: Mutex::default(),
+            timing: Timing::new(),
         })
+    }
+
+    pub(super) fn timing(&self) -> &Timing {
+        &self.timing
     }
 
     pub(super) fn of(&self) -> RaftGroupId {
         self.group
     }
 
-    /// Sends a request to a member, and waits for the response: for `timeout`, and as long as the
-    /// slowest supported link takes to carry the request.
+    /// Sends a request to a member, and waits for the response: for `timeout` or as the round
+    /// trips to the member require, and as long as the slowest supported link takes to carry the
+    /// request.
     pub(super) async fn request(
         &self,
         (node, to): (NodeId, Option<RaftId>),
         question: RaftRequest,
-        timeout: Duration,
+        mut timeout: Duration,
     ) -> Result<RaftResponse, RaftCallError> {
+        let is_measured = question.takes_one_round_trip();
         let id = self.next.fetch_add(1, Ordering::Relaxed);
         let packet = RaftPacket::Ask { id, of: self.group, to, question };
         let (sender, answer) = oneshot::channel();
@@ -116,6 +138,12 @@ impl RaftCalls {
         let _place = PendingReply(self, id);
         let Some(bytes) = packet.encode() else { return Err(RaftCallError::NotConnected) };
         let blocks = u32::try_from(bytes.len() / BLOCK_LEN).unwrap_or(u32::MAX);
+        if is_measured {
+            let most = self.timing.request_timeout(node);
+            timeout = timeout.max(most);
+            let sent = Instant::now() + BLOCK_TIME * blocks;
+            self.measure(id, MeasuredRequest { node, sent, most });
+        }
         if !self.transport.send(node, bytes) {
             return Err(RaftCallError::NotConnected);
         }
@@ -130,6 +158,16 @@ impl RaftCalls {
             }
             Ok(Err(_)) | Err(_) => Err(RaftCallError::TimedOut),
         }
+    }
+
+    fn measure(&self, id: u64, request: MeasuredRequest) {
+        let mut measured = self.measured.lock();
+        while let Some(oldest) = measured.first_entry()
+            && oldest.get().sent.elapsed() > 2 * SILENCE_TIMEOUT
+        {
+            oldest.remove();
+        }
+        measured.insert(id, request);
     }
 
     /// Returns `true` if the node of `member` reported a new Raft id: the member's store is gone.
@@ -163,6 +201,9 @@ impl RaftCalls {
 
     /// Delivers a response, or drops it if no caller waits.
     pub(super) fn answered(&self, id: u64, answer: RaftResponse) {
+        if let Some(MeasuredRequest { node, sent, most }) = self.measured.lock().remove(&id) {
+            self.timing.record_round_trip(node, sent.elapsed().min(most));
+        }
         if let Some(sender) = self.waiting.lock().remove(&id) {
             drop(sender.send(answer));
         }

@@ -8,6 +8,7 @@ use std::{collections::BTreeSet, time::Duration};
 use tokio::{sync::watch, time::timeout};
 
 use super::{
+    timing::Timing,
     types::{Metrics, Raft, RaftId},
     voters::MembershipSnapshot,
 };
@@ -31,7 +32,7 @@ impl LearnerAcks {
     }
 
     /// Waits until every reachable learner has the entry at `index` on disk.
-    pub(super) async fn made(&mut self, index: u64) {
+    pub(super) async fn made(&mut self, index: u64, timing: &Timing) {
         let Self { metrics, membership: around, lagging: late } = self;
         let lacking = |metrics: &Metrics, late: &BTreeSet<RaftId>| {
             let members = metrics.membership_config.membership();
@@ -52,7 +53,7 @@ impl LearnerAcks {
             late.retain(|id| matched(&metrics, *id) < before);
         }
         let whole = metrics.wait_for(|metrics| lacking(metrics, late).is_empty());
-        if timeout(Self::PATIENCE, whole).await.is_err() {
+        if timeout(timing.stretch(Self::PATIENCE), whole).await.is_err() {
             let missing = lacking(&metrics.borrow(), late);
             tracing::warn!(members = ?missing, "voter is reachable but does not replicate");
             late.extend(missing);

@@ -24,6 +24,7 @@ use covey_state::{
     workflows::WorkflowCommand,
 };
 use covey_types::{ClusterId, Name, NodeId, certificate::Role, event::EventRecord};
+use futures::future::join;
 use openraft::{Config, ServerState, SnapshotPolicy};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::{sync::watch, time::Instant};
@@ -33,6 +34,7 @@ use super::{
     calls::{RaftCallError, RaftCalls, RaftTransport},
     clock::LeaderClock,
     disk::LogDisk,
+    election::{self, Eligibility},
     error::{ConsensusError, ProposeError},
     log::RaftLog,
     network::{HEARD, RaftLinks},
@@ -47,6 +49,7 @@ use super::{
 };
 
 /// Default timeout of a proposal or a linearizable read: an election takes less than two seconds.
+/// Slow machines and networks extend every such timeout in proportion.
 pub const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Member of the Raft group on this node, until closed.
@@ -67,6 +70,7 @@ pub struct RaftGroup {
     pub(super) initial_end: AppliedEnd,
     /// Set while this leader transfers its leadership, and accepts no proposals.
     pub(super) is_transferring: AtomicBool,
+    pub(super) eligibility: Eligibility,
     /// Current leader: changes seldom, and has many subscribers.
     leader: watch::Receiver<Option<RaftId>>,
     /// Raft clock, while this node leads.
@@ -97,10 +101,10 @@ impl QuorumView {
 impl RaftGroup {
     /// Interval of the leader's heartbeats: some 300 bytes to and from each member.
     const HEARTBEAT: Duration = Duration::from_millis(150);
-    /// Range of the election timeout: at least two heartbeats, and random, so that two voters
-    /// seldom start an election at once (Ongaro and Ousterhout, 2014, section 5.2).
-    pub(super) const ELECTION: (Duration, Duration) =
-        (Duration::from_millis(300), Duration::from_millis(600));
+    /// Timeout of a request for a vote.
+    pub(super) const VOTE_TIMEOUT: Duration = Duration::from_millis(300);
+    /// Time after a leader's message in which openraft grants no vote.
+    pub(super) const LEADER_LEASE: Duration = Duration::from_millis(600);
     /// A leader without acknowledgements from a majority for this time rejects proposals: there may
     /// be a new leader.
     pub(super) const ACK_TIMEOUT: Duration = Duration::from_millis(1_500);
@@ -164,8 +168,8 @@ impl RaftGroup {
         let leader = follow_leader(raft.server_metrics());
         let yields = AtomicBool::new(false);
         let (writes, reads) = (
-            ProposalBatcher::new(raft.clone(), around.clone()),
-            ReadIndexBatcher::new(raft.clone()),
+            ProposalBatcher::new(raft.clone(), around.clone(), Arc::clone(&calls)),
+            ReadIndexBatcher::new(raft.clone(), Arc::clone(&calls)),
         );
         let group = Arc::new(Self {
             me,
@@ -182,13 +186,15 @@ impl RaftGroup {
             overlay: Arc::new(overlay),
             numbers,
             is_transferring: yields,
+            eligibility: Eligibility::default(),
             leader,
             clock: LeaderClock::default(),
             leases: Mutex::default(),
             stewards: StewardHistory::default(),
             leavers: Mutex::default(),
         });
-        drop(tokio::spawn(VoterReconciler::new(&group, thresholds).run()));
+        let reconciler = VoterReconciler::new(&group, thresholds).run();
+        drop(tokio::spawn(join(reconciler, election::run(Arc::downgrade(&group)))));
         Ok(group)
     }
 
@@ -208,8 +214,9 @@ impl RaftGroup {
         Config {
             cluster_name: "covey".to_owned(),
             heartbeat_interval: ms(Self::HEARTBEAT),
-            election_timeout_min: ms(Self::ELECTION.0),
-            election_timeout_max: ms(Self::ELECTION.1),
+            // openraft derives these two times from the range; `election` has the timer.
+            election_timeout_min: ms(Self::VOTE_TIMEOUT),
+            election_timeout_max: ms(Self::LEADER_LEASE),
             install_snapshot_timeout: ms(Self::SNAPSHOT_TIMEOUT),
             snapshot_policy: SnapshotPolicy::LogsSinceLast(Self::SNAPSHOT_AFTER),
             max_in_snapshot_log_to_keep: Self::LOG_KEPT,
@@ -316,7 +323,7 @@ impl RaftGroup {
         timeout: Duration,
     ) -> Result<ApplyResponse, ProposeError> {
         size_of(&entry)?;
-        let deadline = Instant::now() + timeout;
+        let deadline = Instant::now() + self.stretch(timeout);
         let mut handed_on = false;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
@@ -335,7 +342,7 @@ impl RaftGroup {
                 }
                 Some((id, node)) => {
                     let question = RaftRequest::Propose(entry.clone());
-                    let limit = left.min(Self::PROPOSE_TIMEOUT);
+                    let limit = left.min(self.stretch(Self::PROPOSE_TIMEOUT));
                     let asked = self.calls.request((node, Some(id)), question, limit);
                     let mut leader = self.leader.clone();
                     let answer = tokio::select! {
@@ -390,7 +397,7 @@ impl RaftGroup {
         timeout: Duration,
         look: impl FnOnce(&ClusterState) -> T,
     ) -> Result<(T, u64), ProposeError> {
-        let deadline = Instant::now() + timeout;
+        let deadline = Instant::now() + self.stretch(timeout);
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             let metrics = self.raft.metrics().borrow().clone();
@@ -430,6 +437,16 @@ impl RaftGroup {
     #[must_use]
     pub fn is_replaying(&self) -> bool {
         self.state.is_replaying()
+    }
+
+    /// Scales a timeout that suits a fast network by the measured round trips and stalls.
+    #[must_use]
+    pub fn stretch(&self, timeout: Duration) -> Duration {
+        self.calls.timing().stretch(timeout)
+    }
+
+    pub(super) fn ack_timeout(&self) -> Duration {
+        self.stretch(Self::ACK_TIMEOUT)
     }
 
     /// Running leases, as observed by this node.
@@ -582,7 +599,7 @@ impl RaftGroup {
             && quorum.need > 1
             && metrics
                 .millis_since_quorum_ack
-                .is_some_and(|ms| u128::from(ms) > (Self::ACK_TIMEOUT - HEARD).as_millis());
+                .is_some_and(|ms| u128::from(ms) > (self.ack_timeout().saturating_sub(HEARD)).as_millis());
         if quorum.is_reached() && !mute {
             return Ok(());
         }

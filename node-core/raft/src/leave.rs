@@ -118,7 +118,7 @@ impl RaftGroup {
         let mut members = metrics.membership_config.membership().nodes();
         let leaver = members.find(|(_, peer)| peer.node() == from).map(|(id, _)| *id);
         match leaver {
-            Some(leaver) if !self.transfer_vote(leaver, Self::ACK_TIMEOUT).await => {
+            Some(leaver) if !self.transfer_vote(leaver, self.ack_timeout()).await => {
                 RaftResponse::Changing
             }
             Some(_) | None => RaftResponse::Left,
@@ -138,7 +138,7 @@ impl RaftGroup {
         self.is_transferring.store(true, Ordering::Relaxed);
         self.raft.runtime_config().heartbeat(false);
         // Before that, no voter supports a new leader.
-        sleep(Self::ELECTION.1 + Self::PAUSE).await;
+        sleep(Self::LEADER_LEASE + Self::PAUSE).await;
         while Instant::now() < deadline {
             let leader = self.raft.metrics().borrow().current_leader;
             if leader.is_some_and(|leader| leader != self.id) {
@@ -153,7 +153,8 @@ impl RaftGroup {
             if let Err(error) = asked.await {
                 tracing::debug!(%error, "the next leader does not stand");
             }
-            sleep(Self::PAUSE).await;
+            // Another request would end the election that this one began.
+            sleep(Self::PAUSE + self.calls.timing().delay()).await;
         }
         self.raft.runtime_config().heartbeat(true);
         self.is_transferring.store(false, Ordering::Relaxed);

@@ -10,8 +10,8 @@
 //! - **G1 One group.** Only the founder of a cluster founds its Raft group, once; the leader admits
 //!   all other members.
 //! - **G2 Durable.** No write is acknowledged before a majority of the voters has it on disk.
-//! - **G3 Never silent.** Every proposal ends by its deadline: applied, rejected, not started, or
-//!   unknown.
+//! - **G3 Never silent.** Every proposal ends by its deadline, which a slow network extends:
+//!   applied, rejected, not started, or unknown.
 //! - **G4 No needless elections.** A node that does not reach a majority of the voters starts no
 //!   election, so that it returns from a partition or from sleep without raising the term.
 //! - **G5 An identity is a disk.** A node without its store gets a new Raft id, and counts as a new
@@ -33,6 +33,7 @@ mod calls;
 mod clock;
 mod copies;
 mod disk;
+mod election;
 mod error;
 mod fault;
 mod follow;
@@ -47,9 +48,11 @@ mod packet;
 mod primitives;
 mod recovery;
 mod replication;
+mod runtime;
 mod state;
 #[cfg(test)]
 mod tests;
+mod timing;
 mod trust;
 mod types;
 mod view;

@@ -10,17 +10,14 @@ use openraft::{
         InstallSnapshotResponse, VoteRequest, VoteResponse,
     },
 };
-use tokio::{
-    task::JoinHandle,
-    time::{Instant, timeout},
-};
+use tokio::time::{Instant, timeout};
 
 use super::{
     calls::{RaftCallError, RaftCalls},
     disk::LogDisk,
     packet::{RaftRequest, RaftResponse},
     replication::ReplicationStream,
-    types::{LogId, RaftId, RaftNode, Types},
+    types::{RaftId, RaftNode, Types},
 };
 
 /// Pause of openraft before it retries an unreachable member: less than a heartbeat.
@@ -47,28 +44,7 @@ pub(super) struct RaftPeer {
     peer: RaftNode,
     /// Time of the last append request that the member acknowledged.
     last_ack: Option<Instant>,
-    pending: Option<PendingAppend>,
     stream: ReplicationStream,
-}
-
-/// Append under way. openraft waits one heartbeat interval for the response, and then sends the same
-/// entries again: on a slow link, long entries would never be acknowledged in time.
-#[derive(Debug)]
-struct PendingAppend {
-    /// Entry before the first one.
-    previous: Option<LogId>,
-    last: Option<LogId>,
-    commit: Option<LogId>,
-    sent: Instant,
-    call: JoinHandle<Result<RaftResponse, RaftCallError>>,
-    /// Set once the member has acknowledged the entries.
-    is_acknowledged: bool,
-}
-
-impl Drop for PendingAppend {
-    fn drop(&mut self) {
-        self.call.abort();
-    }
 }
 
 type RpcError<E> = RPCError<RaftId, RaftNode, E>;
@@ -85,7 +61,6 @@ impl RaftNetworkFactory<Types> for RaftLinks {
             target,
             peer: *peer,
             last_ack: None,
-            pending: None,
             stream: telling,
         }
     }
@@ -99,63 +74,6 @@ impl RaftPeer {
     ) -> Result<RaftResponse, RpcError<E>> {
         let to = (self.peer.node(), Some(self.target));
         self.calls.request(to, question, option.hard_ttl()).await.map_err(rpc_error)
-    }
-
-    /// Sends entries, or continues to wait for the response to the last append if that one began with
-    /// the same entry.
-    ///
-    /// openraft counts the start of this call as a contact with the member, on which it answers
-    /// linearizable reads. The response to an earlier append proves no such contact, so a heartbeat
-    /// follows it.
-    async fn append(
-        &mut self,
-        rpc: AppendEntriesRequest<Types>,
-        option: &RPCOption,
-    ) -> Result<AppendEntriesResponse<RaftId>, RpcError<RaftError<RaftId>>> {
-        let last = rpc.entries.last().map(|entry| entry.log_id);
-        let waiting = self.pending.take().filter(|pending| pending.previous == rpc.prev_log_id);
-        let heartbeat = waiting.as_ref().map(|pending| AppendEntriesRequest {
-            vote: rpc.vote,
-            prev_log_id: pending.last,
-            leader_commit: rpc.leader_commit,
-            entries: Vec::new(),
-        });
-        let pending = self.pending.insert(waiting.unwrap_or_else(|| {
-            let (previous, commit) = (rpc.prev_log_id, rpc.leader_commit);
-            let (calls, to) = (Arc::clone(&self.calls), (self.peer.node(), Some(self.target)));
-            let within = option.hard_ttl();
-            let call =
-                tokio::spawn(
-                    async move { calls.request(to, RaftRequest::Append(rpc), within).await },
-                );
-            let sent = Instant::now();
-            PendingAppend { previous, last, commit, sent, call, is_acknowledged: false }
-        }));
-        let (acknowledged, commit, sent) = (pending.last, pending.commit, pending.sent);
-        if !pending.is_acknowledged {
-            let answer = (&mut pending.call).await.unwrap_or(Err(RaftCallError::TimedOut));
-            pending.is_acknowledged =
-                matches!(answer, Ok(RaftResponse::Append(Ok(AppendEntriesResponse::Success))));
-            if !pending.is_acknowledged {
-                self.pending = None;
-                return self.appended(answer.map_err(rpc_error)?);
-            }
-            self.last_ack = Some(sent);
-            self.stream.answered(commit);
-        }
-        if let Some(heartbeat) = heartbeat {
-            let answer = self.request(RaftRequest::Append(heartbeat), option).await?;
-            if !matches!(answer, RaftResponse::Append(Ok(AppendEntriesResponse::Success))) {
-                self.pending = None;
-                return self.appended(answer);
-            }
-        }
-        self.pending = None;
-        Ok(if acknowledged == last {
-            AppendEntriesResponse::Success
-        } else {
-            AppendEntriesResponse::PartialSuccess(acknowledged)
-        })
     }
 
     #[expect(clippy::result_large_err, reason = "the error is openraft's")]
@@ -198,8 +116,8 @@ impl RaftNetwork<Types> for RaftPeer {
     ) -> Result<AppendEntriesResponse<RaftId>, RpcError<RaftError<RaftId>>> {
         if let Some(commit) = rpc.leader_commit {
             // Other disks may have the entry first. It is committed once this disk has it, too.
-            let lasts =
-                timeout(option.hard_ttl(), self.disk.wait_until_durable(commit.index)).await;
+            let limit = self.calls.timing().request_timeout(self.peer.node());
+            let lasts = timeout(limit, self.disk.wait_until_durable(commit.index)).await;
             let lasts = lasts.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
             lasts.map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
         }
@@ -207,9 +125,7 @@ impl RaftNetwork<Types> for RaftPeer {
         let heard = self.last_ack.is_some_and(|heard| heard.elapsed() < HEARD);
         if !rpc.entries.is_empty() {
             self.stream.entry_follows();
-            return self.append(rpc, &option).await;
-        }
-        if heard && self.stream.is_newer_commit(commit) {
+        } else if heard && self.stream.is_newer_commit(commit) {
             self.stream.send_commit(rpc);
             return Ok(AppendEntriesResponse::Success);
         }

@@ -62,6 +62,18 @@ pub(super) enum RaftRequest {
     Stand,
     /// Asks whether the recipient has runs of schedules that may not be in the log yet.
     HasOverlay,
+    /// Asks a voter whether it misses the leader too, and would vote for the sender.
+    PreVote {
+        /// Term and index of the sender's last entry.
+        last: (u64, u64),
+    },
+}
+
+impl RaftRequest {
+    /// Returns `true` if the recipient responds without asking others.
+    pub(super) fn takes_one_round_trip(&self) -> bool {
+        !matches!(self, Self::Propose(_) | Self::Index | Self::Leave)
+    }
 }
 
 /// Response to a [`RaftRequest`].
@@ -89,6 +101,9 @@ pub(super) enum RaftResponse {
     /// Another change of voters is in progress: try again.
     Changing,
     HasOverlay(bool),
+    PreVote {
+        is_granted: bool,
+    },
 }
 
 impl RaftPacket {

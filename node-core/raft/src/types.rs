@@ -15,7 +15,7 @@ openraft::declare_raft_types!(
         Node = RaftNode,
         Entry = openraft::Entry<Types>,
         SnapshotData = Cursor<Vec<u8>>,
-        AsyncRuntime = openraft::TokioRuntime,
+        AsyncRuntime = super::runtime::Runtime,
 );
 
 /// Raft id of a member: drawn at random for a new store, and never reused.

@@ -196,7 +196,7 @@ impl VoterReconciler {
             PeerProgress::Waking => false,
         };
         let has_majority = group.quorum(metrics).is_reached();
-        group.raft.runtime_config().elect(knows && has_majority);
+        group.allow_elections(metrics, knows && has_majority);
         // Voters with a full disk are up, and acknowledge nothing.
         let accepts_proposals = group.check_quorum(metrics).is_ok();
         group.state.note_leader(accepts_proposals && metrics.current_leader.is_some());
@@ -216,7 +216,7 @@ impl VoterReconciler {
             if let Some(change) = self.change(group, metrics).await {
                 tracing::info!(?change, "changing the members of the group");
                 let changed = group.raft.change_membership(change, true);
-                match tokio::time::timeout(Self::CHANGE_TIMEOUT, changed).await {
+                match tokio::time::timeout(group.stretch(Self::CHANGE_TIMEOUT), changed).await {
                     Ok(Ok(_)) => {}
                     Ok(Err(error)) => tracing::debug!(%error, "members not changed"),
                     Err(_) => tracing::debug!("members not changed in time"),

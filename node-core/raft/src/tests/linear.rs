@@ -97,6 +97,22 @@ fn log_is_purged_after_the_snapshot_that_it_came_with_is_written() {
 }
 
 #[test]
+fn slow_machines_on_a_slow_network_keep_one_leader() {
+    assert_eq!(first_failure(chosen(2), World::run_slowly), None);
+}
+
+/// Simulated time. The failure detector would take seven seconds.
+#[test]
+fn fast_network_replaces_a_frozen_leader_within_seconds() {
+    let failure = first_failure(chosen(4), |seed| match World::fail_over(seed)? {
+        ..3_000_000 => Ok(()),
+        micros => Err(format!("{micros} µs")),
+    });
+
+    assert_eq!(failure, None);
+}
+
+#[test]
 fn equal_seeds_give_equal_runs() {
     for seed in 0..4 {
         assert_eq!(World::run(seed, None), World::run(seed, None), "seed {seed}");

@@ -15,8 +15,7 @@
 //!
 //! # Not as in the product
 //!
-//! A node's election timeout is drawn here and not by openraft, so that the seed decides it; its
-//! leader lease is as long. Members are down and up as [`detector`] says, not by heartbeats.
+//! Members are down and up as [`detector`] says, not by heartbeats.
 
 mod client;
 mod clock;

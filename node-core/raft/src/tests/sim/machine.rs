@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_sim::{dice::Dice, linear::History};
+use covey_state::coordination::CoordinationCommand;
 use covey_types::{Name, wire};
 use openraft::{Config, SnapshotPolicy};
 use tokio::{
@@ -22,7 +23,7 @@ use super::{
     world::{CLUSTER, id},
 };
 use crate::{
-    ConsensusHandle, MembershipSnapshot, Primitives, RaftGroup, RaftTransport, VoterThresholds,
+    ConsensusHandle, MembershipSnapshot, PROPOSE_TIMEOUT, Primitives, ProposeError, RaftGroup, RaftTransport, VoterThresholds,
     disk::LogDisk, log::RaftLog, state::StateMachine, types::RaftId,
 };
 
@@ -43,7 +44,6 @@ pub(super) struct Machine {
     raft_id: RaftId,
     pub(super) drive: Drive,
     clock: Clock,
-    dice: Dice,
     site: Site,
     lives: u64,
     pub(super) running: Option<Running>,
@@ -73,14 +73,13 @@ pub(super) struct Frozen {
 impl Machine {
     pub(super) fn new(number: usize, site: Site) -> Self {
         let stream = u64::try_from(number).unwrap() * 1_000 + 100;
-        let mut dice = Dice::new(site.seed, stream);
+        let raft_id = Dice::new(site.seed, stream).bits();
         let clock = Clock::default();
         let rules = site.rules.clone();
         let disk = Dice::new(site.seed, stream + 1);
         let drive = Drive::new((number, disk), clock.clone(), rules, site.planted);
-        let raft_id = dice.bits();
         let (lives, running, frozen, waking_until) = Default::default();
-        Self { number, raft_id, drive, clock, dice, site, lives, running, frozen, waking_until }
+        Self { number, raft_id, drive, clock, site, lives, running, frozen, waking_until }
     }
 
     /// Its clients want locks and the like from here on, and nothing else.
@@ -121,20 +120,14 @@ impl Machine {
         self.running = Some(Running { runtime, group, around, seen });
     }
 
-    /// As the product's, but for what makes a run short and its elections a matter of the seed.
-    fn config(&mut self) -> Config {
-        let product = RaftGroup::config();
-        let (least, end) = (product.election_timeout_min, product.election_timeout_max);
-        let election = least + self.dice.below(end - least);
+    /// As the product's, but for what makes a run short.
+    fn config(&self) -> Config {
         let (after, kept) =
             if self.site.seed.is_multiple_of(2) { (40, 10) } else { (5_000, 1_000) };
         Config {
-            // openraft draws from this range, which has one number.
-            election_timeout_min: election,
-            election_timeout_max: election + 1,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(after),
             max_in_snapshot_log_to_keep: kept,
-            ..product
+            ..RaftGroup::config()
         }
     }
 
@@ -200,6 +193,21 @@ impl Machine {
         {
             drop(running.runtime.spawn(client.run()));
         }
+    }
+
+    /// Adds to a counter and reads it, again and again, with the timeout of the product.
+    pub(super) fn count_up(&self, served: Shared<BTreeMap<usize, Vec<Result<(), ProposeError>>>>) {
+        let running = self.running.as_ref().unwrap();
+        let (group, number) = (Arc::clone(&running.group), self.number);
+        drop(running.runtime.spawn(async move {
+            loop {
+                let add = CoordinationCommand::Add { counter: Name::new("hits").unwrap(), by: 1 };
+                let added = group.propose(add, None, PROPOSE_TIMEOUT).await.map(drop);
+                let read = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.map(drop);
+                served.lock().entry(number).or_default().extend([added, read]);
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
+        }));
     }
 
     pub(super) fn read_all(&mut self, stream: u64) {

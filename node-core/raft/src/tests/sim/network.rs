@@ -35,6 +35,8 @@ pub(super) struct Network {
     off: BTreeSet<usize>,
     /// Of a thousand messages, so many are lost.
     pub(super) loss: u32,
+    /// Additional time of every message, in microseconds.
+    pub(super) delay: u64,
 }
 
 #[derive(Debug)]
@@ -53,7 +55,7 @@ impl Network {
 
     pub(super) fn new(dice: Dice) -> Self {
         let (flying, sent, cut, off) = Default::default();
-        Self { dice, flying, sent, cut, off, loss: 0 }
+        Self { dice, flying, sent, cut, off, loss: 0, delay: 0 }
     }
 
     /// Whether the receiver is connected.
@@ -74,7 +76,7 @@ impl Network {
     fn deliver(&mut self, now: u64, (from, to): (usize, usize), bytes: &Bytes) {
         let most = if self.dice.chance(Self::LATE) { 40 * STEP } else { 2 * STEP };
         // No sooner than the next step, in which the receiver is run.
-        let due = now + self.dice.micros(STEP, most);
+        let due = now + self.delay + self.dice.micros(STEP, most);
         self.sent += 1;
         self.flying.insert((due, self.sent), Message { from, to, bytes: bytes.clone() });
     }

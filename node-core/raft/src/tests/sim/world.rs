@@ -36,6 +36,8 @@ pub(in crate::tests) struct World {
     /// Whether the monotonic clocks did not all go alike.
     early: bool,
     told: bool,
+    /// Time that a condition may take.
+    patience: u64,
 }
 
 /// Whether disks take no writes for a while, besides what goes wrong otherwise.
@@ -89,6 +91,58 @@ impl World {
         world.live()
     }
 
+    /// Forms the group with round trips of a second, while each machine stalls for up to 0.8 s
+    /// every few seconds. Checks that one leader then lasts, and serves every member.
+    pub(in crate::tests) fn run_slowly(seed: u64) -> Result<(), String> {
+        let mut world = Self::new(seed, None);
+        world.site.network.lock().delay = 500_000;
+        world.patience = 3 * Self::PATIENCE;
+        world.form()?;
+        world.stall_for(20_000_000)?;
+        let leadership = |world: &Self| -> Vec<_> {
+            world.views().flatten().map(|view| (view.leader, view.term)).collect()
+        };
+        let before = leadership(&world);
+        let served = Shared::new(BTreeMap::new());
+        for machine in &world.machines {
+            machine.count_up(served.clone());
+        }
+        world.stall_for(90_000_000)?;
+        let (after, served) = (leadership(&world), served.lock());
+        let is_served = served.len() == world.machines.len()
+            && served.values().all(|outcomes| outcomes.iter().all(Result::is_ok));
+        if before == after && is_served {
+            return Ok(());
+        }
+        Err(format!("from {before:?} to {after:?}: {:?}", *served))
+    }
+
+    /// Returns the time from the leader's freeze to a successor, on a fast network, in microseconds.
+    pub(in crate::tests) fn fail_over(seed: u64) -> Result<u64, String> {
+        let mut world = Self::new(seed, None);
+        world.form()?;
+        world.until("one leads", |world| world.leader().is_some())?;
+        let (machine, since) = (world.leader().unwrap(), world.now);
+        world.strike(Fault::Stop { machine, span: Duration::from_mins(1) });
+        world.until("another leads", |world| {
+            world.views().flatten().filter(|view| view.role == RaftRole::Leader).count() == 2
+        })?;
+        Ok(world.now - since)
+    }
+
+    fn stall_for(&mut self, span: u64) -> Result<(), String> {
+        let end = self.now + span;
+        while self.now < end {
+            let machine = self.faults.index(self.machines.len());
+            let span = self.faults.duration(Duration::from_millis(50), Duration::from_millis(800));
+            self.strike(Fault::Stop { machine, span });
+            for _ in 0..1_000_000 / STEP {
+                self.step()?;
+            }
+        }
+        Ok(())
+    }
+
     fn live(mut self) -> Result<Report, String> {
         self.form()?;
         self.trouble()?;
@@ -110,7 +164,8 @@ impl World {
         let machines = (0..count).map(|number| Machine::new(number, site.clone())).collect();
         let detector = Detector::new(Dice::new(seed, 3));
         let (now, power, refusing, disks, early) = Default::default();
-        Self { now, machines, site, detector, faults, power, refusing, disks, early, told }
+        let patience = Self::PATIENCE;
+        Self { now, machines, site, detector, faults, power, refusing, disks, early, told, patience }
     }
 
     /// Until as many vote as should.
@@ -190,7 +245,7 @@ impl World {
     }
 
     fn until(&mut self, what: &str, holds: impl Fn(&Self) -> bool) -> Result<(), String> {
-        let end = self.now + Self::PATIENCE;
+        let end = self.now + self.patience;
         while !holds(self) {
             if end <= self.now {
                 let views: Vec<_> = self.views().collect();

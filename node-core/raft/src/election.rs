@@ -1,0 +1,133 @@
+//! Election timer, with a pre-vote (Ongaro, 2014, section 9.6).
+//!
+//! The timer of openraft 0.9 is constant, and serves a single voter only. A voter stands once a
+//! majority has missed the leader as well, so one slow or badly connected node deposes no leader.
+
+use std::{
+    collections::BTreeSet,
+    sync::{
+        Weak,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+
+use futures::{StreamExt as _, stream::FuturesUnordered};
+use openraft::ServerState;
+use tokio::time::{Instant, sleep};
+
+use super::{
+    group::{RaftGroup, leader_of},
+    packet::{RaftRequest, RaftResponse},
+    timing::Timing,
+    types::{Metrics, RaftId},
+};
+
+/// Permission of a node to start elections.
+#[derive(Debug, Default)]
+pub(super) struct Eligibility(AtomicBool);
+
+/// Interval of the timer.
+const TICK: Duration = Duration::from_millis(100);
+/// Greatest number of doublings of the timeout after elections without a winner.
+const MAX_DOUBLINGS: u32 = 3;
+
+/// Starts elections until the Raft group is closed.
+pub(super) async fn run(group: Weak<RaftGroup>) {
+    let mut failures = 0;
+    loop {
+        let due = Instant::now() + TICK;
+        sleep(TICK).await;
+        let Some(group) = group.upgrade() else { return };
+        let timing = group.calls.timing();
+        timing.exclude(due.elapsed());
+        let metrics = group.raft.metrics().borrow().clone();
+        if metrics.running_state.is_err() {
+            return;
+        }
+        if metrics.current_leader.is_some() {
+            failures = 0;
+        }
+        if metrics.state == ServerState::Leader {
+            timing.end_silence();
+        }
+        let timeout = group.election_timeout(&metrics) * (1 << failures);
+        let timeout = timeout + spread(timeout, group.id, metrics.current_term);
+        let is_due = || timing.silence() >= timeout && group.eligibility.0.load(Ordering::Relaxed);
+        if is_due() && group.wins_pre_vote(&metrics).await && is_due() {
+            failures = MAX_DOUBLINGS.min(failures + 1);
+            group.stand().await;
+        }
+    }
+}
+
+/// Returns up to a third of `timeout`, different for each member and term, so that two voters
+/// seldom stand at once (Ongaro and Ousterhout, 2014, section 5.2).
+fn spread(timeout: Duration, id: RaftId, term: u64) -> Duration {
+    let hash = blake3::hash([id.to_le_bytes(), term.to_le_bytes()].as_flattened());
+    let [share, ..] = *hash.as_bytes();
+    timeout / 3 * u32::from(share) / u32::from(u8::MAX)
+}
+
+impl RaftGroup {
+    /// Allows or forbids elections by this node.
+    pub(super) fn allow_elections(&self, metrics: &Metrics, is_allowed: bool) {
+        let is_alone = metrics.membership_config.membership().voter_ids().count() == 1;
+        self.raft.runtime_config().elect(is_allowed && is_alone);
+        self.eligibility.0.store(is_allowed && !is_alone, Ordering::Relaxed);
+    }
+
+    /// Starts an election; returns `false` if Raft has stopped.
+    pub(super) async fn stand(&self) -> bool {
+        self.calls.timing().end_silence();
+        self.raft.trigger().elect().await.is_ok()
+    }
+
+    /// Returns `true` if this node misses the leader too, and would vote for a log that ends at
+    /// `last`.
+    pub(super) fn grants_pre_vote(&self, last: (u64, u64)) -> bool {
+        let metrics = self.raft.metrics().borrow().clone();
+        metrics.running_state.is_ok()
+            && metrics.state != ServerState::Leader
+            && self.calls.timing().silence() >= self.election_timeout(&metrics) * 3 / 4
+            && last >= self.log.last()
+    }
+
+    /// Returns the silence after which this node wants a new leader.
+    fn election_timeout(&self, metrics: &Metrics) -> Duration {
+        let timing = self.calls.timing();
+        match leader_of(metrics) {
+            Some((id, node)) if self.is_reachable(id, node) => timing.election_timeout(),
+            Some(_) => Timing::MIN_ELECTION_TIMEOUT,
+            // A request for votes, and the first heartbeat of the winner.
+            None => Self::VOTE_TIMEOUT + 2 * timing.delay(),
+        }
+    }
+
+    /// Returns `true` if a majority of the voters would vote for this node.
+    async fn wins_pre_vote(&self, metrics: &Metrics) -> bool {
+        let members = metrics.membership_config.membership();
+        if members.voter_ids().all(|id| id != self.id) {
+            return false;
+        }
+        let last = self.log.last();
+        let ask = |id: RaftId| {
+            let to = (members.get_node(&id)?.node(), Some(id));
+            let asked = self.calls.request(to, RaftRequest::PreVote { last }, Self::VOTE_TIMEOUT);
+            Some(async move { (id, asked.await) })
+        };
+        let mut answers: FuturesUnordered<_> =
+            members.voter_ids().filter(|id| *id != self.id).filter_map(ask).collect();
+        let mut granted = BTreeSet::from([self.id]);
+        while let Some((id, answer)) = answers.next().await {
+            if matches!(answer, Ok(RaftResponse::PreVote { is_granted: true })) {
+                granted.insert(id);
+            }
+            let agrees = |set: &BTreeSet<RaftId>| 2 * set.intersection(&granted).count() > set.len();
+            if members.get_joint_config().iter().all(agrees) {
+                return true;
+            }
+        }
+        false
+    }
+}

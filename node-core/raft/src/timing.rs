@@ -1,0 +1,166 @@
+//! Timeouts that follow the measured round trips, and the pauses between a leader's messages.
+//!
+//! No timeout here bears on safety: a read waits for a round of heartbeats, and a lease is measured
+//! from the request on by its holder, and from the grant on by the leader.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use covey_types::{NodeId, limits::SILENCE_TIMEOUT};
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use super::types::Vote;
+
+/// Measurements of one member.
+#[derive(Debug)]
+pub(super) struct Timing(Mutex<Measurements>);
+
+#[derive(Debug)]
+struct Measurements {
+    round_trips: BTreeMap<NodeId, Peak>,
+    /// Pauses between two messages of one leader.
+    pauses: Peak,
+    /// Last message of each node as a leader. A deposed leader shows by a late one how long it
+    /// stalled.
+    leaders: BTreeMap<NodeId, (Vote, Instant)>,
+    /// Start of the election timeout.
+    silent_since: Instant,
+}
+
+/// Greatest recent sample, which halves every [`Self::HALF_LIFE`]: rare stalls decide whether a
+/// leader lasts, and a mean would forget them.
+#[derive(Clone, Copy, Debug, Default)]
+struct Peak(Option<(Duration, Instant)>);
+
+impl Peak {
+    const HALF_LIFE: Duration = Duration::from_secs(45);
+    /// Greatest value: beyond twice this time, the failure detector decides.
+    const MAX: Duration = Duration::from_secs(4);
+
+    fn get(self) -> Duration {
+        self.0.map_or(Duration::ZERO, |(value, at)| {
+            value.mul_f64(0.5_f64.powf(at.elapsed().div_duration_f64(Self::HALF_LIFE)))
+        })
+    }
+
+    fn record(&mut self, sample: Duration) {
+        let sample = sample.min(Self::MAX);
+        if sample >= self.get() {
+            self.0 = Some((sample, Instant::now()));
+        }
+    }
+}
+
+impl Timing {
+    /// Pause between two heartbeats on a fast network: openraft sends one per tick, and waits for
+    /// the response before it sends the next.
+    const USUAL_PAUSE: Duration = Duration::from_millis(225);
+    /// Shortest timeout of a request.
+    const MIN_REQUEST_TIMEOUT: Duration = Duration::from_millis(150);
+    /// Shortest election timeout: four heartbeats.
+    pub(super) const MIN_ELECTION_TIMEOUT: Duration = Duration::from_millis(900);
+    /// Delay up to which the constant timeouts of this crate hold.
+    const FAST: Duration = Duration::from_millis(375);
+
+    pub(super) fn new() -> Self {
+        let (round_trips, pauses, leaders) = Default::default();
+        Self(Mutex::new(Measurements { round_trips, pauses, leaders, silent_since: Instant::now() }))
+    }
+
+    /// Returns the time that `node` has for a response: twice its longest recent round trip.
+    pub(super) fn request_timeout(&self, node: NodeId) -> Duration {
+        let peak = self.0.lock().round_trips.get(&node).copied().unwrap_or_default();
+        (2 * peak.get()).max(Self::MIN_REQUEST_TIMEOUT)
+    }
+
+    /// Returns the silence after which a leader that is up counts as lost: three times its longest
+    /// recent pause.
+    pub(super) fn election_timeout(&self) -> Duration {
+        (3 * self.0.lock().pauses.get()).max(Self::MIN_ELECTION_TIMEOUT)
+    }
+
+    /// Returns the longest recent round trip or stall in the group.
+    pub(super) fn delay(&self) -> Duration {
+        let measured = self.0.lock();
+        let stall = measured.pauses.get().saturating_sub(Self::USUAL_PAUSE);
+        measured.round_trips.values().map(|peak| peak.get()).fold(stall, Duration::max)
+    }
+
+    /// Scales a timeout that suits a fast network by the delay of this one.
+    pub(super) fn stretch(&self, timeout: Duration) -> Duration {
+        let factor = self.delay().div_duration_f64(Self::FAST);
+        if factor > 1.0 { timeout.mul_f64(factor) } else { timeout }
+    }
+
+    /// Returns the time since the last message of a leader, the last vote, or the start.
+    pub(super) fn silence(&self) -> Duration {
+        self.0.lock().silent_since.elapsed()
+    }
+
+    pub(super) fn record_round_trip(&self, node: NodeId, round_trip: Duration) {
+        self.0.lock().round_trips.entry(node).or_default().record(round_trip);
+    }
+
+    /// Records a message of the leader `node`. A pause counts as the election timeout at most, so
+    /// that a single outage does not slow the next failover down by much.
+    pub(super) fn record_leader(&self, node: NodeId, vote: Vote) {
+        let (now, most) = (Instant::now(), self.election_timeout());
+        let mut measured = self.0.lock();
+        if let Some((before, at)) = measured.leaders.insert(node, (vote, now))
+            && before == vote
+            && now - at < SILENCE_TIMEOUT
+        {
+            measured.pauses.record((now - at).min(most));
+        }
+    }
+
+    /// Restarts the election timeout.
+    pub(super) fn end_silence(&self) {
+        self.0.lock().silent_since = Instant::now();
+    }
+
+    /// Excludes a stall of this node from the silence: messages may wait to be read.
+    pub(super) fn exclude(&self, stall: Duration) {
+        let mut measured = self.0.lock();
+        measured.silent_since = (measured.silent_since + stall).min(Instant::now());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::advance;
+
+    use super::*;
+
+    const LEADER: NodeId = NodeId([1; 32]);
+
+    async fn hear(timing: &Timing, pause: Duration, times: u32) {
+        for _ in 0..times {
+            advance(pause).await;
+            timing.record_leader(LEADER, Vote::new_committed(1, 1));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn election_timeout_follows_the_pauses_up_and_down() {
+        let timing = Timing::new();
+        hear(&timing, Timing::USUAL_PAUSE, 10).await;
+        assert_eq!(timing.election_timeout(), Timing::MIN_ELECTION_TIMEOUT);
+
+        hear(&timing, Duration::from_secs(2), 2).await;
+        assert_eq!(timing.election_timeout(), Duration::from_secs(6));
+
+        hear(&timing, Timing::USUAL_PAUSE, 600).await;
+        assert_eq!(timing.election_timeout(), Timing::MIN_ELECTION_TIMEOUT);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn outage_is_no_measure_of_the_network() {
+        let timing = Timing::new();
+
+        hear(&timing, SILENCE_TIMEOUT, 2).await;
+
+        assert_eq!(timing.election_timeout(), Timing::MIN_ELECTION_TIMEOUT);
+        assert_eq!(timing.stretch(SILENCE_TIMEOUT), SILENCE_TIMEOUT);
+    }
+}
