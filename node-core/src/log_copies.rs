@@ -10,7 +10,6 @@ use std::{
 
 use covey_core::{Input, Node, supervision::placement::steward};
 use covey_host::Host;
-use covey_os::clock;
 use covey_raft::MembershipSnapshot;
 use covey_types::{ClusterId, Name, NodeId, certificate::Role};
 use tokio::{
@@ -63,7 +62,8 @@ pub(crate) async fn run(
         }
         let names = |node: &Node| node.agents().into_iter().map(|agent| agent.id).collect();
         let Ok(known) = requests.read::<BTreeSet<Name>>(names).await else { return };
-        copier.forget(known).await;
+        let Ok(now) = requests.read(Node::trusted_time).await else { return };
+        copier.forget(known, now).await;
     }
 }
 
@@ -115,10 +115,10 @@ impl LogCopier {
     }
 
     /// Deletes logs of agents outside `known`, a day after their last line.
-    async fn forget(&mut self, known: BTreeSet<Name>) {
+    async fn forget(&mut self, known: BTreeSet<Name>, now: covey_types::Wall) {
         self.copied.retain(|name, _| known.contains(name));
         let host = self.host.clone();
-        let _runtime_ends = spawn_blocking(move || host.logs().forget(&known, clock::wall())).await;
+        let _runtime_ends = spawn_blocking(move || host.logs().forget(&known, now)).await;
     }
 }
 

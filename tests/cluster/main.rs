@@ -13,6 +13,8 @@ mod busy;
 #[cfg(test)]
 mod chat;
 #[cfg(test)]
+mod clocks;
+#[cfg(test)]
 mod containers;
 #[cfg(test)]
 mod content;
@@ -112,6 +114,8 @@ mod services;
 mod sessions;
 #[cfg(test)]
 mod settings;
+#[cfg(test)]
+mod slow;
 #[cfg(test)]
 mod stranger;
 #[cfg(test)]

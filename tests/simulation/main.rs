@@ -7,6 +7,8 @@
 #[cfg(test)]
 mod alerts;
 #[cfg(test)]
+mod clocks;
+#[cfg(test)]
 mod data;
 #[cfg(test)]
 mod determinism;

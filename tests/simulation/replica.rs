@@ -5,7 +5,6 @@ use std::time::Duration;
 use covey_core::{
     Command, CommandOutcome,
     gossip::shard::Shard,
-    node::ProblemView,
     records::{NodeRecord, NodeRecordKey},
 };
 use covey_sim::{
@@ -81,25 +80,23 @@ fn ten_idle_nodes_with_ten_thousand_names_say_little() {
     assert!(rate < 3_000, "{rate} bytes a second a node");
 }
 
+/// Each round trip is longer than the timeout of a sync session on a fast network.
 #[test]
-fn clock_ten_minutes_ahead_is_refused_and_flagged_while_the_others_work_on() {
-    each_seed("replica::clock_ten_minutes", 0..1_000, |seed| {
+fn slow_network_repairs_what_a_node_missed() {
+    each_seed("replica::slow_network", 0..20, |seed| {
         let mut world = World::cluster(setup(seed, 3));
-        world.jump_clock(2, 600_000);
-        let ahead = name("ahead");
+        let missed = name("missed");
+        world.kill(2);
+        world.ask(0, workload::start(missed.clone(), false));
+        world.run_for(Duration::from_secs(20));
+        world.network.slow_down(Duration::from_millis(1_200));
 
-        world.ask(2, workload::start(ahead.clone(), false));
-        world.run_for(Duration::from_secs(3));
+        world.boot(2);
 
-        for index in [0, 1] {
-            let id = world.id(2);
-            let flagged = |problem: &ProblemView| matches!(problem, ProblemView::ClockAhead { node, .. } if *node == id);
-            let problems = world.node(index).map(|node| node.status().problems).unwrap_or_default();
-            if !problems.iter().any(flagged) || world.agent(index, &ahead).is_some() {
-                return Err(Violation::new("clock", format!("n{index} shows {problems:?}")));
-            }
+        if world.run_until(Duration::from_mins(2), |world| world.agent(2, &missed).is_some()) {
+            return Ok(());
         }
-        run_agent_on_two(&mut world, &name("right"))
+        Err(Violation::new("repair", format!("n2 does not know {missed}")))
     });
 }
 
@@ -131,19 +128,6 @@ fn size_of_claim(world: &World, node: NodeId, name: &Name) -> usize {
     let claim = world.node(2).and_then(|node_2| node_2.registry().claim(name, node)).cloned();
     let value = claim.map(|claim| NodeRecord::Claim(std::sync::Arc::new(claim)));
     wire::encode(&(1_u64, key, value)).len()
-}
-
-/// Checks that an agent starts although the clock of one member is wrong; that member learns of it
-/// late.
-fn run_agent_on_two(world: &mut World, agent: &Name) -> Result<(), Violation> {
-    let result = world.ask(0, workload::start(agent.clone(), false));
-    let runs = world.run_until(Duration::from_secs(5), |world| {
-        !world.copies(agent).is_empty() && world.route(1, agent).is_some()
-    });
-    match (result, runs) {
-        (Some(Ok(CommandOutcome::Done)), true) => Ok(()),
-        found => Err(Violation::new("clock", format!("{agent} does not run: {found:?}"))),
-    }
 }
 
 /// Returns a measured cluster without pairing and workload.

@@ -44,6 +44,7 @@ pub(crate) const TEST: &[&str] = &[
 pub(crate) const SERVERS: &[&str] = &[
     "busybox-static",
     "caddy",
+    "faketime",
     "imagemagick",
     "jetty9",
     "nginx",
@@ -51,6 +52,8 @@ pub(crate) const SERVERS: &[&str] = &[
     "prometheus-node-exporter",
     "python3-venv",
     "redis-server",
+    "vde-switch",
+    "vde-wirefilter",
 ];
 
 /// Programs that the benchmark measures beside Covey, and the installer of a further one.

@@ -380,13 +380,16 @@ fn module(job: &Job) -> &str {
 }
 
 /// Cluster tests that need further packages or take minutes, and form a separate stage.
-const SERVERS: &[&str] = &["days", 
+const SERVERS: &[&str] = &[
     "chat",
+    "clocks",
+    "days",
     "divided",
     "gigabyte",
     "images",
     "scheduled_runs",
     "servers",
+    "slow",
     "tools",
     "two_computers",
 ];

@@ -19,7 +19,7 @@ use std::{collections::VecDeque, sync::Arc};
 use covey_types::{
     agent::{AgentExit, AgentSpec},
     event::EventKind,
-    hlc::{Clock, Stamp},
+    hlc::{Clock, EventClock, Stamp},
     ids::{Epoch, Incarnation, Name, NodeId, Ticket},
     name_claim::NameClaimRecord,
     time::Now,
@@ -147,6 +147,9 @@ pub struct Outbox {
     internal_events: VecDeque<InternalEvent>,
     records: Vec<StoreRecord>,
     clock: Clock,
+    event_clock: EventClock,
+    /// Set after an epoch that is far ahead of the wall clock, until a shared value follows it.
+    has_leading_epoch: bool,
     rng: ChaCha8Rng,
     tickets: u64,
 }
@@ -159,6 +162,8 @@ impl Outbox {
             effects: VecDeque::new(),
             internal_events: VecDeque::new(),
             records: Vec::new(),
+            event_clock: EventClock::new(clock.last().node, clock.last().wall),
+            has_leading_epoch: false,
             clock,
             rng: ChaCha8Rng::from_seed(seed),
             tickets: 0,
@@ -223,30 +228,49 @@ impl Outbox {
 
     /// Returns a stamp greater than all before.
     pub fn stamp(&mut self, now: Now) -> Stamp {
-        self.clock.stamp(now.wall)
+        let stamp = self.clock.stamp(now);
+        self.event_clock.observe(now.wall, stamp);
+        stamp
+    }
+
+    /// Returns the stamp of an event, which is its date.
+    pub fn event_stamp(&mut self, now: Now) -> Stamp {
+        let stamp = self.event_clock.stamp(now.wall);
+        self.follow(now, stamp);
+        stamp
+    }
+
+    /// Returns `true` once after an epoch that is later than the dates of events: only the stamp of
+    /// a shared value carries its time over a restart.
+    pub fn take_leading_epoch(&mut self) -> bool {
+        std::mem::take(&mut self.has_leading_epoch)
     }
 
     /// Returns an epoch higher than every epoch issued or observed by this node.
     pub fn epoch(&mut self, now: Now) -> Epoch {
-        let stamp = self.clock.stamp(now.wall);
+        let stamp = self.stamp(now);
+        self.has_leading_epoch |= now.wall.is_far_behind(stamp.wall);
         // 44 bits of milliseconds last until the year 2527; 20 bits order a million instances
         // within one.
         Epoch(stamp.wall.0 << 20 | u64::from(stamp.counter & 0xf_ffff))
     }
 
-    /// Observes a remote stamp; returns `false` if the stamp is too far ahead.
+    /// Observes a remote stamp; returns `false` if no clock can have issued it.
     #[must_use]
     pub fn observe(&mut self, now: Now, stamp: Stamp) -> bool {
-        self.clock.observe(now.wall, stamp)
+        let is_possible = self.clock.observe(now, stamp);
+        if is_possible {
+            self.event_clock.observe(now.wall, stamp);
+        }
+        is_possible
     }
 
-    /// Observes a remote stamp, unless the stamp is too far ahead.
+    /// Observes a remote stamp, unless no clock can have issued it.
     pub fn follow(&mut self, now: Now, stamp: Stamp) {
-        // Writers of such stamps are reported where their values are merged.
         let _believed = self.observe(now, stamp);
     }
 
-    /// Observes a remote epoch, unless the epoch is too far ahead.
+    /// Observes a remote epoch, unless no clock can have issued it.
     pub fn observe_epoch(&mut self, now: Now, epoch: Epoch, node: NodeId) {
         let stamp = Stamp {
             wall: covey_types::time::Wall(epoch.0 >> 20),

@@ -39,14 +39,16 @@ pub(super) const EVENT_QUEUE: usize = 4096;
 /// Queued commands for a network.
 pub(super) const COMMAND_QUEUE: usize = 1024;
 
-/// Timeout of a dial including the handshake: a LAN answers in milliseconds, and the failure
-/// detector waits for the result.
-pub(super) const DIAL_TIMEOUT: Duration = Duration::from_secs(2);
+/// Timeout of a TCP connection attempt: a LAN answers in milliseconds, and the failure detector
+/// waits for the result.
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Timeout of a dial including the handshake: four round trips of a second, between slow machines.
+pub(super) const DIAL_TIMEOUT: Duration = Duration::from_secs(8);
 /// Addresses of a dial, tried in parallel, so that a dial takes at most [`DIAL_TIMEOUT`]: reached
 /// and heard addresses of the node, and as many listed ones.
 pub(super) const MAX_DIAL_ADDRESSES: usize = 4 * KNOWN_ADDRESSES;
 /// Timeout for opening a stream to a member.
-pub(super) const STREAM_TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const STREAM_TIMEOUT: Duration = DIAL_TIMEOUT;
 /// Time for which a redundant connection is kept beside a newer one: longer than a batch in flight.
 pub(super) const SPARE_GRACE: Duration = Duration::from_secs(2);
 /// Interval of periodic work: half of the shortest back-off.

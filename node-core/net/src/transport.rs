@@ -13,7 +13,8 @@ use libp2p::{
     core::{
         muxing::StreamMuxerBox,
         transport::{
-            Boxed, DialOpts, ListenerId, TransportError, TransportEvent, timeout::TransportTimeout,
+            Boxed, DialOpts, ListenerId, TransportError, TransportEvent,
+            timeout::{TransportTimeout, TransportTimeoutError},
         },
         upgrade::Version,
     },
@@ -26,7 +27,7 @@ use libp2p::{
 use super::{
     address,
     hedged::Hedged,
-    limits::{DIAL_TIMEOUT, MAX_DIAL_ADDRESSES},
+    limits::{CONNECT_TIMEOUT, DIAL_TIMEOUT, MAX_DIAL_ADDRESSES},
 };
 
 /// Error of TCP, kept as the source of a wrapper.
@@ -56,8 +57,13 @@ fn tcp(
 ) -> Result<Boxed<(PeerId, StreamMuxerBox)>, noise::Error> {
     let noise = noise::Config::new(key)?;
     let tcp = || Zoned(tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)));
-    Ok(Hedged::new(tcp)
-        .map_err(TcpError)
+    Ok(TransportTimeout::with_outgoing_timeout(Hedged::new(tcp), CONNECT_TIMEOUT)
+        .map_err(|error| match error {
+            TransportTimeoutError::Timeout => TcpError(io::ErrorKind::TimedOut.into()),
+            TransportTimeoutError::TimerError(error) | TransportTimeoutError::Other(error) => {
+                TcpError(error)
+            }
+        })
         .upgrade(Version::V1Lazy)
         .authenticate(noise)
         .multiplex(yamux)

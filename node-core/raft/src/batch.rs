@@ -41,7 +41,11 @@ pub(super) struct ProposalBatcher {
 }
 
 impl ProposalBatcher {
-    pub(super) fn new(raft: Raft, around: watch::Receiver<MembershipSnapshot>, calls: Arc<RaftCalls>) -> Self {
+    pub(super) fn new(
+        raft: Raft,
+        around: watch::Receiver<MembershipSnapshot>,
+        calls: Arc<RaftCalls>,
+    ) -> Self {
         let (queue, proposals) = mpsc::channel(QUEUE);
         let copies = LearnerAcks::new(&raft, around);
         drop(tokio::spawn(write_all(raft, calls, copies, proposals)));
@@ -104,7 +108,11 @@ async fn write_all(
     }
 }
 
-async fn write(raft: &Raft, batch: ProposalBatch, limit: Duration) -> Result<(u64, Vec<ApplyResult>), ProposeError> {
+async fn write(
+    raft: &Raft,
+    batch: ProposalBatch,
+    limit: Duration,
+) -> Result<(u64, Vec<ApplyResult>), ProposeError> {
     match timeout(limit, raft.client_write(batch)).await {
         Err(_) => Err(ProposeError::Unknown),
         Ok(Ok(written)) => Ok((written.log_id.index, written.data.0)),
@@ -152,7 +160,11 @@ impl ReadIndexBatcher {
     }
 }
 
-async fn read_all(raft: Raft, calls: Arc<RaftCalls>, mut readers: mpsc::Receiver<oneshot::Sender<u64>>) {
+async fn read_all(
+    raft: Raft,
+    calls: Arc<RaftCalls>,
+    mut readers: mpsc::Receiver<oneshot::Sender<u64>>,
+) {
     while let Some(first) = readers.recv().await {
         // Later readers wait for the next round: this round may predate their call.
         let mut waiting = vec![first];

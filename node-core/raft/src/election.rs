@@ -123,7 +123,8 @@ impl RaftGroup {
             if matches!(answer, Ok(RaftResponse::PreVote { is_granted: true })) {
                 granted.insert(id);
             }
-            let agrees = |set: &BTreeSet<RaftId>| 2 * set.intersection(&granted).count() > set.len();
+            let agrees =
+                |set: &BTreeSet<RaftId>| 2 * set.intersection(&granted).count() > set.len();
             if members.get_joint_config().iter().all(agrees) {
                 return true;
             }

@@ -597,9 +597,9 @@ impl RaftGroup {
         let quorum = self.quorum(metrics);
         let mute = metrics.state == ServerState::Leader
             && quorum.need > 1
-            && metrics
-                .millis_since_quorum_ack
-                .is_some_and(|ms| u128::from(ms) > (self.ack_timeout().saturating_sub(HEARD)).as_millis());
+            && metrics.millis_since_quorum_ack.is_some_and(|ms| {
+                u128::from(ms) > (self.ack_timeout().saturating_sub(HEARD)).as_millis()
+            });
         if quorum.is_reached() && !mute {
             return Ok(());
         }

@@ -55,14 +55,7 @@ impl RaftNetworkFactory<Types> for RaftLinks {
     async fn new_client(&mut self, target: RaftId, peer: &RaftNode) -> RaftPeer {
         let (calls, disk) = (Arc::clone(&self.calls), self.disk.clone());
         let telling = ReplicationStream::new(Arc::clone(&calls), (*peer, target));
-        RaftPeer {
-            calls,
-            disk,
-            target,
-            peer: *peer,
-            last_ack: None,
-            stream: telling,
-        }
+        RaftPeer { calls, disk, target, peer: *peer, last_ack: None, stream: telling }
     }
 }
 

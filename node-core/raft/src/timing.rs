@@ -64,7 +64,12 @@ impl Timing {
 
     pub(super) fn new() -> Self {
         let (round_trips, pauses, leaders) = Default::default();
-        Self(Mutex::new(Measurements { round_trips, pauses, leaders, silent_since: Instant::now() }))
+        Self(Mutex::new(Measurements {
+            round_trips,
+            pauses,
+            leaders,
+            silent_since: Instant::now(),
+        }))
     }
 
     /// Returns the time that `node` has for a response: twice its longest recent round trip.

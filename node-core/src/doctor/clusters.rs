@@ -111,17 +111,16 @@ pub(super) fn clocks(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Clock;
     let fix = "Let the system set its clock from the network, on Linux by `sudo timedatectl \
                set-ntp true`.";
-    let refused = facts.views.status.problems.iter().filter_map(|problem| {
+    let dated = facts.views.status.problems.iter().filter_map(|problem| {
         #[expect(clippy::wildcard_enum_match_arm, reason = "one kind of problem matters here")]
         match problem {
-            ProblemView::ClockAhead { node, .. } => Some(format!(
-                "Data from {} is rejected: its clock is more than a minute ahead.",
-                facts.name(*node)
-            )),
+            ProblemView::ClockAhead { node, .. } => {
+                Some(format!("Events of {} are dated more than a minute ahead.", facts.name(*node)))
+            }
             _ => None,
         }
     });
-    let mut evidence: Vec<_> = refused.collect();
+    let mut evidence: Vec<_> = dated.collect();
     let mut worst = if evidence.is_empty() { Verdict::Ok } else { Verdict::Fail };
     let (mut asked, mut ahead, mut behind) = (0, 0, 0);
     for peer in &facts.evidence.peers {

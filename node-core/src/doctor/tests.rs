@@ -420,7 +420,7 @@ fn clock_that_is_off_is_named_and_our_own_if_all_others_agree() {
 }
 
 #[test]
-fn writer_whose_clock_is_refused_is_named() {
+fn node_whose_events_are_dated_ahead_is_named() {
     let mut case = healthy();
     let problem = ProblemView::ClockAhead { node: OTHER, name: "heron".to_owned() };
     case.views.status.problems.push(problem);

@@ -16,7 +16,7 @@ use crate::driver::NodeRpc;
 /// Number of nodes queried in parallel.
 const ASKED: usize = 8;
 /// Query timeout: slower responses are too imprecise.
-const TIMEOUT: Duration = Duration::from_millis(1_000);
+const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns the median offset of the other clocks in milliseconds; positive if they are ahead, and
 /// `None` without a response.

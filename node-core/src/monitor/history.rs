@@ -97,14 +97,12 @@ impl MetricHistory {
         let sizes = |files: &[(u64, PathBuf)]| -> u64 {
             files.iter().filter_map(|(_, path)| Some(path.metadata().ok()?.len())).sum()
         };
-        while let Some((oldest, path)) = files.first() {
-            // A clock that was set back leaves files of future hours.
-            let old = oldest + HOURS < hour || *oldest > hour + 1;
-            if !old && sizes(&files) < self.max_len {
-                break;
-            }
-            fs::remove_file(path)?;
-            files.remove(0);
+        // By number and not by age, so that a wrong clock costs one hour at most.
+        while !files.is_empty() && (files.len() as u64 > HOURS || sizes(&files) >= self.max_len) {
+            // A clock that was ahead left files of future hours; the one that replaced it has lasted.
+            let is_steady = files.iter().any(|(other, _)| other + 1 == hour);
+            let future = files.iter().rposition(|(other, _)| is_steady && *other > hour + 1);
+            fs::remove_file(files.remove(future.unwrap_or(0)).1)?;
         }
         Ok(())
     }

@@ -25,7 +25,7 @@ use covey_host::{Host, Sampler};
 use covey_os::clock;
 use covey_state::settings::Values;
 use covey_types::{
-    Epoch, Instant, Name, NodeId, Now, ShortName, alert::Subject, node_summary::MachineLoad,
+    Epoch, Instant, Name, NodeId, Now, ShortName, Wall, alert::Subject, node_summary::MachineLoad,
 };
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -58,6 +58,8 @@ struct MonitorInner {
     history: MetricHistory,
     /// Median offset of the other clocks in milliseconds, or [`UNKNOWN`].
     clock_offset: AtomicI64,
+    /// Median time of the other clocks at the last comparison, and the moment.
+    compared: Mutex<Option<(Wall, std::time::Instant)>>,
     metrics: Mutex<MetricsState>,
     traces: Traces,
     models: Models,
@@ -102,6 +104,7 @@ impl Monitor {
             me,
             history: MetricHistory::new(folder),
             clock_offset: AtomicI64::new(UNKNOWN),
+            compared: Mutex::default(),
             metrics: Mutex::new(kept),
             traces: Traces::new(),
             models: Models::default(),
@@ -300,6 +303,12 @@ impl Monitor {
         Some(self.0.clock_offset.load(Ordering::Relaxed)).filter(|offset| *offset != UNKNOWN)
     }
 
+    /// Returns the median time of the other clocks, if known. Unlike the offset, it stays right when
+    /// this clock is set.
+    pub(crate) fn time_of_others(&self) -> Option<Wall> {
+        self.0.compared.lock().map(|(wall, at)| wall + at.elapsed())
+    }
+
     #[cfg(test)]
     pub(super) fn record(&self, second: u64, samples: Vec<covey_core::monitor::Sample>) {
         let over = self.0.metrics.lock().recorder.record(second, samples);
@@ -361,8 +370,11 @@ pub(crate) async fn run(
 }
 
 async fn compare_clocks(monitor: Monitor, rpc: NodeRpc, turn: usize) {
-    let offset = clocks::offset(&rpc, turn).await.unwrap_or(UNKNOWN);
-    monitor.0.clock_offset.store(offset, Ordering::Relaxed);
+    let (wall, at) = (clock::wall(), std::time::Instant::now());
+    let offset = clocks::offset(&rpc, turn).await;
+    monitor.0.clock_offset.store(offset.unwrap_or(UNKNOWN), Ordering::Relaxed);
+    *monitor.0.compared.lock() =
+        offset.map(|offset| (Wall(wall.0.saturating_add_signed(offset)), at));
 }
 
 /// Returns an error response if the query exceeds the maximum number of points.

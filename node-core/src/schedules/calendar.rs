@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chrono::DateTime;
 use chrono_tz::Tz;
-use covey_state::schedules::MissedRule;
+use covey_state::schedules::{MissedRule, Schedule};
 use covey_types::Wall;
 use croner::{
     Cron, CronError,
@@ -14,6 +14,9 @@ use croner::{
 /// Delay after which a run counts as missed. The restart of a node, a new steward and a new leader
 /// take less.
 const LATE: Duration = Duration::from_mins(2);
+/// Lead of the latest decided time over the clocks that a schedule waits out. Stewards whose clocks
+/// differ by less repeat no planned time.
+const MAX_LEAD: Duration = Duration::from_secs(30);
 /// Maximum number of missed runs that are counted: a schedule by the second has 86,400 a day.
 const MAX_COUNTED: usize = 1_000;
 
@@ -101,6 +104,22 @@ impl Calendar {
             Some(planned) => Due::Missed { planned, count: self.count(last, planned) },
             None => Due::Run(latest),
         })
+    }
+
+    /// Returns the right latest decided time, if that of `schedule` stems from a wrong clock.
+    pub(super) fn realigned(&self, schedule: &Schedule, now: Wall) -> Option<Wall> {
+        let last = schedule.last;
+        if !now.is_set() {
+            return None;
+        }
+        if !last.is_set() || last.since(now) > MAX_LEAD {
+            return Some(now);
+        }
+        // If the clock that set the schedule back was the wrong one, it leaps over recorded runs.
+        let recorded = schedule.runs.iter().map(|run| run.planned);
+        let passed = recorded.filter(|time| last < *time && *time <= now);
+        let passed = passed.filter(|time| self.previous(*time, true) == Some(*time)).max()?;
+        (now.since(self.next(last).ok()?) > LATE).then_some(passed)
     }
 
     /// Returns the latest planned time before `time`, or `time` itself if `inclusive`.

@@ -15,7 +15,7 @@ use super::{Calendar, Due};
 use crate::{driver::NodeRpc, monitor::Monitor, stewardship::Stewardship};
 
 /// Maximum time between two rounds: the clock of a computer may be set at any moment.
-const CHECK_INTERVAL: Duration = Duration::from_mins(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Pause after a proposal, unless the cluster state changes earlier.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -29,7 +29,10 @@ pub(crate) async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: 
             seen = state;
             let began = Instant::now();
             let pause = match state {
-                Some(_) => run_round(&stewardship, majority_clock(&monitor, &rpc)).await,
+                Some(_) => {
+                    realign(&stewardship, &monitor).await;
+                    run_round(&stewardship, majority_clock(&monitor, &rpc)).await
+                }
                 None => CHECK_INTERVAL,
             };
             next = began + pause;
@@ -37,6 +40,27 @@ pub(crate) async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: 
         tokio::select! {
             runs = stewardship.changed() => if !runs { return },
             () = sleep_until(next) => {}
+        }
+    }
+}
+
+/// Corrects the schedules that a wrong clock has moved. The later of this clock and that of the
+/// other nodes decides: while either agrees with a schedule, its times may have passed.
+async fn realign(stewardship: &Stewardship, monitor: &Monitor) {
+    let now = clock::wall().max(monitor.time_of_others().unwrap_or_default());
+    let correction = |(name, schedule): (&Name, &Schedule)| {
+        let calendar = Calendar::new(&schedule.plan.cron, &schedule.plan.zone).ok()?;
+        let last = calendar.realigned(schedule, now)?;
+        Some(ScheduleCommand::Realign { name: name.clone(), after: schedule.last, last })
+    };
+    let corrections = |agreed: &ClusterState| -> Vec<ScheduleCommand> {
+        agreed.schedules().iter().filter_map(correction).collect()
+    };
+    let corrections = stewardship.read_local(corrections).unwrap_or_default();
+    for result in join_all(corrections.into_iter().map(|act| stewardship.propose(act, None))).await
+    {
+        if let Err(error) = result {
+            tracing::debug!(%error, "a schedule was not realigned");
         }
     }
 }
@@ -87,6 +111,5 @@ async fn propose(stewardship: &Stewardship, name: Name, act: ScheduleCommand) {
 /// Returns the wall clock, corrected if most other nodes have another time.
 fn majority_clock(monitor: &Monitor, rpc: &NodeRpc) -> Wall {
     // With two clocks, the wrong one cannot be told.
-    let offset = monitor.clock_offset().filter(|_| rpc.peers().len() > 1);
-    Wall(clock::wall().0.saturating_add_signed(offset.unwrap_or(0)))
+    monitor.time_of_others().filter(|_| rpc.peers().len() > 1).unwrap_or_else(clock::wall)
 }

@@ -149,6 +149,33 @@ fn changes() -> Vec<Change> {
     ZONES.into_iter().flat_map(days).map(|(zone, day)| change(zone, day)).collect()
 }
 
+#[test]
+fn schedule_follows_a_clock_that_is_set_right() {
+    let calendar = Calendar::new("0 2 * * *", "UTC").unwrap();
+    let night = |day: u64| Wall(YEAR + day * DAY + 2 * HOUR);
+    let mut log = Log::new((0..9).map(night).collect(), MissedRule::Run);
+    let realign = |log: &mut Log, now: Wall| {
+        let (after, last) = (log.schedule().last, calendar.realigned(log.schedule(), now)?);
+        log.apply(ScheduleCommand::Realign { name: name(), after, last }).unwrap();
+        Some(last)
+    };
+    assert_eq!(log.act(&calendar, night(0), night(1)), Some(true));
+    let (early, noon) = (Wall(night(1).0 - HOUR), Wall(night(1).0 + 10 * HOUR));
+
+    assert_eq!(realign(&mut log, Wall(5_000)), None, "a clock in 1970");
+    assert_eq!(realign(&mut log, Wall(night(1).0 - 5_000)), None, "a clock that lags a little");
+
+    // The clock was behind: the run is not made up for.
+    assert_eq!(realign(&mut log, early), Some(early));
+    assert_eq!(realign(&mut log, noon), Some(night(1)));
+    assert_eq!(log.act(&calendar, night(1), noon), None);
+
+    // The clock was ahead: the run starts at its time.
+    assert_eq!(realign(&mut log, early), Some(early));
+    assert_eq!(realign(&mut log, night(1)), None);
+    assert_eq!(log.act(&calendar, early, night(1)), Some(true));
+}
+
 fn local(time: u64, zone: Tz) -> DateTime<Tz> {
     let time = DateTime::from_timestamp_millis(i64::try_from(time).unwrap()).unwrap();
     time.with_timezone(&zone)

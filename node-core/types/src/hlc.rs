@@ -1,12 +1,19 @@
-//! Hybrid logical clock: stamps that follow causality and stay near wall time.
+//! Hybrid logical clocks: stamps that follow causality.
 //!
 //! Kulkarni, Demirbas, Madappa, Avva, Leone: *Logical Physical Clocks* (2014), section 3.
+//!
+//! No node can tell which of two wall clocks is right, so order and date are separate. [`Clock`]
+//! orders writes and instances: it follows the latest clock of all, and never goes back.
+//! [`EventClock`] dates events: it stays near the local wall clock, and goes back with it.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ids::NodeId, time::Wall};
+use crate::{
+    ids::NodeId,
+    time::{Instant, Now, Wall},
+};
 
 /// Time and writer of a value; the greater of two stamps is the later write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -19,54 +26,123 @@ pub struct Stamp {
     pub node: NodeId,
 }
 
-/// Issues stamps greater than every stamp issued or observed before.
-#[derive(Clone, Debug)]
-pub struct Clock {
-    node: NodeId,
-    wall: Wall,
-    counter: u32,
-}
-
-impl Clock {
-    /// Maximum lead of a stamp over the local clocks. Later stamps are rejected; otherwise a
-    /// machine with a wrong clock would win every write until the remaining clocks catch up.
-    pub const MAX_AHEAD: Duration = Duration::from_mins(1);
-
-    /// Creates a clock for `node` that has observed every stamp up to and including the millisecond
-    /// `last`.
-    #[must_use]
-    pub fn new(node: NodeId, last: Wall) -> Self {
-        Self { node, wall: last, counter: u32::MAX }
+impl Stamp {
+    /// Returns a stamp of `node` after all stamps of the millisecond `wall`.
+    fn last_of(wall: Wall, node: NodeId) -> Self {
+        Self { wall, counter: u32::MAX, node }
     }
 
-    /// Returns the next stamp.
-    pub fn stamp(&mut self, now: Wall) -> Stamp {
-        if now > self.wall {
-            (self.wall, self.counter) = (now, 0);
+    /// Moves on to the next stamp, at `wall` or later.
+    fn advance(&mut self, wall: Wall) -> Self {
+        if wall > self.wall {
+            (self.wall, self.counter) = (wall, 0);
         } else if let Some(counter) = self.counter.checked_add(1) {
             self.counter = counter;
         } else {
             (self.wall, self.counter) = (Wall(self.wall.0.saturating_add(1)), 0);
         }
-        Stamp { wall: self.wall, counter: self.counter, node: self.node }
+        *self
     }
 
-    /// Observes `stamp`, so that later stamps of this clock are greater.
-    ///
-    /// Returns `false` and ignores `stamp` if it lies more than [`Self::MAX_AHEAD`] after both
-    /// `now` and the latest observed stamp. The second condition keeps a machine without a clock
-    /// battery, whose wall clock starts in the past, from rejecting all stamps.
+    /// Moves on to the time of `other` if that is later, and returns `true` then.
+    fn catch_up(&mut self, other: Self) -> bool {
+        let is_later = (other.wall, other.counter) > (self.wall, self.counter);
+        if is_later {
+            (self.wall, self.counter) = (other.wall, other.counter);
+        }
+        is_later
+    }
+}
+
+/// Issues stamps greater than every stamp issued or observed before.
+///
+/// After a wrong wall clock, the stamps of all nodes lead the time. They then advance by the
+/// monotonic clock, so that the later of two concurrent writes still wins, and slowly, so that the
+/// time catches up.
+#[derive(Clone, Debug)]
+pub struct Clock {
+    last: Stamp,
+    /// Time of the last observed or wall time that moved the clock, and the moment.
+    anchor: (Wall, Instant),
+}
+
+impl Clock {
+    /// Maximum lead of a stamp over the wall clock that counts as agreement.
+    pub const MAX_AHEAD: Duration = Wall::TOLERANCE;
+    /// Lead beyond which a stamp is rejected: 300 years, more than the range of a system clock. An
+    /// epoch has no room for much more.
+    const IMPOSSIBLE: Duration = Duration::from_hours(300 * 365 * 24);
+    /// Milliseconds that pass per millisecond of a clock that leads.
+    const SLOWDOWN: u32 = 16;
+
+    /// Creates a clock for `node` that has observed every stamp up to and including the millisecond
+    /// `last`.
     #[must_use]
-    pub fn observe(&mut self, now: Wall, stamp: Stamp) -> bool {
-        let latest = now.max(self.wall);
-        let ahead = Duration::from_millis(stamp.wall.0.saturating_sub(latest.0));
-        if ahead > Self::MAX_AHEAD {
+    pub fn new(node: NodeId, last: Wall) -> Self {
+        Self { last: Stamp::last_of(last, node), anchor: (last, Instant(0)) }
+    }
+
+    /// Returns the latest stamp issued or observed, with this node as the writer.
+    #[must_use]
+    pub fn last(&self) -> Stamp {
+        self.last
+    }
+
+    /// Returns the next stamp.
+    pub fn stamp(&mut self, now: Now) -> Stamp {
+        if now.wall > self.last.wall {
+            self.anchor = (now.wall, now.at);
+        }
+        self.last.advance(self.time(now))
+    }
+
+    /// Observes `stamp`, so that later stamps of this clock are greater. Returns `false` and ignores
+    /// a stamp that no clock can have issued.
+    #[must_use]
+    pub fn observe(&mut self, now: Now, stamp: Stamp) -> bool {
+        if stamp.wall.since(now.wall) > Self::IMPOSSIBLE {
             return false;
         }
-        if (stamp.wall, stamp.counter) > (self.wall, self.counter) {
-            (self.wall, self.counter) = (stamp.wall, stamp.counter);
+        let time = self.time(now);
+        if self.last.catch_up(stamp) && stamp.wall > time {
+            self.anchor = (stamp.wall, now.at);
         }
         true
+    }
+
+    fn time(&self, now: Now) -> Wall {
+        let (wall, at) = self.anchor;
+        let time = wall + now.at.since(at) / Self::SLOWDOWN;
+        if time.since(now.wall) > Self::MAX_AHEAD { time } else { now.wall }
+    }
+}
+
+/// Dates events: by the wall clock, and after their causes as far as the clocks agree.
+///
+/// While the wall clock is not set, the dates continue from the latest known one.
+#[derive(Clone, Debug)]
+pub struct EventClock(Stamp);
+
+impl EventClock {
+    /// Creates a clock for `node` whose latest event has the date `last`.
+    #[must_use]
+    pub fn new(node: NodeId, last: Wall) -> Self {
+        Self(Stamp::last_of(last, node))
+    }
+
+    /// Returns the next stamp.
+    pub fn stamp(&mut self, now: Wall) -> Stamp {
+        if now.is_far_behind(self.0.wall) {
+            self.0.wall = Wall(0);
+        }
+        self.0.advance(now)
+    }
+
+    /// Observes `stamp`, so that later stamps are greater, unless it is far ahead of `now`.
+    pub fn observe(&mut self, now: Wall, stamp: Stamp) {
+        if !now.is_far_behind(stamp.wall) {
+            self.0.catch_up(stamp);
+        }
     }
 }
 
@@ -75,52 +151,80 @@ mod tests {
     use super::*;
 
     const NODE: NodeId = NodeId([1; 32]);
+    const OTHER: NodeId = NodeId([2; 32]);
+    const TODAY: u64 = 1_750_000_000_000;
+    const HOUR: u64 = 3_600_000;
+
+    /// Time `ms` after the start, by a clock that is `offset` ahead.
+    fn at(ms: u64, offset: u64) -> Now {
+        Now { at: Instant(ms * 1_000), wall: Wall(TODAY + ms + offset) }
+    }
 
     #[test]
     fn stamps_grow_when_the_wall_clock_goes_back() {
         let mut clock = Clock::new(NODE, Wall(0));
-        let first = clock.stamp(Wall(1_000));
+        let first = clock.stamp(at(0, HOUR));
 
-        let second = clock.stamp(Wall(10));
-
-        assert!(second > first);
+        assert!(clock.stamp(at(1, 0)) > first);
     }
 
     #[test]
     fn clock_goes_on_after_every_stamp_of_the_millisecond_it_remembers() {
         let mut before = Clock::new(NODE, Wall(0));
-        let last = (0..3).map(|_| before.stamp(Wall(1_000))).max();
+        let last = (0..3).map(|_| before.stamp(at(0, 1_000))).max();
 
-        let mut after = Clock::new(NODE, Wall(1_000));
+        let mut after = Clock::new(NODE, Wall(TODAY + 1_000));
 
-        assert!(Some(after.stamp(Wall(10))) > last);
+        assert!(Some(after.stamp(at(0, 0))) > last);
     }
 
     #[test]
-    fn stamp_follows_every_stamp_observed() {
+    fn later_of_two_concurrent_writes_wins_after_a_wrong_clock() {
+        let (mut one, mut other) = (Clock::new(NODE, Wall(0)), Clock::new(OTHER, Wall(0)));
+        let wrong = one.stamp(at(0, HOUR));
+        assert!(other.observe(at(1, 0), wrong));
+
+        let earlier = (0..9).map(|_| other.stamp(at(5_000, 0))).max();
+        let later = one.stamp(at(6_000, 0));
+
+        assert!(Some(wrong) < earlier && earlier < Some(later));
+    }
+
+    #[test]
+    fn time_catches_up_with_the_stamps() {
         let mut clock = Clock::new(NODE, Wall(0));
-        let heard = Stamp { wall: Wall(5_000), counter: 7, node: NodeId([2; 32]) };
+        clock.stamp(at(0, HOUR));
 
-        assert!(clock.observe(Wall(1_000), heard));
+        let now = at(HOUR + HOUR / 10, 0);
 
-        assert!(clock.stamp(Wall(1_000)) > heard);
+        assert_eq!(clock.stamp(now).wall, now.wall);
     }
 
     #[test]
-    fn clock_that_starts_in_the_past_believes_what_follows_its_memory() {
-        let mut clock = Clock::new(NODE, Wall(3_600_000));
-        let heard = Stamp { wall: Wall(3_610_000), counter: 0, node: NodeId([2; 32]) };
-
-        assert!(clock.observe(Wall(1_000), heard));
-    }
-
-    #[test]
-    fn stamp_far_ahead_is_refused_and_leaves_the_clock_alone() {
+    fn impossible_stamp_is_refused_and_leaves_the_clock_alone() {
         let mut clock = Clock::new(NODE, Wall(0));
-        let ahead = Stamp { wall: Wall(600_000), counter: 0, node: NodeId([2; 32]) };
 
-        assert!(!clock.observe(Wall(1_000), ahead));
+        assert!(!clock.observe(at(0, 0), Stamp::last_of(Wall(u64::MAX), OTHER)));
 
-        assert_eq!(clock.stamp(Wall(1_000)).wall, Wall(1_000));
+        assert_eq!(clock.stamp(at(0, 0)).wall, Wall(TODAY));
+    }
+
+    #[test]
+    fn events_follow_near_stamps_and_no_wrong_clock() {
+        let mut clock = EventClock::new(NODE, Wall(TODAY + HOUR));
+        assert_eq!(clock.stamp(Wall(TODAY)).wall, Wall(TODAY));
+
+        let near = Stamp { wall: Wall(TODAY + 5_000), counter: 7, node: OTHER };
+        clock.observe(Wall(TODAY), near);
+        clock.observe(Wall(TODAY), Stamp::last_of(Wall(TODAY + HOUR), OTHER));
+
+        assert_eq!(clock.stamp(Wall(TODAY)), Stamp { counter: 8, node: NODE, ..near });
+    }
+
+    #[test]
+    fn events_of_a_clock_in_1970_continue_from_the_last_date() {
+        let mut clock = EventClock::new(NODE, Wall(TODAY));
+
+        assert_eq!(clock.stamp(Wall(9_000)).wall, Wall(TODAY + 1));
     }
 }

@@ -47,6 +47,40 @@ impl Sub for Instant {
 )]
 pub struct Wall(pub u64);
 
+impl Wall {
+    /// Greatest difference of two clocks that counts as agreement.
+    pub const TOLERANCE: Duration = Duration::from_mins(1);
+    /// Start of 2020: a computer without a clock battery starts before it.
+    const EARLIEST: Self = Self(1_577_836_800_000);
+
+    /// Returns the time since `earlier`; zero if `earlier` is later.
+    #[must_use]
+    pub fn since(self, earlier: Self) -> Duration {
+        Duration::from_millis(self.0.saturating_sub(earlier.0))
+    }
+
+    /// Returns `false` for the time of a clock that was not set since its computer started.
+    #[must_use]
+    pub fn is_set(self) -> bool {
+        self >= Self::EARLIEST
+    }
+
+    /// Returns `true` if this is the time of a clock that is set, and `other` lies too far ahead for
+    /// both to be right.
+    #[must_use]
+    pub fn is_far_behind(self, other: Self) -> bool {
+        self.is_set() && other.since(self) > Self::TOLERANCE
+    }
+}
+
+impl Add<Duration> for Wall {
+    type Output = Self;
+
+    fn add(self, span: Duration) -> Self {
+        Self(self.0.saturating_add(u64::try_from(span.as_millis()).unwrap_or(u64::MAX)))
+    }
+}
+
 /// Time at which an input is handled, on both clocks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Now {

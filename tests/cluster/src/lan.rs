@@ -240,7 +240,7 @@ impl Lan {
         }
     }
 
-    fn switch(&self) -> String {
+    pub(crate) fn switch(&self) -> String {
         format!("{}-sw", self.name)
     }
 

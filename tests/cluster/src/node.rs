@@ -36,6 +36,8 @@ pub struct Node {
     host: u8,
     name: String,
     program: PathBuf,
+    /// Shell commands before the start of the process.
+    preparation: String,
     folder: TempDir,
     process: Option<Child>,
     door: Option<Door>,
@@ -75,6 +77,7 @@ impl Node {
             host,
             name: name.to_owned(),
             program: executable(),
+            preparation: String::new(),
             folder,
             process: None,
             door: None,
@@ -98,6 +101,11 @@ impl Node {
     /// Sets the `covey` program for the next start; `None`: the one built beside the test.
     pub fn update(&mut self, program: Option<&Path>) {
         self.program = program.map_or_else(executable, Path::to_owned);
+    }
+
+    /// Sets shell commands that run in the process before it becomes the node, from the next start.
+    pub fn prepare(&mut self, commands: &str) {
+        commands.clone_into(&mut self.preparation);
     }
 
     /// Starts the process and waits for the control endpoint.
@@ -128,7 +136,8 @@ impl Node {
         assert!(self.process.is_none(), "{} runs already", self.name);
         // Below the need of hundreds of agents: the node must raise the soft limit itself.
         let mut limited = Command::new("sh");
-        limited.args(["-c", r#"ulimit -Sn 512; exec "$0" "$@""#]).arg(&self.program);
+        let script = format!("{}\nulimit -Sn 512; exec \"$0\" \"$@\"", self.preparation);
+        limited.args(["-c", &script]).arg(&self.program);
         let mut command = self.with_data(limited);
         let log = OpenOptions::new().create(true).append(true).open(self.log_path());
         let log = log.and_then(|log| Ok((log.try_clone()?, log)));

@@ -170,6 +170,12 @@ impl Network {
         self.links.get_mut(from * self.machines + to)
     }
 
+    /// Gives every link a latency between half of `most` and `most`.
+    pub fn slow_down(&mut self, most: std::time::Duration) {
+        let half = u64::try_from(most.as_micros() / 2).unwrap_or(u64::MAX);
+        self.links.iter_mut().for_each(|link| link.latency = half);
+    }
+
     /// Returns `true` if the link is not cut.
     #[must_use]
     pub fn passes(&self, from: usize, to: usize) -> bool {

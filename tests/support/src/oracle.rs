@@ -5,19 +5,13 @@
 //! time of acknowledgement the written values are on the disk of the acknowledging node, and every
 //! later state of the cluster holds these writes or writes with greater stamps.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use covey_core::{
     Command, CommandError, CommandOutcome, outbox::Receipt, records::SharedKey,
     registry::NameCommand,
 };
-use covey_types::{
-    Name, Ticket, Wall,
-    hlc::{Clock, Stamp},
-};
+use covey_types::{Name, Ticket, Wall, hlc::Stamp};
 
 use crate::machine::Machine;
 
@@ -112,11 +106,6 @@ impl Oracle {
                 "oracle: n{} acknowledges {command:?} before {key:?} is on its disk",
                 process.0
             );
-            // A clock that is far ahead causes an alert, and the cluster rejects its stamps.
-            let ahead = stamp.map_or(0, |stamp| stamp.wall.0.saturating_sub(wall.0));
-            if Duration::from_millis(ahead) > Clock::MAX_AHEAD {
-                continue;
-            }
             let least = self.written.entry(key).or_insert_with(|| stamp.unwrap_or(NEVER));
             *least = (*least).max(stamp.unwrap_or(NEVER));
         }

@@ -15,7 +15,6 @@ use crate::{
         CrdtCommand, CrdtScope, VariableCommand,
         index::CrdtIndex,
         local::{LocalVariables, fits},
-        variable::variable_entry,
     },
     gossip::GossipState,
     outbox::{CrdtOutcome, InternalEvent, Outbox, StoreRecord},
@@ -207,32 +206,6 @@ impl CrdtState {
             let key = SharedKey::Variable(variable.clone(), writer);
             self.write(now, (key, variable_of(VariableEntry::Withdrawn { count })), out);
         }
-    }
-
-    /// Writes entries of this node again under new stamps if the stamps on disk were rejected: they
-    /// are still its latest entries. Returns the entries of other writers.
-    pub fn rewrite(
-        &mut self,
-        now: Now,
-        entries: Vec<StampedEntry>,
-        out: &mut Outbox,
-    ) -> Vec<StampedEntry> {
-        let own = |key: &SharedKey| {
-            key.writer().is_some_and(|it| it.node == self.me && Some(it.since) == self.since)
-        };
-        let (mine, others) = entries.into_iter().partition::<Vec<_>, _>(|(key, ..)| own(key));
-        for (key, _, value) in mine {
-            let value = match variable_entry(&value) {
-                Some(VariableEntry::Write(write)) => {
-                    let stamp = out.stamp(now);
-                    let at = (stamp.wall, stamp.counter);
-                    variable_of(VariableEntry::Write(CrdtWrite { at, ..write.clone() }))
-                }
-                Some(VariableEntry::Withdrawn { .. }) | None => value,
-            };
-            self.write(now, (key, value), out);
-        }
-        others
     }
 
     /// Assigns the entries of this step to the disk write `ticket`.

@@ -94,6 +94,7 @@ impl EventStore {
             self.requested.remove(&event.origin);
             self.gaps.remove(&event.origin);
             out.follow(now, event.stamp);
+            self.check_date(now, &event, out);
             self.extents.entry(event.origin).or_default().last = event.seq;
             self.fresh.push(Arc::clone(&event));
             self.store(event, out);

@@ -11,7 +11,7 @@ use covey_types::{
     hlc::Stamp,
     ids::{NodeId, Ticket},
     limits::PUSH_DELAY,
-    time::{Instant, Now},
+    time::{Instant, Now, Wall},
 };
 
 use super::{
@@ -26,6 +26,8 @@ use crate::{
 /// Ranges of held events, the latest events, and their copies on other disks.
 #[derive(Debug)]
 pub struct EventStore {
+    /// Nodes whose latest event is dated in the future, with the time of its arrival.
+    fast_clocks: BTreeMap<NodeId, Instant>,
     pub(super) me: NodeId,
     pub(super) extents: BTreeMap<NodeId, SeqRange>,
     pub(super) recent: VecDeque<Arc<EventRecord>>,
@@ -66,6 +68,9 @@ impl EventStore {
     /// Time to collect events before a push: short enough to go unnoticed by users, and no node
     /// waits for events of another.
     const COLLECT_DELAY: Duration = Duration::from_millis(20);
+    /// Duration of the warning after an event from the future: until the alert about clocks, which
+    /// compares them all the time, takes over.
+    const CLOCK_WARNING: Duration = Duration::from_secs(45);
 
     /// Starts with the events on disk.
     #[must_use]
@@ -76,9 +81,11 @@ impl EventStore {
         retention: Retention,
     ) -> Self {
         let durable = extents.iter().map(|(origin, extent)| (*origin, extent.last)).collect();
+        let schedule = Schedule::new(now, retention, events.iter().map(|event| event.stamp.wall));
         Self {
             me,
             extents,
+            fast_clocks: BTreeMap::new(),
             recent_weight: batch::weight(&events),
             recent: events.into(),
             fresh: Vec::new(),
@@ -94,7 +101,7 @@ impl EventStore {
             forgotten: 0,
             copies: EventCopies::new(durable),
             aggregator: Aggregator::default(),
-            schedule: Schedule::new(now, retention),
+            schedule,
         }
     }
 
@@ -115,6 +122,28 @@ impl EventStore {
         let own = self.copies.durable(self.me);
         let others = members.filter(|member| *member != self.me);
         others.map(|member| self.copies.lag(member, own)).collect()
+    }
+
+    /// Returns the time by which data may be deleted for its age: no wrong clock moves it at once.
+    #[must_use]
+    pub fn trusted_time(&self, now: Now) -> Wall {
+        self.schedule.trusted_time(now).min(now.wall)
+    }
+
+    /// Returns `true` if the latest event of `node` arrived recently, with a date in the future.
+    #[must_use]
+    pub fn is_clock_ahead(&self, node: NodeId, now: Now) -> bool {
+        self.fast_clocks.get(&node).is_some_and(|at| now.at.since(*at) < Self::CLOCK_WARNING)
+    }
+
+    /// Compares the date of a remote event with the local clock.
+    pub(super) fn check_date(&mut self, now: Now, event: &EventRecord, out: &mut Outbox) {
+        let node = event.origin;
+        if event.fact.is_cluster_change() || !now.wall.is_far_behind(event.stamp.wall) {
+            self.fast_clocks.remove(&node);
+        } else if self.fast_clocks.insert(node, now.at).is_none() {
+            out.fact(EventKind::ClockAhead { node });
+        }
     }
 
     /// Returns the retention limits.
@@ -147,7 +176,7 @@ impl EventStore {
 
     fn record(&mut self, now: Now, actor: Option<NodeId>, fact: EventKind, out: &mut Outbox) {
         if let Some(fact) = self.hold(now, (actor, fact), out) {
-            let stamp = out.stamp(now);
+            let stamp = out.event_stamp(now);
             self.number(stamp, actor, fact, out);
         }
     }

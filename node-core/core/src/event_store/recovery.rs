@@ -56,7 +56,7 @@ impl EventStore {
         out: &mut Outbox,
     ) -> Option<EventKind> {
         let Some(regain) = &mut self.recovery else { return Some(fact) };
-        regain.facts.push((out.stamp(now), actor, fact));
+        regain.facts.push((out.event_stamp(now), actor, fact));
         if regain.facts.len() >= Self::MAX_HELD {
             self.advance(now, out);
         }
@@ -102,7 +102,7 @@ impl EventStore {
         if next < self.own_from {
             let lost = EventKind::EventsLost { from: next, to: self.own_from - 1 };
             self.skip_lost_events(self.me, self.own_from, out);
-            let stamp = held.first().map_or_else(|| out.stamp(now), |(stamp, ..)| *stamp);
+            let stamp = held.first().map_or_else(|| out.event_stamp(now), |(stamp, ..)| *stamp);
             self.number(stamp, None, lost, out);
         }
         for (stamp, actor, fact) in held {

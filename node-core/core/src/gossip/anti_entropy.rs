@@ -70,16 +70,19 @@ impl GossipState {
                 self.on_offer(now, (from, turn, hash), events, out);
             }
             SyncMessage::Equal => {
+                self.sessions.on_answer(now, None);
                 self.sessions.finish_equal(from);
                 self.sessions.note(from, true);
                 out.internal_event(InternalEvent::Synced(from));
             }
             SyncMessage::Busy { turn } => {
+                self.sessions.on_answer(now, Some(turn));
                 if self.sessions.state(now, from, turn) == SyncState::Current {
                     self.sessions.on_busy(now, from, out);
                 }
             }
             SyncMessage::Differ { turn, outline } => {
+                self.sessions.on_answer(now, Some(turn));
                 self.sessions.note(from, false);
                 if self.is_current(now, (from, turn), out) {
                     self.on_outline((from, turn), &outline, events, out);

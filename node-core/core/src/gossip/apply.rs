@@ -1,7 +1,5 @@
 //! Application of received changes, and requests for missing ones.
 
-use std::collections::BTreeSet;
-
 use covey_types::{
     hlc::Stamp,
     ids::NodeId,
@@ -20,15 +18,14 @@ use crate::{
 impl GossipState {
     /// Applies a delta of peer `from`, and requests the changes missing before it.
     ///
-    /// `members` selects the nodes whose records are accepted. Returns the writers whose stamps are
-    /// too far ahead.
+    /// `members` selects the nodes whose records are accepted.
     pub fn on_delta(
         &mut self,
         now: Now,
         (from, delta): (NodeId, GossipDelta),
         members: &impl Fn(NodeId) -> bool,
         out: &mut Outbox,
-    ) -> BTreeSet<NodeId> {
+    ) {
         match delta {
             GossipDelta::Shard(delta) => {
                 let whose =
@@ -41,7 +38,6 @@ impl GossipState {
                 {
                     self.on_shard(now, from, delta, out);
                 }
-                BTreeSet::new()
             }
             GossipDelta::Shared(entries) => self.on_shared(now, entries, out),
             GossipDelta::SharedHints(hints) => {
@@ -53,7 +49,6 @@ impl GossipState {
                 if !wanted.is_empty() {
                     send(from, SyncMessage::WantShared(wanted), out);
                 }
-                BTreeSet::new()
             }
         }
     }
@@ -63,24 +58,24 @@ impl GossipState {
         now: Now,
         entries: Vec<(SharedKey, Stamp, SharedValue)>,
         out: &mut Outbox,
-    ) -> BTreeSet<NodeId> {
-        let mut ahead = BTreeSet::new();
+    ) {
         for (key, stamp, value) in entries {
-            if !out.observe(now, stamp) {
-                ahead.insert(stamp.node);
-            } else if self.shared.merge(key.clone(), stamp, value.clone()) {
+            if out.observe(now, stamp) && self.shared.merge(key.clone(), stamp, value.clone()) {
                 out.record(StoreRecord::Shared { key: key.clone(), stamp, value });
                 out.internal_event(InternalEvent::SharedChanged(key));
             }
         }
-        ahead
     }
 
     fn on_shard(&mut self, now: Now, from: NodeId, delta: ShardDelta, out: &mut Outbox) {
         let ShardDelta { origin, incarnation, kind, from: start, to, whole, changes } = delta;
         for (_, _, value) in &changes {
             match value.as_ref().map(NodeRecord::known) {
-                Some(NodeRecord::Claim(claim)) => out.observe_epoch(now, claim.epoch, origin),
+                Some(NodeRecord::Claim(claim)) => {
+                    let (wall, counter) = claim.since;
+                    out.follow(now, Stamp { wall, counter, node: origin });
+                    out.observe_epoch(now, claim.epoch, origin);
+                }
                 Some(NodeRecord::Agent(status)) => {
                     out.observe_epoch(now, status.epoch.max(status.fell), origin);
                 }

@@ -3,10 +3,14 @@
 //! A node has one session at a time: a node that joins a cluster of a thousand gets the data once,
 //! not from every peer that connects.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    time::Duration,
+};
 
 use covey_types::{
     ids::NodeId,
+    limits::SILENCE_TIMEOUT,
     time::{Instant, Now},
 };
 
@@ -27,6 +31,10 @@ pub(super) struct SyncSessions {
     round: Vec<NodeId>,
     /// Peers without differences in the last session.
     equal: BTreeSet<NodeId>,
+    /// Numbers and times of the latest offers.
+    offers: VecDeque<(u64, Instant)>,
+    /// Round trips of the last two offers that were answered.
+    round_trips: [Duration; 2],
 }
 
 /// Active sync session.
@@ -53,13 +61,15 @@ pub(super) enum SyncState {
 }
 
 impl SyncSessions {
-    /// Timeout of a silent peer during a session; a lost message delays repair by at most this
-    /// time.
+    /// Timeout of a silent peer during a session on a fast network; a lost message delays repair
+    /// by at most this time.
     const TIMEOUT: Duration = Duration::from_millis(1_000);
     /// Maximum pause after a busy peer: a few round trips on a LAN. The pause is random, so that
     /// three nodes that offer to each other in a circle do not repeat the conflict.
     const PAUSE: Duration = Duration::from_millis(20);
 
+    /// Number of offers whose late answers are measured.
+    const OFFERS: usize = 8;
     /// Queue length above which sessions are spaced out: the first session transfers everything,
     /// and no two nodes are equal while all of them start.
     const CROWD: usize = 16;
@@ -75,6 +85,24 @@ impl SyncSessions {
             pause_until: Instant(0),
             round: Vec::new(),
             equal: BTreeSet::new(),
+            offers: VecDeque::new(),
+            round_trips: [Duration::ZERO; 2],
+        }
+    }
+
+    /// Returns the time that a silent peer has. A single late answer shows no slow network.
+    fn timeout(&self) -> Duration {
+        let [one, other] = self.round_trips;
+        (3 * one.min(other)).clamp(Self::TIMEOUT, SILENCE_TIMEOUT)
+    }
+
+    /// Measures the round trip of the offer `turn`, whose session may be over; `None` stands for the
+    /// latest offer.
+    pub(super) fn on_answer(&mut self, now: Now, turn: Option<u64>) {
+        let turn = turn.unwrap_or(self.turns);
+        if let Some((_, at)) = self.offers.iter().find(|(offer, _)| *offer == turn) {
+            let [_, last] = self.round_trips;
+            self.round_trips = [last, now.at.since(*at)];
         }
     }
 
@@ -122,6 +150,8 @@ impl SyncSessions {
         let pick = out.random_below(u64::try_from(self.queue.len()).unwrap_or(u64::MAX));
         let peer = self.queue.swap_remove(usize::try_from(pick).unwrap_or(0));
         self.turns += 1;
+        self.offers.truncate(Self::OFFERS - 1);
+        self.offers.push_front((self.turns, now.at));
         self.current =
             Some(SyncSession { peer, turn: self.turns, is_offerer: true, last_message: now.at });
         Some((peer, self.turns))
@@ -129,13 +159,13 @@ impl SyncSessions {
 
     /// Returns the time at which [`Self::next`] can start a session.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        let free = self.current.map_or(Instant(0), |session| session.last_message + Self::TIMEOUT);
+        let free = self.current.map_or(Instant(0), |session| session.last_message + self.timeout());
         (!self.queue.is_empty()).then(|| free.max(self.pause_until))
     }
 
     /// Returns `true` if a session is active.
     pub(super) fn is_busy(&self, now: Now) -> bool {
-        self.current.is_some_and(|session| now.at < session.last_message + Self::TIMEOUT)
+        self.current.is_some_and(|session| now.at < session.last_message + self.timeout())
     }
 
     /// Returns `true` if this node's offer to `peer` takes precedence over the crossing offer.
@@ -197,7 +227,8 @@ impl SyncSessions {
     /// Ends the session with a busy `peer`, which will offer one later.
     pub(super) fn on_busy(&mut self, now: Now, peer: NodeId, out: &mut Outbox) {
         self.end(peer);
-        let longest = u64::try_from(Self::PAUSE.as_micros()).unwrap_or(u64::MAX);
+        let longest = Self::PAUSE + self.timeout().saturating_sub(Self::TIMEOUT);
+        let longest = u64::try_from(longest.as_micros()).unwrap_or(u64::MAX);
         self.pause_until = now.at + Duration::from_micros(out.random_below(longest));
     }
 

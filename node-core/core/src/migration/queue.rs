@@ -110,6 +110,8 @@ pub(super) struct PlannedMoves {
     id: u64,
     /// Index of the next move to check.
     next: usize,
+    /// Lead of the clock that dated the plan, if the plan begins in the future.
+    lead: Duration,
     failed: Vec<MigrationFailure>,
     /// Agents without hand-off that restart on another node, to which they are pinned.
     restarting: BTreeMap<Name, PlannedRestart>,
@@ -158,9 +160,12 @@ impl PlannedMoves {
             let restarting = std::mem::take(&mut self.restarting);
             *self = Self { id: plan.id, restarting, ..Self::default() };
         }
+        if now.wall.is_far_behind(plan.started) {
+            self.lead = self.lead.max(plan.started.since(now.wall));
+        }
         while plan.phase == PlanPhase::Running
             && self.active_count(outgoing) < Self::MAX_CONCURRENT
-            && plan.due(self.next) <= now.wall
+            && plan.due(self.next) <= now.wall + self.lead
             && let Some(step) = plan.moves.get(self.next)
         {
             self.next += 1;
@@ -257,7 +262,7 @@ impl PlannedMoves {
             return None;
         }
         let now = tables.now;
-        let wait = plan.due(self.next).0.saturating_sub(now.wall.0);
+        let wait = plan.due(self.next).0.saturating_sub((now.wall + self.lead).0);
         Some(now.at + Duration::from_millis(wait.max(1)))
     }
 }

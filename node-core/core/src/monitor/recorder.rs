@@ -69,6 +69,8 @@ struct LiveSeries {
 impl Recorder {
     /// Number of seconds retained: fifteen minutes.
     pub const LIVE_SECONDS: u64 = 900;
+    /// Longest time without records after the clock was set back.
+    const MAX_PAUSE_SECONDS: u64 = 30;
     /// Length of the period of one latency histogram, in seconds.
     pub const LATENCY_SECONDS: u64 = 10;
 
@@ -76,8 +78,8 @@ impl Recorder {
     /// second that does not follow the last is skipped: the clock was set back.
     pub fn record(&mut self, second: u64, samples: Vec<Sample>) -> Option<NodeMinute> {
         if let Some(last) = self.last.filter(|last| second <= *last) {
-            // The clock was set back by more than the retention: restarts the series.
-            if last - second > Self::LIVE_SECONDS {
+            // The clock was set back too far to wait for it: restarts the series.
+            if last - second > Self::MAX_PAUSE_SECONDS {
                 *self = Self::default();
             } else {
                 return None;

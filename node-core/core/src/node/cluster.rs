@@ -215,12 +215,7 @@ impl Node {
         }
         let roster = &self.roster;
         let member = |node: NodeId| roster.role(node).is_some();
-        let ahead = self.gossip.on_delta(now, (from, delta), &member, &mut self.out);
-        for node in ahead {
-            if self.fast_clocks.insert(node) {
-                self.out.fact(EventKind::ClockAhead { node });
-            }
-        }
+        self.gossip.on_delta(now, (from, delta), &member, &mut self.out);
     }
 
     fn settle_members(&mut self, now: Now) {

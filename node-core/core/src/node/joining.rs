@@ -95,7 +95,6 @@ impl Node {
         self.profile.cluster_name = cluster_name;
         self.profile.founded = founded;
         self.reported_addresses.clear();
-        self.fast_clocks.clear();
         self.migration.reset_for_new_cluster(&mut self.out);
         self.crdt.reset_for_new_cluster();
         self.gossip.reset_for_new_cluster(&mut self.out);

@@ -109,8 +109,6 @@ pub struct Node {
     pub(super) minute: EventBudget,
     /// Agents transferred from the previous cluster.
     pub(super) imported: ImportedAgents,
-    /// Writers whose clocks run too far ahead.
-    pub(super) fast_clocks: BTreeSet<NodeId>,
     /// Error of the store while it accepts no writes.
     pub(super) read_only: Option<String>,
     pub(super) replies: Vec<Reply>,

@@ -39,6 +39,12 @@ use crate::{
 };
 
 impl Node {
+    /// Returns the time by which data may be deleted for its age: no wrong clock moves it at once.
+    #[must_use]
+    pub fn trusted_time(&self) -> covey_types::Wall {
+        self.events.trusted_time(self.now)
+    }
+
     /// Returns the registry of names.
     #[must_use]
     pub fn registry(&self) -> &Registry {
@@ -170,8 +176,10 @@ impl Node {
             messages_per_s: alive.iter().map(|node| node.messages_per_s).sum(),
             writable: self.read_only.is_none(),
             problems: self.problems(&nodes, &agents),
-            frozen: freeze_of(&self.gossip)
-                .map(|(stamp, _)| FreezeView { by: stamp.node, since: stamp.wall }),
+            frozen: freeze_of(&self.gossip).map(|(stamp, _)| FreezeView {
+                by: stamp.node,
+                since: stamp.wall.min(self.now.wall),
+            }),
             questions: Vec::new(),
             network: self.network_view(),
             away: self.is_away(),
@@ -569,7 +577,7 @@ impl Node {
                 ProblemView::NodeDown { node: id, name, since }
             }));
         }
-        for node in nodes.iter().filter(|node| self.fast_clocks.contains(&node.id)) {
+        for node in nodes.iter().filter(|node| self.events.is_clock_ahead(node.id, self.now)) {
             problems.push(ProblemView::ClockAhead { node: node.id, name: node.name.clone() });
         }
         problems.extend(self.network_problem(agents));

@@ -6,7 +6,7 @@ use covey_state::settings::Values;
 use covey_types::{
     agent::Catalog,
     event::EventRecord,
-    hlc::{Clock, Stamp},
+    hlc::Stamp,
     ids::{Incarnation, Name, NodeId},
     node_summary::NodeSummary,
     time::Wall,
@@ -104,40 +104,12 @@ impl Default for Machine {
 }
 
 impl StoredState {
-    /// Returns the greatest credible wall time at `now`. Stamps of remote nodes were validated on
-    /// receipt; stamps of this node may stem from a wrong clock.
-    pub(super) fn credible_wall_time(&self, me: NodeId, now: Wall) -> Wall {
-        let shared = self.shared.iter().map(|(_, stamp, _)| stamp);
-        let events = self.node_events().map(|event| &event.stamp);
-        let others = shared.chain(events).filter(|stamp| stamp.node != me);
-        let latest = others.map(|stamp| stamp.wall).fold(now, Wall::max);
-        let ahead = u64::try_from(Clock::MAX_AHEAD.as_millis()).unwrap_or(u64::MAX);
-        Wall(latest.0.saturating_add(ahead))
-    }
-
-    /// Returns the latest persisted wall time up to `believable`.
-    pub(super) fn latest_persisted_time(&self, believable: Wall) -> Wall {
+    /// Returns the time of the latest stamp on disk. Events of the Raft log bear the time of their
+    /// proposer, and order nothing.
+    pub(super) fn latest_time(&self) -> Wall {
         let shared = self.shared.iter().map(|(_, stamp, _)| stamp.wall);
-        let events = self.node_events().map(|event| event.stamp.wall);
-        shared.chain(events).filter(|wall| *wall <= believable).max().unwrap_or_default()
-    }
-
-    /// Returns the events stamped by a node: events of the Raft log bear the time of the proposer.
-    fn node_events(&self) -> impl Iterator<Item = &EventRecord> {
-        self.events.iter().map(|event| &**event).filter(|event| !event.fact.is_cluster_change())
-    }
-
-    /// Removes the values that this node wrote while its clock was far ahead, and returns them with
-    /// the oldest possible stamp. Remote nodes rejected the values; with the new stamp they count
-    /// only where no other value was written.
-    pub(super) fn take_future_values(
-        &mut self,
-        me: NodeId,
-        believable: Wall,
-    ) -> Vec<(SharedKey, Stamp, SharedValue)> {
-        let first = Stamp { wall: Wall(0), counter: 0, node: me };
-        let disbelieved = self.shared.extract_if(.., |(_, stamp, _)| stamp.wall > believable);
-        disbelieved.map(|(key, _, value)| (key, first, value)).collect()
+        let events = self.events.iter().filter(|event| !event.fact.is_cluster_change());
+        shared.chain(events.map(|event| event.stamp.wall)).max().unwrap_or_default()
     }
 }
 

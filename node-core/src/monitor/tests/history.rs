@@ -58,6 +58,18 @@ fn what_a_crash_cut_off_hides_nothing_before_it() {
 }
 
 #[test]
+fn wrong_clock_deletes_no_hour() {
+    let folder = tempfile::tempdir().unwrap();
+    let history = MetricHistory::new(folder.path().to_owned());
+
+    for hour in [HOUR, HOUR + 1, HOUR + 9_000, 0, HOUR + 2] {
+        history.append(&minute(hour * 60, 1)).unwrap();
+    }
+
+    assert_eq!(history.read((HOUR * 60, (HOUR + 3) * 60), |_| true).unwrap().len(), 3);
+}
+
+#[test]
 fn another_format_is_not_read() {
     let folder = tempfile::tempdir().unwrap();
     let history = MetricHistory::new(folder.path().to_owned());

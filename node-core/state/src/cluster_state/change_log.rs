@@ -19,7 +19,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeLog {
     last: u64,
-    /// Time of the last change by the clocks of the proposing nodes; never decreases.
+    /// Time of the last change by the clocks of the proposing nodes; decreases only after a clock
+    /// that was far ahead.
     wall: Wall,
     kept: VecDeque<LoggedChange>,
     minute: EventBudget,
@@ -98,6 +99,9 @@ impl ChangeLog {
     }
 
     fn push(&mut self, actor: Option<NodeId>, at: Wall, fact: EventKind) {
+        if at.is_far_behind(self.wall) {
+            self.wall = Wall(0);
+        }
         let same = at <= self.wall;
         let counter = self.kept.back().map_or(0, |told| told.counter.saturating_add(1));
         let counter = if same { counter } else { 0 };
@@ -107,5 +111,21 @@ impl ChangeLog {
             self.kept.pop_front();
         }
         self.kept.push_back(LoggedChange { wall: self.wall, counter, actor, fact });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wrong_clock_dates_no_change_of_a_right_one() {
+        let (mut log, today) = (ChangeLog::default(), 1_750_000_000_000);
+        for at in [today + 3_600_000, today, today - 5, 9] {
+            log.push(None, Wall(at), EventKind::ClockAhead { node: NodeId([1; 32]) });
+        }
+
+        let dates: Vec<u64> = log.kept.iter().map(|change| change.wall.0).collect();
+        assert_eq!(dates, [today + 3_600_000, today, today, today]);
     }
 }

@@ -47,13 +47,21 @@ pub enum ScheduleCommand {
         last: Wall,
         runs: Vec<ScheduledRun>,
     },
+    /// Corrects the latest decided time after a wrong clock.
+    Realign {
+        name: Name,
+        /// Latest decided time, as known to the steward.
+        after: Wall,
+        /// Time up to which planned times count as decided from now on.
+        last: Wall,
+    },
 }
 
 impl ScheduleCommand {
     /// Returns `true` if the steward decides on a planned time; users make all other commands.
     #[must_use]
     pub const fn is_planned(&self) -> bool {
-        matches!(self, Self::Run { .. } | Self::Miss { .. })
+        matches!(self, Self::Run { .. } | Self::Miss { .. } | Self::Realign { .. })
     }
 }
 

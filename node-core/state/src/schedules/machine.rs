@@ -101,6 +101,15 @@ impl Schedules {
                 self.open.extend(running.into_iter().map(|task| (task, name.clone())));
                 self.settle(mark, tasks, facts);
             }
+            ScheduleCommand::Realign { name, after, last } => {
+                let schedule = self.find(&name)?;
+                if after != schedule.last {
+                    return Err(ScheduleError::Decided { name });
+                }
+                schedule.last = last;
+                // Times that are still to come were not missed.
+                schedule.runs.retain(|run| run.state != RunState::Missed || run.planned <= last);
+            }
         }
         self.changes += 1;
         Ok(done)

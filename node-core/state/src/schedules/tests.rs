@@ -39,6 +39,20 @@ fn planned_time_is_run_once_for_the_owner() {
 }
 
 #[test]
+fn times_that_a_wrong_clock_passed_are_open_again() {
+    let mut log = Log::with(OverlapRule::Skip);
+    let (after, planned) = (Wall(10), Wall(900));
+    log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 89 }).unwrap();
+    let realign = || ScheduleCommand::Realign { name: name(), after: planned, last: Wall(15) };
+
+    log.apply(realign()).unwrap();
+    log.run(20).unwrap();
+
+    assert!(log.apply(realign()).is_err(), "a second steward is late");
+    assert_eq!(log.runs(), [(20, 1, RunState::Running)]);
+}
+
+#[test]
 fn run_is_skipped_while_the_previous_one_is_open() {
     let mut log = Log::with(OverlapRule::Skip);
     for planned in [20, 30, 40] {

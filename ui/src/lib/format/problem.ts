@@ -116,7 +116,7 @@ const SAYINGS = {
   clock_ahead: ({ node, name }) => ({
     tone: "warn",
     what: `Clock out of sync on ${name}`,
-    now: "Enable network time there. Until then its changes are rejected.",
+    now: "Enable network time there. Until then its events and schedules may have the wrong time.",
     to: { word: `View ${name}`, node },
   }),
   agent_failed: ({ name }) => ({

@@ -592,7 +592,7 @@ max: number, } | { "code": "unknown_node", node: string, } | { "code": "unreacha
 /**
  * Node, or part of this node.
  */
-target: string, } | { "code": "dial_failed", reason: string, } | { "code": "bad_spec", reason: string, } | { "code": "bad_value", field: string, value: string, } | { "code": "bad_link", reason: string, } | { "code": "pairing_rejected", reason: Refusal, } | { "code": "own_node" } | { "code": "no_active_rebalance" } | { "code": "placement_frozen" } | { "code": "no_network" } | { "code": "shared_network" } | { "code": "hand_over_incomplete", agents: Array<string>, } | { "code": "no_active_alert" } | { "code": "too_many_points", points: number, 
+target: string, } | { "code": "dial_failed", reason: string, } | { "code": "bad_spec", reason: string, } | { "code": "bad_value", field: string, value: string, } | { "code": "bad_link", reason: string, } | { "code": "pairing_rejected", reason: Refusal, } | { "code": "own_node" } | { "code": "no_active_rebalance" } | { "code": "placement_frozen" } | { "code": "no_active_alert" } | { "code": "too_many_points", points: number, 
 /**
  * Maximum number of values.
  */
@@ -1794,14 +1794,28 @@ export type CreditsHeld = { hold: number, };
  */
 export type DataFolder = { 
 /**
- * Interval of the copies to a second node, in seconds; after a crash the agent continues from the
- * latest copy.
+ * Interval of the snapshots of a changing folder, in seconds; longer for a folder whose snapshot
+ * takes more than a tenth of it.
  */
 copy_every_s: number, 
 /**
  * Patterns of files that are not copied, relative to the folder, such as `cache/**`.
  */
-exclude: Array<string>, };
+exclude: Array<string>, 
+/**
+ * Time from the last message of the agent's node until another node takes over, in seconds.
+ */
+takeover_after_s: number, 
+/**
+ * Maximum age of the changes that a takeover may lose, in seconds; at least three intervals
+ * count. Older changes on one computer alone are a problem.
+ */
+max_loss_s: number, 
+/**
+ * `true` if the agent continues from any snapshot, without a person, a minute after its node is
+ * missed.
+ */
+unattended: boolean, };
 
 /**
  * Newest copy of an agent's data folder.
@@ -1853,19 +1867,6 @@ version: number,
  * Node whose user proposed the answer.
  */
 by: string, };
-
-/**
- * Deletes a recovered copy of an agent's data.
- */
-export type DeleteDataCopy = { name: string, 
-/**
- * Files of the copy.
- */
-content: string, 
-/**
- * Node that has the copy: the origin of the event `data_recovered`.
- */
-node: string, };
 
 /**
  * Dependency on an agent.
@@ -2015,7 +2016,7 @@ to: number, };
 /**
  * Content of an event.
  */
-export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacedFor, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, keeper: string, } | { "kind": "state_lost", name: string, keeper: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, how: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "agent_unpaid", name: string, reason: Excerpt, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_recovered", name: string, content: string, size: number, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_deleted", name: string, content: string, for_room: boolean, };
+export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacedFor, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, keeper: string, } | { "kind": "state_lost", name: string, keeper: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, how: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "agent_unpaid", name: string, reason: Excerpt, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, };
 
 /**
  * Replication lag of a member.
@@ -3122,7 +3123,12 @@ needs: { [key in string]: string },
 /**
  * Files of earlier jobs, for the working folder as well.
  */
-inputs: Array<string>, };
+inputs: Array<string>, 
+/**
+ * Arguments after `command` that are too long for a task, or no UTF-8: a file named
+ * `arguments`, in which each ends with a null byte.
+ */
+arguments?: string | null, };
 
 /**
  * Job.
@@ -4216,19 +4222,6 @@ seen: number,
 offers: boolean, };
 
 /**
- * Local network of a computer.
- */
-export type NetworkView = { 
-/**
- * Subnet, and the hardware address of the router.
- */
-name: string, 
-/**
- * `true` for a home network, the only kind that agents are served to.
- */
-home: boolean, };
-
-/**
  * Event to append.
  */
 export type NewEvent = { 
@@ -4405,15 +4398,7 @@ certified_by: string | null,
 /**
  * Time of the admission, or of the latest change of the role.
  */
-certified: number | null, 
-/**
- * `true` for a computer that is carried around.
- */
-portable?: boolean, 
-/**
- * `true` if the computer is portable and reported that it has left its home networks.
- */
-away?: boolean, };
+certified: number | null, };
 
 /**
  * Journal entry.
@@ -4900,7 +4885,7 @@ spread_percent: number, };
 /**
  * Problem that needs the attention of a user.
  */
-export type ProblemView = { "kind": "no_quorum", have: number, need: number, } | { "kind": "read_only", reason: string, } | { "kind": "disk_full", path: string, free_bytes: number, } | { "kind": "disk_read_only", path: string, } | { "kind": "disk_failing", path: string, reason: string, } | { "kind": "store_damaged", path: string, reason: string, } | { "kind": "group_filling", path: string, } | { "kind": "group_damaged", path: string, reason: string, } | { "kind": "group_unusable", path: string, reason: string, } | { "kind": "node_disk", node: string, name: string, disk: DiskState, } | { "kind": "duplicate_identity", address: string, } | { "kind": "cut_off", since: number, } | { "kind": "node_down", node: string, name: string, since: number, } | { "kind": "clock_ahead", node: string, name: string, } | { "kind": "agent_failed", name: string, node: string, } | { "kind": "agent_unplaced", name: string, } | { "kind": "unknown_network", network: string, } | { "kind": "one_admin" };
+export type ProblemView = { "kind": "no_quorum", have: number, need: number, } | { "kind": "read_only", reason: string, } | { "kind": "disk_full", path: string, free_bytes: number, } | { "kind": "disk_read_only", path: string, } | { "kind": "disk_failing", path: string, reason: string, } | { "kind": "store_damaged", path: string, reason: string, } | { "kind": "group_filling", path: string, } | { "kind": "group_damaged", path: string, reason: string, } | { "kind": "group_unusable", path: string, reason: string, } | { "kind": "node_disk", node: string, name: string, disk: DiskState, } | { "kind": "duplicate_identity", address: string, } | { "kind": "cut_off", since: number, } | { "kind": "node_down", node: string, name: string, since: number, } | { "kind": "clock_ahead", node: string, name: string, } | { "kind": "agent_failed", name: string, node: string, } | { "kind": "agent_unplaced", name: string, } | { "kind": "one_admin" };
 
 /**
  * Program, and what its standard streams carry.
@@ -6146,15 +6131,6 @@ queue?: string,
 strategy?: StrategyKind, };
 
 /**
- * Names the current network as a home of this computer.
- */
-export type SetHome = { 
-/**
- * `false` to forget the network.
- */
-home: boolean, };
-
-/**
  * Replaces the metadata of a name of this node.
  */
 export type SetName = { name: string, 
@@ -6167,15 +6143,6 @@ expected?: number, metadata: { [key in string]: string | string[] }, };
  * Sets the backend of a namespace.
  */
 export type SetNamespace = { namespace: string, backend: NameBackend, };
-
-/**
- * Declares this computer portable or fixed.
- */
-export type SetPortable = { 
-/**
- * `true` for a computer that is carried around; default: `true` if it has a battery.
- */
-portable?: boolean, };
 
 /**
  * Sets which users' programs this node runs.
@@ -6689,15 +6656,7 @@ frozen?: FreezeView,
 /**
  * Open questions that the user of this node may answer. Clients read the forms that they show.
  */
-questions?: Array<OpenQuestionView>, 
-/**
- * Local network of this computer; `None` without one.
- */
-network?: NetworkView, 
-/**
- * `true` if this computer is portable and has left its home networks.
- */
-away?: boolean, };
+questions?: Array<OpenQuestionView>, };
 
 /**
  * Contents of a program's standard streams.
@@ -7638,8 +7597,6 @@ export type Commands = {
   "node.rename": { args: RenameNode; reply: null };
   "node.label": { args: LabelNode; reply: null };
   "node.programs": { args: SetPrograms; reply: null };
-  "node.portable": { args: SetPortable; reply: null };
-  "node.home": { args: SetHome; reply: null };
   "node.stop": { args: StopNode; reply: null };
   "node.cordon": { args: CordonNode; reply: null };
   "node.drain": { args: DrainNode; reply: null };
@@ -7771,7 +7728,6 @@ export type Commands = {
   "workflow.get": { args: GetWorkflow; reply: WorkflowView };
   "workflow.list": { args: ListWorkflows; reply: Array<WorkflowRow> };
   "workflow.cancel": { args: CancelWorkflow; reply: null };
-  "agent.delete_copy": { args: DeleteDataCopy; reply: null };
 };
 
 /** Each topic: its parameters and its rows, which all have an `id`. */
@@ -7849,8 +7805,6 @@ export const COMMANDS = [
   {"description":"Change the name of this node.","keywords":["name"],"name":"node.rename","role":"observer","tier":"t0","title":"Rename this node"},
   {"description":"Replace the labels of this node, which agents can require.","keywords":["tag","constraint"],"name":"node.label","role":"observer","tier":"t0","title":"Label this node"},
   {"description":"Choose between agents of this node's user and agents of all operators.","keywords":["allow","trust","permission"],"name":"node.programs","role":"observer","tier":"t1","title":"Allow agents from other computers"},
-  {"description":"Declare this computer portable or fixed.","keywords":["laptop","battery","travel","fixed"],"name":"node.portable","role":"observer","tier":"t0","title":"Mark this computer as portable"},
-  {"description":"Name the current network as a home of this computer, or forget it.","keywords":["away","trust","router","wifi"],"name":"node.home","role":"observer","tier":"t1","title":"Mark this network as home"},
   {"description":"Stop this node gracefully; its agents move.","keywords":["quit","shutdown","exit"],"name":"node.stop","role":"observer","tier":"t1","title":"Stop this node"},
   {"description":"Exclude a node from new placements, or include it again.","keywords":["schedule","maintenance","uncordon"],"name":"node.cordon","role":"operator","tier":"t1","title":"Cordon a node"},
   {"description":"Move all agents off a node before a deadline.","keywords":["evacuate","maintenance","empty"],"name":"node.drain","role":"operator","tier":"t1","title":"Drain a node"},
@@ -7982,5 +7936,4 @@ export const COMMANDS = [
   {"description":"Show the steps of a workflow and their progress.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.get","role":"observer","tier":"t0","title":"Show a workflow"},
   {"description":"List running workflows and the latest ended ones.","keywords":["job","steps","pipeline","saga"],"name":"workflow.list","role":"observer","tier":"t0","title":"List workflows"},
   {"description":"Stop the running steps of a workflow, and undo its effects.","keywords":["abort","stop","undo","pipeline"],"name":"workflow.cancel","role":"worker","tier":"t1","title":"Cancel a workflow"},
-  {"description":"Delete former files of an agent that a computer keeps.","keywords":["data","folder","recovered","space","remove"],"name":"agent.delete_copy","role":"operator","tier":"t1","title":"Delete a recovered copy"},
 ] as const satisfies readonly CommandEntry[];

@@ -1,7 +1,6 @@
 //! Counters that merge.
 
 use covey_state::coordination::CoordinationError;
-use covey_types::{hlc::Stamp, time::Wall};
 
 use super::{name, site::Site};
 use crate::{
@@ -94,33 +93,21 @@ fn node_that_left_the_cluster_and_came_back_counts_beside_what_it_forgot() {
     assert_eq!((one.counter(), two.counter()), (11, 11));
 }
 
-/// Other nodes reject the entries of a node whose clock is far ahead, and hold older ones.
 #[test]
-fn what_was_counted_under_a_wrong_clock_is_told_when_the_clock_is_right() {
+fn counts_under_a_wrong_clock_and_after_it_arrive() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
-    one.add(10).unwrap();
-    one.sync();
-    two.learn(&one);
-    let before = one.disk.shared.clone();
     one.wall += 3_600_000;
-    one.add(5).unwrap();
+    one.add(10).unwrap();
     one.sync();
     two.learn(&one);
     assert_eq!(two.counter(), 10);
 
-    let believed = |stamp: &Stamp| stamp.wall <= Wall(100_000);
-    let mut disk = one.disk.clone();
-    let disbelieved = disk.shared.extract_if(.., |_, (stamp, _)| !believed(stamp));
-    let disbelieved =
-        disbelieved.map(|(key, (_, value))| (key.clone(), before.get(&key).unwrap().0, value));
-    let disbelieved = disbelieved.collect();
-    let mut later = Site::on(1, disk, 2_000);
-    let left = later.rewrite(disbelieved);
+    let mut later = Site::on(1, one.disk.clone(), 2_000);
+    later.add(5).unwrap();
     later.sync();
     two.learn(&later);
-    later.learn(&two);
 
-    assert_eq!((left, later.counter(), two.counter()), (0, 15, 15));
+    assert_eq!((later.counter(), two.counter()), (15, 15));
 }
 
 #[test]

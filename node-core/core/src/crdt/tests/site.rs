@@ -173,14 +173,6 @@ impl Site {
         self.finish();
     }
 
-    /// Rewrites values that were stored under rejected stamps.
-    pub(super) fn rewrite(&mut self, entries: Vec<(SharedKey, Stamp, SharedValue)>) -> usize {
-        let now = self.now();
-        let others = self.merged.rewrite(now, entries, &mut self.out);
-        self.finish();
-        others.len()
-    }
-
     fn now(&mut self) -> Now {
         self.wall += 1;
         Now { at: Instant(self.wall * 1_000), wall: Wall(self.wall) }

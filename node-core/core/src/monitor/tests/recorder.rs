@@ -105,7 +105,7 @@ fn a_clock_that_is_set_back_repeats_no_second() {
 #[test]
 fn clock_that_is_set_back_far_restarts_the_recorder() {
     let mut recorder = Recorder::default();
-    recorder.record(START + 10_000, vec![cpu(1.0)]);
+    recorder.record(START + 300, vec![cpu(1.0)]);
 
     recorder.record(START, vec![cpu(9.0)]);
 

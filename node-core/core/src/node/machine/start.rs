@@ -37,11 +37,8 @@ impl Node {
     #[expect(clippy::too_many_lines, reason = "one line for each field")]
     pub fn new(now: Now, restore: Restore) -> Self {
         let me = NodeId(restore.key.verifying_key().to_bytes());
-        let mut stored = restore.stored;
-        let believable = stored.credible_wall_time(me, now.wall);
-        let heard = stored.latest_persisted_time(believable);
-        let disbelieved = stored.take_future_values(me, believable);
-        let mut out = Outbox::new(Clock::new(me, heard), restore.seed);
+        let stored = restore.stored;
+        let mut out = Outbox::new(Clock::new(me, stored.latest_time()), restore.seed);
         let first_start = stored.profile.is_none();
         let profile = stored.profile.unwrap_or_else(|| {
             let certificate =
@@ -92,7 +89,6 @@ impl Node {
             quorum_lost: None,
             minute: EventBudget::default(),
             imported: ImportedAgents::new(),
-            fast_clocks: BTreeSet::new(),
             read_only: None,
             replies: Vec::new(),
             unsynced: BTreeMap::new(),
@@ -103,9 +99,6 @@ impl Node {
             departure: None,
             deferred_commands: Vec::new(),
         };
-        for entry in node.crdt.rewrite(now, disbelieved, &mut node.out) {
-            node.gossip.adopt(now, entry, &mut node.out);
-        }
         node.begin(now, first_start);
         node
     }

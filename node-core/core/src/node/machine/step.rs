@@ -7,7 +7,7 @@ use crate::{
     event_store::StoreContext,
     node::Node,
     outbox::{Effect, InternalEvent},
-    records::{NodeRecordKey, SharedKey},
+    records::{NodeRecordKey, SharedKey, SharedValue},
     routes::RoutePublisher,
 };
 
@@ -17,6 +17,11 @@ impl Node {
     pub(super) fn finish(&mut self, now: Now) {
         self.process_events(now);
         self.registry.send_lease_requests(&mut self.out);
+        if self.out.take_leading_epoch() {
+            let name = SharedValue::NodeName(self.profile.name.clone());
+            self.out.write_shared(SharedKey::NodeName(self.me), name);
+            self.process_events(now);
+        }
         // A wait changes no state, so its reply needs no durable record.
         for (ticket, result) in self.registry.take_answers() {
             self.out.effect(Effect::Reply { ticket, result });

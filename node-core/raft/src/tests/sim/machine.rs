@@ -23,8 +23,9 @@ use super::{
     world::{CLUSTER, id},
 };
 use crate::{
-    ConsensusHandle, MembershipSnapshot, PROPOSE_TIMEOUT, Primitives, ProposeError, RaftGroup, RaftTransport, VoterThresholds,
-    disk::LogDisk, log::RaftLog, state::StateMachine, types::RaftId,
+    ConsensusHandle, MembershipSnapshot, PROPOSE_TIMEOUT, Primitives, ProposeError, RaftGroup,
+    RaftTransport, VoterThresholds, disk::LogDisk, log::RaftLog, state::StateMachine,
+    types::RaftId,
 };
 
 /// What the machines share.

@@ -165,7 +165,19 @@ impl World {
         let detector = Detector::new(Dice::new(seed, 3));
         let (now, power, refusing, disks, early) = Default::default();
         let patience = Self::PATIENCE;
-        Self { now, machines, site, detector, faults, power, refusing, disks, early, told, patience }
+        Self {
+            now,
+            machines,
+            site,
+            detector,
+            faults,
+            power,
+            refusing,
+            disks,
+            early,
+            told,
+            patience,
+        }
     }
 
     /// Until as many vote as should.

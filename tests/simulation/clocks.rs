@@ -1,0 +1,109 @@
+//! Wall clocks that are wrong for a while, and what is left once they are right.
+
+use std::time::Duration;
+
+use covey_core::{Command, CommandOutcome};
+use covey_sim::{World, invariant::Violation};
+use covey_types::{Epoch, Name};
+
+use crate::harness::{each_seed, name, run_agent, settle, setup};
+
+const MINUTE: i64 = 60_000;
+const YEAR: i64 = 365 * 24 * 60 * MINUTE;
+/// Errors of a clock in milliseconds; the last one leads to 1970.
+const ERRORS: [i64; 6] = [10 * MINUTE, 60 * MINUTE, 30 * YEAR, -10 * MINUTE, -3 * YEAR, -55 * YEAR];
+
+/// One clock of three, or all, with and without restarts when the clock changes.
+#[test]
+fn clock_that_was_wrong_leaves_nothing_behind() {
+    each_seed("clocks::clock_that_was_wrong", 0..240, |seed| {
+        let error = ERRORS[usize::try_from(seed % 6).unwrap()];
+        let restarts = seed / 6 % 2 == 1;
+        let wrong = if seed / 12 % 2 == 1 { 0..3 } else { 2..3 };
+        let set_clocks = |world: &mut World, ms: i64| {
+            for index in wrong.clone() {
+                if restarts {
+                    world.kill(index);
+                }
+                world.jump_clock(index, ms);
+                if restarts {
+                    world.boot(index);
+                }
+            }
+            world.run_for(Duration::from_secs(25));
+        };
+        let mut world = World::cluster(setup(seed, 3));
+        let (stopped, started) = (name("stopped"), name("started"));
+        run_agent(&mut world, 0, &stopped);
+        set_clocks(&mut world, error);
+        ask(&mut world, 2, Command::StopAgent { name: stopped.clone() });
+        run_agent(&mut world, 2, &started);
+
+        set_clocks(&mut world, -error);
+        world.run_for(Duration::from_secs(30));
+
+        assert_eq!(world.copies(&stopped), [], "a write under the wrong clock counts");
+        for index in 0..3 {
+            assert_eq!(world.node(index).unwrap().status().problems, [], "n{index}");
+        }
+        for index in [0, 2] {
+            restart_under_a_later_epoch(&mut world, index, &started)?;
+        }
+        let right = World::EPOCH_MS + u64::try_from(world.now().as_millis()).unwrap();
+        for index in 0..3 {
+            let mut events = world.node(index).unwrap().recent_events().rev();
+            let own = events.find(|event| event.origin == world.id(index)).unwrap();
+            let is_new = own.stamp.wall.0.abs_diff(right) < 30_000;
+            assert!(is_new || index == 1, "n{index} dates {own:?} at {right}");
+        }
+        Ok(())
+    });
+}
+
+/// Epochs lead the wall clock after a wrong one, and no event bears their time.
+#[test]
+fn epoch_after_a_power_cut_is_later_than_all_before() {
+    each_seed("clocks::epoch_after_a_power_cut", 0..100, |seed| {
+        let mut world = World::cluster(setup(seed, 3));
+        let agent = name("one");
+        world.jump_clock(2, YEAR);
+        world.run_for(Duration::from_secs(25));
+        let holder = run_agent(&mut world, 2, &agent);
+        world.jump_clock(2, -YEAR);
+        world.run_for(Duration::from_mins(5));
+        assert!(world.crash_agent(holder, &agent));
+        settle(&mut world, Duration::from_secs(10))?;
+        let before = epoch(&world, &agent);
+
+        (0..3).for_each(|index| world.power_off(index));
+        world.boot_all();
+        settle(&mut world, Duration::from_secs(90))?;
+
+        assert!(epoch(&world, &agent) > before);
+        Ok(())
+    });
+}
+
+fn restart_under_a_later_epoch(
+    world: &mut World,
+    index: usize,
+    agent: &Name,
+) -> Result<(), Violation> {
+    let before = epoch(world, agent);
+    ask(world, index, Command::StopAgent { name: agent.clone() });
+    settle(world, Duration::from_secs(10))?;
+    assert_eq!(world.copies(agent), [], "a later write of n{index} wins");
+    ask(world, index, covey_sim::workload::start(agent.clone(), true));
+    settle(world, Duration::from_secs(10))?;
+    assert!(epoch(world, agent) > before);
+    Ok(())
+}
+
+fn ask(world: &mut World, index: usize, command: Command) {
+    assert_eq!(world.ask(index, command), Some(Ok(CommandOutcome::Done)));
+}
+
+fn epoch(world: &World, agent: &Name) -> Epoch {
+    let [(_, epoch)] = world.copies(agent)[..] else { panic!("{:?}", world.copies(agent)) };
+    epoch
+}
