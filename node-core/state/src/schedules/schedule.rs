@@ -169,15 +169,17 @@ impl Schedule {
             if is_known || !tasks.get(task).is_some_and(is_own) {
                 return None;
             }
-            // The other node has decided the time too, and has started no program for it.
-            let is_unbegun = |known: &ScheduledRun| {
-                let is_queued = |task| tasks.get(task).is_some_and(|task| task.attempt == 0);
-                known.planned == run.planned && known.task.is_none_or(is_queued)
-            };
-            if let Some(at) = self.runs.iter().position(is_unbegun)
-                && let Some(task) = self.runs.remove(at).and_then(|known| known.task)
-            {
-                tasks.discard(task, clock);
+            // If the other node has decided the time too, a run that has not begun gives way.
+            if let Some(at) = self.runs.iter().position(|known| known.planned == run.planned) {
+                let is_unbegun = |task| tasks.get(task).is_some_and(|task| task.attempt == 0);
+                let other = self.runs.get(at).and_then(|known| known.task);
+                if other.is_none_or(is_unbegun) {
+                    self.runs.remove(at);
+                    other.into_iter().for_each(|other| tasks.discard(other, clock));
+                } else if is_unbegun(task) {
+                    tasks.discard(task, clock);
+                    return None;
+                }
             }
         } else if run.planned <= self.last || run.state == RunState::Running {
             return None;

@@ -121,6 +121,20 @@ fn time_that_ran_on_both_sides_shows_both_runs() {
 }
 
 #[test]
+fn run_that_the_survivor_could_not_begin_is_not_repeated() {
+    let mut log = log_with(AloneRule::Run);
+    let mut overlay = Overlay::new(SURVIVOR, log.clone());
+    log.decide(20);
+    log.complete(VOTER, 1);
+    overlay.decide(20);
+
+    enter(&mut log, &overlay.seal());
+
+    assert_eq!(log.runs(), [(20, RunState::Done)]);
+    assert_eq!(log.tasks().open_count(), 0);
+}
+
+#[test]
 fn all_that_must_not_happen_twice_waits_for_the_majority() {
     let mut log = log_with(AloneRule::Wait);
     log.decide(20);
