@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use covey_os::clock;
 use covey_state::balancer::Task;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 /// Interval between two checks; also the delay until a run ends after a long sleep.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// Age at which a lease is renewed, and the timeout of a renewal.
+/// Pause between two renewals: a small part of the lease.
 const RENEW_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Start of a lease: the moment before its confirmation was requested.
@@ -34,12 +34,21 @@ impl RunLease {
 
     /// Renews the lease, and returns once it has expired.
     pub(super) async fn hold<F: Future<Output = bool>>(mut self, confirm: impl Fn() -> F) {
+        loop {
+            let renewal = async {
+                sleep(RENEW_INTERVAL).await;
+                Self::acquire(&confirm).await
+            };
+            self = tokio::select! {
+                biased;
+                () = self.expiry() => return,
+                renewed = renewal => renewed,
+            };
+        }
+    }
+
+    async fn expiry(self) {
         while self.age() < Task::RUN_LEASE {
-            let requested = Self::now();
-            if self.age() >= RENEW_INTERVAL && timeout(RENEW_INTERVAL, confirm()).await == Ok(true)
-            {
-                self = requested;
-            }
             sleep(CHECK_INTERVAL).await;
         }
     }

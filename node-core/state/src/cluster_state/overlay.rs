@@ -81,7 +81,8 @@ impl Overlay {
                 ScheduleCommand::Add { .. } | ScheduleCommand::Remove { .. } => true,
                 ScheduleCommand::Start { name }
                 | ScheduleCommand::Run { name, .. }
-                | ScheduleCommand::Miss { name, .. } => {
+                | ScheduleCommand::Miss { name, .. }
+                | ScheduleCommand::Realign { name, .. } => {
                     let schedule = self.state.schedules.get(name);
                     schedule.is_none_or(|schedule| schedule.plan.runs_alone_on(self.node))
                 }
