@@ -7,6 +7,7 @@
 
 pub mod archive;
 mod balancer;
+mod catalogs;
 mod change_events;
 mod content;
 pub mod control;

@@ -15,6 +15,7 @@ use tokio::{
 };
 
 use crate::{
+    catalogs,
     content::ContentRequest,
     gateway::{self, AgentPort},
     handle::RequestQueue,
@@ -30,6 +31,8 @@ pub(crate) enum TunnelRequest {
     Content(ContentRequest),
     /// Output of a job, as frames of [`covey_host::OutputFrame`].
     Job(JobOutputRequest),
+    /// Snapshots of an agent's data on the member, each as `Some`, and then `None`.
+    Snapshots { agent: Name },
 }
 
 /// Time limit for the first message, which the opener writes at once: a round trip.
@@ -50,6 +53,10 @@ pub(crate) async fn accept(
             jobs.content().serve((from, &requests), request, tunnel).await;
         }
         Ok(Ok(TunnelRequest::Job(request))) => jobs.serve(request, tunnel).await,
+        Ok(Ok(TunnelRequest::Snapshots { agent })) => {
+            // The other side may have closed the tunnel.
+            drop(catalogs::serve(&host, &requests, from, agent, tunnel).await);
+        }
         // A later version may know further purposes.
         Ok(Err(_)) | Err(_) => {}
     }

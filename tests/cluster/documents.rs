@@ -52,7 +52,10 @@ const INSTEAD: &[(&str, &str, &str)] = &[
     ("diff 17 42", "diff 0 $(version)", PRINTED),
     ("rollback 17", "rollback $(version)", PRINTED),
     ("secret set API_TOKEN", "secret set API_TOKEN <<< 0123456789", "it is typed at a terminal"),
-    ("get 3f2a91c0", "get $(copy journal)", PRINTED),
+    ("--data-from my-notes", "--data-from $(notes)", "a folder that is there"),
+    ("notes yesterday", "notes newest", "the test of backups moves the clock"),
+    ("/mnt/backup", "backup", "a folder of the test"),
+    ("covey data import", ": covey data import", "the test of backups has a new cluster"),
     ("1795855512000", "$(covey coordination archive | awk 'NR == 2 { print $1 }')", PRINTED),
 ];
 const ENDLESS: &str = "it goes on until it is stopped";
@@ -85,7 +88,7 @@ thrice() {
 auction() { covey auction ls | awk -v kind="$1" '$0 ~ kind { print $1 }' | sort -n | tail -n 1; }
 version() { covey setting history | awk '/^[0-9]/ { print $1; exit }'; }
 question() { until covey session questions | awk '/ open / { print $1 }' | grep .; do :; done; }
-copy() { until covey agent data "$1" | awk '/newest/ { print $1 }' | grep .; do :; done; }
+notes() { mkdir my-notes; echo milk > my-notes/todo.txt; echo my-notes; }
 set -x
 "#;
 

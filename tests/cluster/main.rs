@@ -7,6 +7,7 @@ mod agreement;
 #[cfg(test)]
 mod alerts;
 #[cfg(test)]
+mod backup;
 mod burst;
 #[cfg(test)]
 mod busy;

@@ -1,6 +1,5 @@
 //! Implements `covey agent`, and the commands for one agent.
 
-mod data;
 mod guard;
 mod message;
 mod name;
@@ -26,7 +25,7 @@ use super::{
     CliError, CliResult,
     args::{AgentVerb, LogsArgs, StartArgs},
     client::{ANSWER_TIMEOUT, Client, TopicTable},
-    find, mcp, node,
+    data, find, mcp, node,
     out::{Out, table},
     spec, wait,
     words::{self, NodeNameTable},
@@ -209,8 +208,12 @@ pub(super) async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliRe
     let wait = args.wait.unwrap_or(START_MARGIN + own + stop);
     let replace = Some(args.replace);
     let wait_for_quorum_ms = Some(words::millis(args.wait_for_quorum));
-    let order = StartAgent { spec, pin, replace, wait_for_quorum_ms };
-    client.request_within(&order, ANSWER_TIMEOUT + args.wait_for_quorum).await?;
+    if let Some(folder) = &args.data.data_from {
+        data::start(client, spec, pin, folder).await?;
+    } else {
+        let order = StartAgent { spec, pin, replace, wait_for_quorum_ms };
+        client.request_within(&order, ANSWER_TIMEOUT + args.wait_for_quorum).await?;
+    }
     if wait.is_zero() {
         out.done(&format!("starting {wanted}"));
         return Ok(());

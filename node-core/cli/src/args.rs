@@ -14,6 +14,7 @@ mod agent;
 mod auction;
 pub(super) mod choices;
 mod coordination;
+mod data;
 mod event;
 mod import;
 mod job;
@@ -35,6 +36,7 @@ pub(super) use coordination::{
     BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, ElectionVerb, HoldArgs, LockVerb,
     SemaphoreVerb, VariableVerb,
 };
+pub(super) use data::DataVerb;
 pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, QueryArgs, TailArgs};
 pub(super) use import::ImportArgs;
 pub(super) use job::{JobArgs, JobVerb, MapArgs, RunArgs};
@@ -170,6 +172,12 @@ pub(super) enum Verb {
     Agent {
         #[command(subcommand)]
         verb: AgentVerb,
+    },
+    /// Data of agents: snapshots, restore, conflicts, export
+    #[command(after_help = data::DATA_HELP)]
+    Data {
+        #[command(subcommand)]
+        verb: DataVerb,
     },
     /// Tasks: work for any agent with the required capabilities
     Task {

@@ -11,6 +11,7 @@ mod auction;
 mod away;
 mod client;
 mod coordination;
+mod data;
 mod doctor;
 mod error;
 mod event;
@@ -93,6 +94,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Job { verb } => job::manage(&place.client()?, out, verb).await,
         Verb::Mcp(args) => mcp::run(&place, out, args).await,
         Verb::Agent { verb } => agent::run(&place.client()?, out, verb).await,
+        Verb::Data { verb } => data::run(&place.client()?, out, verb).await,
         Verb::Task { verb } => task::run(&place.client()?, out, verb).await,
         Verb::Session { verb } => session::run(&place.client()?, out, verb).await,
         Verb::Auction { verb } => auction::run(&place.client()?, out, verb).await,

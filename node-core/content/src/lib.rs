@@ -26,6 +26,7 @@ mod builder;
 mod disk;
 mod error;
 mod file;
+mod graft;
 mod index;
 mod listing;
 mod owners;

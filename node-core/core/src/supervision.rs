@@ -66,6 +66,7 @@ mod tcp_ports;
 mod tests;
 
 pub use agent_leases::AgentLeases;
+pub use command::AgentOrder;
 pub use decision_inputs::DecisionInputs;
 pub use desired::{DesiredState, desired_state, intent_of, spec_of, stored_agent};
 pub use explain::{Explanation, FailoverTarget};

@@ -165,7 +165,11 @@ async fn confirm_majority(control: &Control) -> ApiResult<()> {
 
 /// Proposes that this node's owner pays the hosting fee, if the specification offers a fee. An
 /// existing agent that is not replaced needs no new order.
-async fn order_hosting(control: &Control, spec: &AgentSpec, replace: bool) -> ApiResult<()> {
+pub(super) async fn order_hosting(
+    control: &Control,
+    spec: &AgentSpec,
+    replace: bool,
+) -> ApiResult<()> {
     let max = spec.pays();
     if max.is_zero() {
         return Ok(());

@@ -107,6 +107,43 @@ commands! {
     "agent.list" views::agents: ListAgents => Vec<AgentView>,
         Observer T0 "List agents" "List all agents of the cluster." ["ls", "show"] Caller;
 
+    "data.list" data::list: ListData => Vec<DataHistory>,
+        Observer T0 "List the data of agents" "List the newest snapshot and the conflicts of each \
+        agent, also of removed ones." ["backup", "folder", "removed"];
+    "data.history" data::history: GetDataHistory => DataHistory,
+        Observer T0 "List snapshots" "List the snapshots of an agent's data on all computers."
+        ["backup", "history", "conflict"];
+    "data.files" data::files: ListDataFiles => FileListing,
+        Operator T0 "List the files of a snapshot" "List one folder of a snapshot."
+        ["backup", "browse", "ls"];
+    "data.diff" data::diff: DiffData => FileChanges,
+        Operator T0 "Compare snapshots" "List the files that differ between two snapshots."
+        ["backup", "changes", "conflict"];
+    "data.get" data::download: DownloadData => WrittenSnapshot,
+        Operator T0 "Download a snapshot" "Write the intact files of a snapshot to a folder of this \
+        computer." ["backup", "data", "save", "copy"];
+    "data.put" data::put: PutData => SnapshotView,
+        Operator T1 "Put a folder into an agent" "Replace the files of an agent by a copy of a \
+        folder; the present files stay in the history." ["upload", "data", "replace"];
+    "data.restore" data::restore: RestoreData => SnapshotView,
+        Operator T1 "Restore a snapshot" "Put back one path of a snapshot, or all its files; the \
+        present files stay in the history." ["backup", "data", "undelete", "undo", "file"];
+    "data.discard" data::discard: DiscardData => (),
+        Operator T1 "Discard a snapshot" "Delete the other side of a conflict, or the data of a \
+        removed agent." ["data", "conflict", "space"];
+    "data.accept_loss" data::accept_loss: AcceptDataLoss => DataWaitView,
+        Operator T1 "Start an agent without its newest data" "Start a waiting agent from the best \
+        reachable snapshot, without later changes." ["lost", "waiting", "takeover"];
+    "data.start" data::start: StartWithData => (),
+        Operator T0 "Begin with existing files" "Start a new agent whose data is a copy of a folder."
+        ["data", "folder", "migrate"];
+    "data.export" data::export: ExportData => WrittenSnapshot,
+        Operator T0 "Export an agent with its data" "Write the newest snapshot and the specification \
+        to a folder outside Covey." ["backup", "disk", "nightly"];
+    "data.import" data::import: ImportData => Vec<ImportedData>,
+        Operator T0 "Import an export" "Start the agents of an export with their data."
+        ["backup", "restore", "disaster"];
+
     "task.submit" task::submit: SubmitTasks => TasksSubmitted,
         Worker T0 "Submit tasks" "Submit tasks to any agents with the required capabilities."
         ["work", "job", "queue", "run"] Caller;

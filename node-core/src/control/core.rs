@@ -9,7 +9,10 @@ use covey_types::certificate::Role;
 use serde_json::Value;
 use tokio::sync::watch;
 
-use super::{ApiError, ApiResult, ErrorCode, Subscription, Topic, caller::Caller, commands};
+use super::{
+    ApiError, ApiResult, ErrorCode, Subscription, Topic, caller::Caller, commands,
+    data::DataOperations,
+};
 use crate::{NodeHandle, Views};
 
 /// Control interface of a node; cheap to clone.
@@ -18,6 +21,7 @@ pub struct Control {
     pub(super) node: NodeHandle,
     /// User of the node, for the commands that agents may execute as well.
     pub(super) caller: Caller,
+    pub(super) data: DataOperations,
     stop: Arc<watch::Sender<bool>>,
 }
 
@@ -26,7 +30,12 @@ impl Control {
     #[must_use]
     pub fn new(node: NodeHandle) -> Self {
         let caller = Caller::user(&node);
-        Self { node, caller, stop: Arc::new(watch::Sender::new(false)) }
+        Self {
+            node,
+            caller,
+            data: DataOperations::default(),
+            stop: Arc::new(watch::Sender::new(false)),
+        }
     }
 
     /// Executes the command named `command` on behalf of this node's own user.

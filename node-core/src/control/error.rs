@@ -14,6 +14,7 @@ use covey_types::{Name, NodeId, certificate::Role, event::EventId, secret::Secre
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+use super::BackupError;
 use crate::wake::WakeError;
 
 /// Outcome of a command.
@@ -243,6 +244,8 @@ pub enum ErrorCode {
     WorkflowRejected { reason: Box<WorkflowError> },
     /// No wake-up signal was sent.
     WakeRejected { reason: WakeError },
+    /// A command about the data of an agent failed.
+    DataRejected { reason: Box<BackupError> },
 }
 
 impl ErrorCode {

@@ -1,5 +1,6 @@
 // The situations that the panel must show well.
 
+import { snapshot } from "./data.mjs";
 import { World } from "./world.mjs";
 
 const stranger = {
@@ -119,6 +120,30 @@ export const SCENES = {
     world.problems = [
       { kind: "agent_failed", name: "planner-3", node: world.nodes[0].id },
     ];
+    return world;
+  },
+  /** Agents with data: one has a conflict, one waits for its computer, and one was removed. */
+  data() {
+    const world = new World({ nodes: 3, agents: 10 });
+    const [first, second, third] = world.nodes.map(({ id }) => id);
+    const ago = (minutes) => Date.now() - minutes * 60_000;
+    const conflict = { standing: "conflict", since: ago(95), taken: ago(41) };
+    world.data.add("planner-3", [first, second], {
+      snapshots: [snapshot(9, [third, first], conflict)],
+    });
+    world.data.add("planner-7", [second], {
+      ages: [22, 70],
+      wait: { holder: third, offer: { node: second, taken: ago(22) } },
+      risk: `Only ${world.nodes[2].name} has the latest changes.`,
+    });
+    world.update("planner-7", {
+      ...{ phase: null, node: null },
+      waiting: [`waits for ${world.nodes[2].name}, which has its newest data`],
+    });
+    world.data.add("album", [], {
+      ...{ ages: [], has_agent: false },
+      snapshots: [snapshot(8, [first], { standing: "removed" })],
+    });
     return world;
   },
   asking() {

@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 
 import { Agreed } from "./agreed.mjs";
+import { DataFolders } from "./data.mjs";
 import { Market } from "./market.mjs";
 import { Monitor } from "./monitor.mjs";
 import { evenOut, planView } from "./moves.mjs";
@@ -159,6 +160,7 @@ export class World {
       this.now,
       this.nodes[0].id,
     );
+    this.data = new DataFolders();
     this.schedules = [];
     /** Open questions to people. */
     this.questions = [];
@@ -547,7 +549,8 @@ export class World {
       },
       ...{ metadata: {}, replicas: 1, class: "witnessed" },
       handoff: { state: false, checkpoint_ms: 1_000 },
-      ...{ group: null, depends_on: [], secrets: [], data: null },
+      ...{ group: null, depends_on: [], secrets: [] },
+      data: this.data.histories.get(name)?.has_agent ? { exclude: [] } : null,
       ...this.specs.get(name),
     };
   }
@@ -732,6 +735,7 @@ export class World {
     const me = this.self.id;
     const told = (fact) => this.fact(fact, me, me);
     if (Agreed.COMMANDS.has(command)) return this.agreed.call(command, args);
+    if (command.startsWith("data.")) return this.data.call(command, args);
     if (Market.COMMANDS.has(command)) return this.market.call(command, args);
     if (Sessions.COMMANDS.has(command))
       return this.sessions.call(command, args);

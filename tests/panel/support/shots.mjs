@@ -198,6 +198,35 @@ const VIEWS = [
       await page.getByText("Python", { exact: true }).click();
     },
   ],
+  ["data", "overview", `#/agents/${AGENT}`],
+  ["data", "snapshots", `#/agents/${AGENT}?tab=data`],
+  [
+    "data",
+    "differences",
+    `#/agents/${AGENT}?tab=data`,
+    async (page) => {
+      await page.getByLabel("Open the snapshot").last().click();
+      await page.getByRole("dialog").getByText("index.db").waitFor();
+    },
+  ],
+  [
+    "data",
+    "files",
+    `#/agents/${AGENT}?tab=data`,
+    async (page) => {
+      await page.getByLabel("Open the snapshot").first().click();
+      await page.getByRole("dialog").getByText("index.db").waitFor();
+    },
+  ],
+  [
+    "data",
+    "export",
+    `#/agents/${AGENT}?tab=data`,
+    (page) => page.getByRole("button", { name: "Export…" }).click(),
+  ],
+  ["data", "waiting", "#/agents/planner-7"],
+  ["data", "agents", "#/agents"],
+  ["data", "removed", "#/agents/album?tab=data", (page) => page.getByLabel("Open the snapshot").waitFor()],
   ["three", "even", "#/computers?show=rebalance"],
   ["uneven", "computers", "#/computers?view=list"],
   ["uneven", "rebalance", "#/computers?show=rebalance"],

@@ -18,6 +18,7 @@
   import Specification from "$features/agents/Specification.svelte";
   import Survival from "$features/agents/Survival.svelte";
   import Tools from "$features/agents/Tools.svelte";
+  import Snapshots from "$features/data/Snapshots.svelte";
   import { acceptsMessages, servesMcp, standing } from "$lib/format/agent";
   import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
@@ -53,10 +54,12 @@
   const hasTools = $derived(
     agent !== undefined && !acceptsMessages(agent.runtime) && servesMcp(agent),
   );
+  const hasData = $derived(!several && Boolean(read?.ok && read.value.data));
   const tabs = $derived([
     { value: "overview", word: "Overview" },
     ...(several ? [] : [{ value: "logs", word: "Logs" }]),
     ...(hasMessages || hasTools ? [{ value: "try", word: hasTools ? "Tools" : "Try it" }] : []),
+    ...(hasData ? [{ value: "data", word: "Data" }] : []),
     { value: "activity", word: "Activity" },
     { value: "settings", word: "Settings" },
   ]);
@@ -124,6 +127,17 @@
   };
 </script>
 
+{#snippet snapshots(shows: "decisions" | "kept" | "all")}
+  <Snapshots
+    name={id}
+    {shows}
+    now={now()}
+    {nodeName}
+    computer={cluster.self?.name ?? "this computer"}
+    reason={operatorReason()}
+  />
+{/snippet}
+
 <div class="page">
   <div>
     <Button small look="ghost" onclick={() => inspect(null)}>
@@ -187,6 +201,8 @@
       {#if spec?.handoff.state && standing(agent) === "running"}
         <Section title="State" card><ExportedState name={id} /></Section>
       {/if}
+    {:else if tab === "data"}
+      {@render snapshots("all")}
     {:else if tab === "activity"}
       <AgentActivity {group} {nodeName} />
     {:else if tab === "settings"}
@@ -199,10 +215,18 @@
         <Specification {agent} {spec} {nodeName} />
       </Section>
     {:else}
+      {#if !several && (hasData || route().query["tab"] === "data")}
+        {@render snapshots(hasData ? "decisions" : "kept")}
+      {/if}
       <AgentOverview {group} {nodeName} />
     {/if}
+  {:else if cluster.agentsLoaded && route().query["tab"] === "data"}
+    <h1>{id}</h1>
+    <p>No agent has this name now. Its data stays until you discard it.</p>
+    {@render snapshots("all")}
   {:else if missing && cluster.agentsLoaded}
     <Empty title="Agent not found" text="{id} was removed or never started." />
+    {@render snapshots("kept")}
   {:else}
     <p class="quiet" role="status">Loading…</p>
   {/if}

@@ -14,6 +14,7 @@
   import { groupsOf } from "$features/agents/rows";
   import { isRelated } from "$features/agents/tree";
   import Tree from "$features/agents/Tree.svelte";
+  import KeptData from "$features/data/KeptData.svelte";
   import { kindOf, KINDS, runtimeWord, standing, STANDINGS } from "$lib/format/agent";
   import { count, counted } from "$lib/format/number";
   import { keysFor, operatorReason, perform } from "$lib/state/actions";
@@ -187,6 +188,11 @@
       />
     {/if}
     <RemovedAgents agents={removedOf(cluster.arrived, isThere, now())} />
+    <KeptData
+      isEmpty={cluster.agentsLoaded && groups.length === 0}
+      computer={cluster.self?.name ?? "this computer"}
+      reason={operatorReason()}
+    />
   </div>
 {/if}
 

@@ -20,7 +20,7 @@ use crate::{
     outbox::{CommandError, CommandOutcome, InternalEvent, StoreRecord},
     records::{SharedKey, SharedValue},
     secrets,
-    supervision::{Supervision, Tables},
+    supervision::{AgentOrder, Supervision, Tables},
 };
 
 /// Permission required by a command.
@@ -35,6 +35,7 @@ impl Command {
     fn required_role(&self) -> RequiredRole {
         match self {
             Self::StartAgent { .. }
+            | Self::CreateAgent { .. }
             | Self::StopAgent { .. }
             | Self::RestartAgent { .. }
             | Self::ResumeAgent { .. }
@@ -152,7 +153,13 @@ impl Node {
     ) -> Result<Option<CommandOutcome>, CommandError> {
         match command {
             Command::StartAgent { spec, pin, replace } => {
-                self.start_agent(actor, (*spec, pin, replace))?;
+                self.start_agent(actor, AgentOrder { spec: *spec, pin, replace, run: true })?;
+            }
+            Command::CreateAgent { spec, pin } => {
+                self.start_agent(
+                    actor,
+                    AgentOrder { spec: *spec, pin, replace: false, run: false },
+                )?;
             }
             Command::StopAgent { name } => {
                 self.run_supervision(actor, name, Supervision::stop_agent)?;
@@ -266,16 +273,12 @@ impl Node {
         Ok(receipt.map(CommandOutcome::Reported))
     }
 
-    fn start_agent(
-        &mut self,
-        actor: NodeId,
-        start: (AgentSpec, Option<NodeId>, bool),
-    ) -> Result<(), CommandError> {
+    fn start_agent(&mut self, actor: NodeId, start: AgentOrder) -> Result<(), CommandError> {
         let claimed = |name: Name| {
             let owner = self.registry.owner(&name)?;
             (owner.epoch == covey_types::Epoch(0)).then_some((name, owner.node))
         };
-        if let Some((name, owner)) = start.0.instances().find_map(claimed) {
+        if let Some((name, owner)) = start.spec.instances().find_map(claimed) {
             return Err(CommandError::NameTaken { name, owner });
         }
         self.run_supervision(actor, start, Supervision::start_agent)

@@ -30,6 +30,12 @@ pub enum Command {
         /// `true` to permit replacing an agent of the same name.
         replace: bool,
     },
+    /// Creates an agent that is stopped, so that it can be given data before it runs.
+    CreateAgent {
+        spec: Box<AgentSpec>,
+        /// Preferred node, chosen by the user; used while that node is up.
+        pin: Option<NodeId>,
+    },
     /// Stops an agent and keeps its specification.
     StopAgent { name: Name },
     /// Restarts an agent, or starts a stopped or failed agent.

@@ -24,6 +24,18 @@ use crate::{
     },
 };
 
+/// Specification that a user submits.
+#[derive(Clone, Debug)]
+pub struct AgentOrder {
+    pub spec: AgentSpec,
+    /// Preferred node.
+    pub pin: Option<NodeId>,
+    /// `true` to permit replacing an agent of the same name.
+    pub replace: bool,
+    /// `false` to leave the agent stopped.
+    pub run: bool,
+}
+
 /// Agent, replicated agent or replica behind a requested name.
 struct NamedTarget {
     spec: Arc<AgentSpec>,
@@ -46,7 +58,7 @@ impl Supervision {
     pub fn start_agent(
         &self,
         actor: NodeId,
-        (mut spec, pin, replace): (AgentSpec, Option<NodeId>, bool),
+        AgentOrder { mut spec, pin, replace, run }: AgentOrder,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
@@ -76,12 +88,14 @@ impl Supervision {
         if spec.data.is_some() && data_set == DataSetId::default() {
             data_set = DataSetId(1 + out.random_below(u64::MAX));
         }
-        let intent = Intent { run: true, generation, moves: 0, pin, owner: actor, data_set };
+        let intent = Intent { run, generation, moves: 0, pin, owner: actor, data_set };
         self.check_pin((&spec, &name), &intent, tables)?;
         if let Some(path) = cycle(&spec, &self.relations, gossip) {
             return Err(SpecError::Cycle { path }.into());
         }
-        out.fact_by(actor, EventKind::AgentStartRequested { name: name.clone() });
+        if run {
+            out.fact_by(actor, EventKind::AgentStartRequested { name: name.clone() });
+        }
         if let Some(before) = before {
             delete_replica_intents(&before.own_intents, out);
             remove_assignments(&before.spec, gossip, out);

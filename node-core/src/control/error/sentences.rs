@@ -264,6 +264,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ErrorCode::WakeRejected { reason } => {
             ("No wake-up signal was sent.", sentence(reason), advice::wake(*reason))
         }
+        ErrorCode::DataRejected { reason } => (reason.effect(), sentence(reason), reason.remedy()),
         ErrorCode::BadSpec { reason } => (
             "The agent was not started.",
             format!("Its specification is invalid: {reason}."),

@@ -3,6 +3,7 @@
 mod agents;
 mod agreed;
 mod cluster;
+mod data;
 
 use std::{cell::RefCell, collections::BTreeSet};
 
@@ -41,6 +42,7 @@ async fn every_command_does_what_its_name_says() {
     agents::sessions(&otter).await;
     agents::people(&otter).await;
     agents::secrets(&otter).await;
+    data::data(&otter).await;
     agreed::coordination(&otter).await;
     agreed::settings(&otter).await;
     agreed::rates(&otter).await;

@@ -1,4 +1,4 @@
-<!-- @component Newest copy of an agent's data folder: its age, and the computers that have it. -->
+<!-- @component Newest snapshot of an agent's data folder: its age, and the computers that have it. -->
 <script lang="ts">
   import CommandLine from "$design/CommandLine.svelte";
   import Facts from "$design/Facts.svelte";
@@ -14,7 +14,7 @@
 
 <Section title="Data" card>
   <Facts>
-    <dt>Last copy</dt>
+    <dt>Newest snapshot</dt>
     <dd>
       {ago(copy.taken, now)}{#if copy.pause_us !== null}<br />
         <span class="quiet">The program stood still for {took(copy.pause_us)}.</span>{/if}
@@ -30,5 +30,5 @@
     <dt>Size</dt>
     <dd class="number">{bytes(copy.size)}</dd>
   </Facts>
-  <CommandLine line="covey agent data {name}" />
+  <CommandLine line="covey data ls {name}" />
 </Section>

@@ -34,7 +34,12 @@
     nodes: readonly NodeView[];
     /** Returns true for the name of an agent, or of copies. */
     known: (name: string) => boolean;
-    start: (spec: SpecDraft, pin: string | null, replace: boolean) => Promise<Result<unknown>>;
+    start: (
+      spec: SpecDraft,
+      pin: string | null,
+      replace: boolean,
+      folder: string,
+    ) => Promise<Result<unknown>>;
     onstarted: (name: string, copies: number) => void;
     onclose: () => void;
   };
@@ -46,6 +51,8 @@
   /** Specification that the form changes; undefined: it makes a new one. */
   let base = $state.raw(untrack(() => model?.spec));
   let raw = $state<string>();
+  /** Folder with the files from which the data begins. */
+  let dataFrom = $state("");
   let tried = $state(false);
   let busy = $state(false);
   let refusal = $state<string>();
@@ -60,6 +67,7 @@
     return nameFault(name) ?? (raw === undefined ? faults.address : undefined);
   });
   const exists = $derived(nameWrong === undefined && known(name));
+  const asksFolder = $derived(raw === undefined && draft.data && !exists);
   const changes = $derived.by(() => {
     const after = raw === undefined ? specOf() : parsed?.spec;
     if (!model?.edits || after === undefined) return [];
@@ -124,7 +132,8 @@
     const wrong = nameWrong !== undefined || (raw === undefined && isFaulty);
     if (busy || spec === undefined || wrong) return;
     busy = true;
-    const result = await start(spec, pin === "" ? null : pin, exists);
+    const folder = spec.data && !exists ? dataFrom.trim() : "";
+    const result = await start(spec, pin === "" ? null : pin, exists, folder);
     busy = false;
     refusal = result.ok ? undefined : result.text;
     if (result.ok) onstarted(spec.name, spec.replicas ?? 1);
@@ -161,6 +170,15 @@
       </Columns>
       {#if !isBuiltin(draft.template)}
         <ProgramFields bind:draft {faults} {tried} />
+        {#if asksFolder}
+          <TextField
+            label="Begin with the files of"
+            hint="A folder on this computer, which is copied before the program starts. Empty: no files."
+            placeholder="~/notes"
+            code
+            bind:value={dataFrom}
+          />
+        {/if}
         {#if others.length > 0 && shy > 0}
           <p class="note">
             {#if shy === others.length}

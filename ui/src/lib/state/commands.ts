@@ -38,7 +38,12 @@ const OPEN_CHANGES: readonly CommandName[] = [
   "setting.override",
 ];
 /** Commands that need a higher role, and change nothing. */
-const GUARDED_READS: readonly CommandName[] = ["agent.state", "node.log"];
+const GUARDED_READS: readonly CommandName[] = [
+  "agent.state",
+  "node.log",
+  "data.files",
+  "data.diff",
+];
 const CANCELLED = "Nothing was changed.";
 const OBSERVING = "Nothing was changed: this panel only observes. The top bar ends that.";
 
@@ -139,8 +144,13 @@ export const readAgentMetrics = (agent: string) =>
 export const readAgentMethods = (name: string) => ask("agent.methods", { name });
 export const readAgentTools = (name: string) => ask("agent.tools", { name });
 export const readAgentState = (name: string) => ask("agent.state", { name });
-export const startAgent = (spec: SpecDraft, pin: string | null, replace: boolean) =>
-  ask("agent.start", { spec, ...(pin === null ? {} : { pin }), replace });
+/** Starts an agent; with `folder`, its data begins as a copy of that folder of this computer. */
+export function startAgent(spec: SpecDraft, pin: string | null, replace: boolean, folder = "") {
+  const agent = { spec, ...(pin === null ? {} : { pin }) };
+  return folder === ""
+    ? ask("agent.start", { ...agent, replace })
+    : ask("data.start", { ...agent, folder });
+}
 export const previewAgent = (spec: SpecDraft, pin: string | null) =>
   ask("agent.preview", { spec, ...(pin === null ? {} : { pin }) });
 export const callAgent = (name: string, method: string, params: unknown) =>

@@ -59,6 +59,20 @@ export const OFFERS: readonly Offer[] = [
     query: { view: "running" },
     commands: ["session.cancel"],
   },
+  {
+    group: "Agents",
+    page: "agents",
+    commands: [
+      "data.start",
+      "data.get",
+      "data.put",
+      "data.restore",
+      "data.discard",
+      "data.accept_loss",
+      "data.export",
+    ],
+  },
+  { group: "Agents", page: "agents", query: { show: "import" }, commands: ["data.import"] },
   { group: "Agents", page: "models", commands: ["model.chat"] },
   {
     group: "Sessions",

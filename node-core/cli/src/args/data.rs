@@ -1,0 +1,96 @@
+//! Arguments of `covey data`.
+
+use std::path::PathBuf;
+
+use clap::Subcommand;
+use covey_types::Name;
+
+/// Help below the verbs of `covey data`.
+pub(super) const DATA_HELP: &str = "\
+SNAPSHOT is `newest`, the first digits of an id, or a time: the newest snapshot at or before it.
+Times are `yesterday` (24 hours ago), an age such as `2h`, or `2026-01-31T12:00` in the zone of this
+computer, with `Z` at the end in UTC.
+
+Examples:
+  covey data ls notes
+  covey data restore notes yesterday --path todo.txt
+  covey data export /mnt/backup";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DataVerb {
+    /// List the agents with data, the snapshots of an agent, or the files of a snapshot
+    Ls {
+        /// Name of the agent
+        name: Option<Name>,
+        /// Snapshot whose files are listed
+        snapshot: Option<String>,
+        /// Folder in the snapshot
+        #[arg(long, requires = "snapshot")]
+        path: Option<String>,
+    },
+    /// Write the files of a snapshot to a folder of this computer; exit code 1 if some are damaged
+    #[command(allow_missing_positional = true)]
+    Get {
+        /// Name of the agent
+        name: Name,
+        /// Snapshot; default: newest
+        snapshot: Option<String>,
+        /// Folder that is new or empty
+        folder: PathBuf,
+        /// Write only this file or folder of the snapshot
+        #[arg(long)]
+        path: Option<String>,
+    },
+    /// Replace the files of an agent by a copy of a folder; the present files stay in the history
+    Put {
+        /// Name of the agent, which stops meanwhile
+        name: Name,
+        /// Folder of this computer
+        folder: PathBuf,
+    },
+    /// Put the files of a snapshot back; the present files stay in the history
+    Restore {
+        /// Name of the agent, which stops meanwhile
+        name: Name,
+        /// Snapshot
+        snapshot: String,
+        /// Put back only this file or folder, and leave all others as they are
+        #[arg(long)]
+        path: Option<String>,
+    },
+    /// List the files that were added, removed or changed from one snapshot to another
+    Diff {
+        /// Name of the agent
+        name: Name,
+        /// First snapshot
+        from: String,
+        /// Second snapshot; default: newest
+        to: Option<String>,
+    },
+    /// Delete the other side of a conflict, or the data of a removed agent, for good
+    Discard {
+        /// Name of the agent
+        name: Name,
+        /// Id of the snapshot, or its first digits
+        id: String,
+    },
+    /// Start an agent that waits for a lost computer from the best snapshot, without later changes
+    AcceptLoss {
+        /// Name of the agent
+        name: Name,
+    },
+    /// Write agents with their newest snapshots to a folder outside Covey, in place of earlier exports
+    Export {
+        /// Folder of this computer, best on another disk
+        folder: PathBuf,
+        /// Names of agents; default: all with data
+        names: Vec<Name>,
+    },
+    /// Start the agents of an export with their data
+    Import {
+        /// Folder that `covey data export` wrote
+        folder: PathBuf,
+        /// Names of agents; default: all in the folder
+        names: Vec<Name>,
+    },
+}

@@ -1,0 +1,192 @@
+//! Formats snapshots and their files for people.
+
+use covey_node::control::{
+    DataHistory, DataWaitView, FileChanges, FileListing, ListedKind, PathChangeKind,
+    SnapshotStanding, SnapshotView,
+};
+use covey_types::{Name, NodeId, Wall};
+
+use super::newest;
+use crate::{
+    out::table,
+    words::{self, NodeNameTable},
+};
+
+/// Formats a row for each name with data.
+pub(super) fn agents(all: &[DataHistory], names: &NodeNameTable) -> String {
+    if all.is_empty() {
+        return "No agent keeps data. `covey start --keep-data` gives an agent a folder."
+            .to_owned();
+    }
+    let row = |data: &DataHistory| {
+        let has = |standing| data.snapshots.iter().any(|snapshot| snapshot.standing == standing);
+        let notes = [
+            (data.wait.is_some(), "waits"),
+            (data.risk.is_some(), "at risk"),
+            (has(SnapshotStanding::Conflict), "conflict"),
+            (has(SnapshotStanding::Removed), "removed agent"),
+        ];
+        let notes: Vec<&str> = notes.iter().filter(|(is, _)| *is).map(|(_, note)| *note).collect();
+        let shown = newest(data).or(data.snapshots.first());
+        let cell = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
+        vec![
+            data.name.to_string(),
+            cell(shown.map(|snapshot| words::format_time(snapshot.taken))),
+            cell(shown.map(|snapshot| size(snapshot.size))),
+            cell(shown.map(|snapshot| listed(&snapshot.nodes, names, ", "))),
+            notes.join(", "),
+        ]
+    };
+    table(&["NAME", "NEWEST", ">SIZE", "NODES", "NOTE"], &all.iter().map(row).collect::<Vec<_>>())
+}
+
+/// Formats a row for each snapshot.
+pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String {
+    if history.snapshots.is_empty() {
+        return format!("There is no snapshot of {}.", history.name);
+    }
+    let row = |snapshot: &SnapshotView| {
+        let standing = match snapshot.standing {
+            SnapshotStanding::Newest => "newest",
+            SnapshotStanding::Earlier => "",
+            SnapshotStanding::Conflict => "conflict",
+            SnapshotStanding::LastSeconds => "conflict (last seconds)",
+            SnapshotStanding::Removed => "removed agent",
+            SnapshotStanding::Aside => "other history",
+        };
+        let notes = [standing, &snapshot.cause].into_iter().filter(|note| !note.is_empty());
+        vec![
+            snapshot.short_id().to_owned(),
+            words::format_time(snapshot.taken),
+            snapshot.files.to_string(),
+            size(snapshot.size),
+            listed(&snapshot.nodes, names, ", "),
+            notes.collect::<Vec<_>>().join(", "),
+        ]
+    };
+    let rows: Vec<_> = history.snapshots.iter().map(row).collect();
+    table(&["ID", "TIME", ">FILES", ">SIZE", "NODES", "NOTE"], &rows)
+}
+
+/// Describes the newest snapshot, and all that needs a person.
+pub(super) fn summary(data: &DataHistory, names: &NodeNameTable, now: Wall) -> String {
+    let first = newest(data).map_or("Data: no snapshot yet.".to_owned(), |snapshot| {
+        format!(
+            "Data: {}; the newest snapshot, {}, is {} old and on {}.",
+            extent(snapshot),
+            snapshot.short_id(),
+            words::ago(now, snapshot.taken),
+            listed(&snapshot.nodes, names, " and "),
+        )
+    });
+    [first].into_iter().chain(remarks(data, names)).collect::<Vec<_>>().join("\n")
+}
+
+/// Returns a sentence, with the remedy, for the wait, each risk and each conflict.
+pub(super) fn remarks(data: &DataHistory, names: &NodeNameTable) -> Vec<String> {
+    let name = &data.name;
+    let wait = data.wait.iter().map(|wait| {
+        let empty = || format!(" `covey data accept-loss {name}` starts it without any files.");
+        let offer = wait.offer.as_ref().map_or_else(empty, |offer| {
+            format!(
+                " `covey data accept-loss {name}` starts it on {} without its changes after {}.",
+                names.of(offer.node),
+                words::format_time(offer.taken)
+            )
+        });
+        format!("{name} waits for {}.{offer}", names.of(wait.holder))
+    });
+    let is_conflict = |snapshot: &&SnapshotView| snapshot.standing == SnapshotStanding::Conflict;
+    let conflicts = data.snapshots.iter().filter(is_conflict).map(|snapshot| {
+        let since = snapshot.since.map(|since| format!("from {} ", words::format_time(since)));
+        format!(
+            "{name} continues without its changes on {} {}until {}: `covey data diff {name} {}`.",
+            names.of(snapshot.node),
+            since.unwrap_or_default(),
+            words::format_time(snapshot.taken),
+            snapshot.short_id(),
+        )
+    });
+    wait.chain(data.risk.clone()).chain(conflicts).collect()
+}
+
+/// Describes the changes that a person gave up.
+pub(super) fn accepted_loss(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> String {
+    let holder = names.of(wait.holder);
+    let start = wait.offer.as_ref().map_or(format!("starting {name} without any files"), |offer| {
+        format!(
+            "starting {name} on {} from the snapshot of {}, without the later changes on {holder}",
+            names.of(offer.node),
+            words::format_time(offer.taken),
+        )
+    });
+    format!("{start}\nif {holder} returns, its files are kept as a conflict")
+}
+
+/// Formats the files of a folder.
+pub(super) fn files(listing: &FileListing) -> String {
+    if listing.total == 0 {
+        return "The folder is empty.".to_owned();
+    }
+    let rows = listing.entries.iter().map(|file| {
+        let (end, size) = match file.kind {
+            ListedKind::Folder => ("/", size(file.size)),
+            ListedKind::File => ("", size(file.size)),
+            ListedKind::Link => ("", "link".to_owned()),
+        };
+        let time = file.modified.map_or("-".to_owned(), words::format_time);
+        vec![time, size, format!("{}{end}", file.name)]
+    });
+    let rows: Vec<_> = rows.collect();
+    table(&["CHANGED", ">SIZE", "NAME"], &rows) + &rest(listing.total, rows.len())
+}
+
+/// Formats the differences between two snapshots.
+pub(super) fn changes(changes: &FileChanges) -> String {
+    if changes.total == 0 {
+        return "Both snapshots have the same files.".to_owned();
+    }
+    let rows = changes.changes.iter().map(|change| {
+        let kind = match change.kind {
+            PathChangeKind::Added => "added",
+            PathChangeKind::Removed => "removed",
+            PathChangeKind::Changed => "changed",
+        };
+        vec![kind.to_owned(), change.path.clone()]
+    });
+    let rows: Vec<_> = rows.collect();
+    table(&["CHANGE", "PATH"], &rows) + &rest(changes.total, rows.len())
+}
+
+/// Formats the number and the size of the files of a snapshot.
+pub(super) fn extent(snapshot: &SnapshotView) -> String {
+    format!("{} ({})", counted(snapshot.files, "file"), size(snapshot.size))
+}
+
+/// Names a snapshot by its id and time.
+pub(super) fn snapshot_words(snapshot: &SnapshotView) -> String {
+    format!("snapshot {} of {}", snapshot.short_id(), words::format_time(snapshot.taken))
+}
+
+pub(super) fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+fn rest(total: u64, shown: usize) -> String {
+    match total.saturating_sub(shown as u64) {
+        0 => String::new(),
+        more => format!("\nand {more} more"),
+    }
+}
+
+fn listed(nodes: &[NodeId], names: &NodeNameTable, joint: &str) -> String {
+    let nodes: Vec<String> = nodes.iter().map(|node| names.of(*node)).collect();
+    if nodes.is_empty() { "no computer".to_owned() } else { nodes.join(joint) }
+}
+
+fn size(bytes: u64) -> String {
+    match bytes.div_ceil(1_024) {
+        kib @ 0..10_240 => format!("{kib} KiB"),
+        kib => format!("{} MiB", kib >> 10),
+    }
+}

@@ -1,0 +1,181 @@
+//! Commands about the data folders of agents: history, restore, export.
+//!
+//! Folders are paths on this node's computer, on which every client of the control interface runs.
+//! The node reads and writes them itself, with all names and attributes.
+
+mod error;
+mod export;
+mod files;
+mod history;
+mod operations;
+mod paths;
+mod replace;
+mod selector;
+mod view;
+
+use covey_core::Command;
+use covey_types::{Name, NodeId, agent::AgentSpec};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+pub use self::{error::BackupError, view::*};
+pub(super) use self::{
+    export::{export, import},
+    files::{diff, download, files},
+    operations::DataOperations,
+    replace::{put, restore, start},
+};
+use self::{history::History, selector::SnapshotSelector};
+use super::{ApiResult, Control, requests::requests_with};
+
+/// Maximum number of files in a reply: with paths of 100 bytes, half of the 16 MiB that a client reads.
+pub const MAX_LISTED_FILES: u32 = 50_000;
+
+requests_with! {
+    {}
+    /// Lists the names with data, each with its newest snapshot and its conflicts but without history.
+    ListData
+}
+
+requests_with! {
+    {
+        /// Name of the agent.
+        pub name: Name,
+    }
+    /// Lists the snapshots of an agent on all reachable members.
+    GetDataHistory
+    /// Starts a waiting agent from the best reachable snapshot, without later changes.
+    AcceptDataLoss
+}
+
+requests_with! {
+    {
+        /// Name of the agent.
+        pub name: Name,
+        /// Folder of this computer: an absolute path, or a path that begins with `~`.
+        pub folder: String,
+    }
+    /// Replaces the files of an agent by a copy of a folder.
+    PutData
+    /// Writes the newest snapshot and the specification of an agent below a folder.
+    ExportData
+}
+
+/// Lists one folder of a snapshot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct ListDataFiles {
+    pub name: Name,
+    /// `newest`, the first digits of an id, a time or an age; default `newest`.
+    pub snapshot: Option<String>,
+    /// Folder in the snapshot; default: its root.
+    pub path: Option<String>,
+    /// Maximum number of files: default 1,000, at most [`MAX_LISTED_FILES`].
+    pub limit: Option<u32>,
+}
+
+/// Lists the differences between two snapshots.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct DiffData {
+    pub name: Name,
+    /// First snapshot: `newest`, the first digits of an id, a time or an age.
+    pub from: String,
+    /// Second snapshot; default `newest`.
+    pub to: Option<String>,
+    /// Maximum number of paths: default 1,000, at most [`MAX_LISTED_FILES`].
+    pub limit: Option<u32>,
+}
+
+/// Writes the intact files of a snapshot to a folder of this computer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct DownloadData {
+    pub name: Name,
+    /// `newest`, the first digits of an id, a time or an age; default `newest`.
+    pub snapshot: Option<String>,
+    /// File or folder in the snapshot; default: all.
+    pub path: Option<String>,
+    /// New or empty folder: an absolute path, or a path that begins with `~`.
+    pub folder: String,
+}
+
+/// Puts the files of a snapshot back, as a child of the present state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct RestoreData {
+    pub name: Name,
+    /// `newest`, the first digits of an id, a time or an age.
+    pub snapshot: String,
+    /// File or folder in the snapshot, beside which all files stay; default: all.
+    pub path: Option<String>,
+}
+
+/// Deletes the other side of a conflict, or the data of a removed agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct DiscardData {
+    pub name: Name,
+    /// Id of the snapshot, or its first digits.
+    pub id: String,
+}
+
+/// Starts a new agent whose data begins as a copy of a folder.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct StartWithData {
+    #[ts(type = "SpecDraft")]
+    pub spec: AgentSpec,
+    /// Preferred node: the agent runs there while the node is up.
+    pub pin: Option<NodeId>,
+    /// Folder of this computer: an absolute path, or a path that begins with `~`.
+    pub folder: String,
+}
+
+/// Starts the agents of an export with their data.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct ImportData {
+    /// Folder of the export: an absolute path, or a path that begins with `~`.
+    pub folder: String,
+    /// Names of agents; default: all in the folder.
+    pub names: Option<Vec<Name>>,
+}
+
+pub(super) async fn list(control: &Control, _: ListData) -> ApiResult<Vec<DataHistory>> {
+    Ok(History::all_tips(&control.node).await?.into_iter().map(|history| history.view).collect())
+}
+
+pub(super) async fn history(control: &Control, request: GetDataHistory) -> ApiResult<DataHistory> {
+    Ok(History::of(&control.node, &request.name).await?.view)
+}
+
+pub(super) async fn discard(control: &Control, request: DiscardData) -> ApiResult<()> {
+    let DiscardData { name, id } = request;
+    let history = History::of(&control.node, &name).await?;
+    if id.is_empty() {
+        return Err(BackupError::Selector { text: id }.into());
+    }
+    let found = history.find(&SnapshotSelector::Id(id.to_ascii_lowercase()))?;
+    if !found.view.standing.is_undecided() {
+        return Err(BackupError::NotDiscardable { id }.into());
+    }
+    control.done(Command::DiscardSnapshot { name, id: found.snapshot.id() }).await
+}
+
+pub(super) async fn accept_loss(
+    control: &Control,
+    request: AcceptDataLoss,
+) -> ApiResult<DataWaitView> {
+    let AcceptDataLoss { name } = request;
+    let wait = History::tips(&control.node, &name).await?.view.wait;
+    let wait = wait.ok_or_else(|| BackupError::NotWaiting { name: name.clone() })?;
+    control.done(Command::AcceptDataLoss { name }).await?;
+    Ok(wait)
+}

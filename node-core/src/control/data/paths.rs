@@ -1,0 +1,100 @@
+//! Paths as texts: folders of this computer, and files in a snapshot, whose names are any bytes.
+
+use std::{
+    env,
+    fmt::{Display, Write as _},
+    path::{Component, Path, PathBuf},
+};
+
+use super::BackupError;
+
+/// Beginning of a byte in two hexadecimal digits.
+const ESCAPE: &str = "\\x";
+
+/// Returns the folder of this computer that a text names; `~` is the home folder.
+pub(super) fn local_folder(text: &str) -> Result<PathBuf, BackupError> {
+    let path = Path::new(text);
+    let path = match (path.strip_prefix("~"), env::home_dir()) {
+        (Ok(rest), Some(home)) => home.join(rest),
+        _ => path.to_owned(),
+    };
+    if path.is_absolute() { Ok(path) } else { Err(unusable(&path, "its whole path is needed")) }
+}
+
+/// Returns the error for a folder of this computer.
+pub(super) fn unusable(folder: &Path, reason: impl Display) -> BackupError {
+    BackupError::Folder { folder: folder.display().to_string(), reason: reason.to_string() }
+}
+
+/// Returns the path in a snapshot that a text names; `None` for the root.
+pub(super) fn inner_path(text: Option<&str>) -> Result<Option<PathBuf>, BackupError> {
+    let (text, mut inside) = (text.unwrap_or_default(), PathBuf::new());
+    for part in unescape(text).components() {
+        match part {
+            Component::Normal(name) => inside.push(name),
+            Component::CurDir => {}
+            Component::ParentDir | Component::RootDir | Component::Prefix(_) => {
+                return Err(BackupError::NoFile { path: text.to_owned(), latest: None });
+            }
+        }
+    }
+    Ok(Some(inside).filter(|path| !path.as_os_str().is_empty()))
+}
+
+/// Returns a path in a snapshot as a text, with `\xNN` for each byte that is not UTF-8.
+pub(super) fn escape(path: &Path) -> String {
+    let mut text = String::new();
+    for chunk in path.as_os_str().as_encoded_bytes().utf8_chunks() {
+        text.push_str(&chunk.valid().replace(ESCAPE, "\\x5cx"));
+        for byte in chunk.invalid() {
+            // Cannot fail: the target is a string.
+            let _written = write!(text, "{ESCAPE}{byte:02x}");
+        }
+    }
+    text
+}
+
+fn unescape(text: &str) -> PathBuf {
+    let mut parts = text.split(ESCAPE);
+    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
+    for part in parts {
+        let escaped = |(digits, rest)| Some((u8::from_str_radix(digits, 16).ok()?, rest));
+        match part.split_at_checked(2).and_then(escaped) {
+            Some((byte, rest)) => bytes.extend([byte].iter().chain(rest.as_bytes())),
+            None => bytes.extend(ESCAPE.bytes().chain(part.bytes())),
+        }
+    }
+    path_of(bytes)
+}
+
+#[cfg(unix)]
+fn path_of(bytes: Vec<u8>) -> PathBuf {
+    use std::{ffi::OsString, os::unix::ffi::OsStringExt as _};
+    OsString::from_vec(bytes).into()
+}
+
+#[cfg(not(unix))]
+fn path_of(bytes: Vec<u8>) -> PathBuf {
+    String::from_utf8_lossy(&bytes).into_owned().into()
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_name_is_found_again_by_its_text() {
+        for name in [&b"caf\xe9/men\xfc"[..], "café".as_bytes(), b"a\\x41", b"a\\xyz\\"] {
+            let path = path_of(name.to_vec());
+
+            assert_eq!(inner_path(Some(&escape(&path))), Ok(Some(path)));
+        }
+    }
+
+    #[test]
+    fn paths_stay_inside_the_snapshot() {
+        assert_eq!(inner_path(Some("./a/b/")), Ok(Some("a/b".into())));
+        assert_eq!(inner_path(Some(".")), Ok(None));
+        assert!(inner_path(Some("../a")).is_err() && inner_path(Some("/a")).is_err());
+    }
+}

@@ -1,0 +1,165 @@
+//! Selection of a snapshot by its id, a time or an age.
+
+use std::time::Duration;
+
+use chrono::{DateTime, NaiveDate, NaiveDateTime, TimeZone as _};
+use chrono_tz::Tz;
+use covey_state::settings;
+use covey_types::Wall;
+
+use super::{BackupError, DataHistory, SnapshotStanding, SnapshotView};
+
+/// Snapshot that a person names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum SnapshotSelector {
+    Newest,
+    /// First digits of an id, in lower case.
+    Id(String),
+    /// Newest snapshot at or before the time.
+    At(Wall),
+}
+
+/// Length from which hexadecimal digits are an id although they end in `d`: no age has 10,000 days.
+const MIN_ID_ONLY_LEN: usize = 6;
+
+impl SnapshotSelector {
+    /// Parses a selector at the time `now`, in the zone of this computer.
+    pub(super) fn parse_local(text: &str, now: Wall) -> Result<Self, BackupError> {
+        let zone = iana_time_zone::get_timezone().ok().and_then(|zone| zone.parse().ok());
+        let selector = Self::parse(text, now, zone.unwrap_or(Tz::UTC));
+        selector.ok_or_else(|| BackupError::Selector { text: text.to_owned() })
+    }
+
+    fn parse(text: &str, now: Wall, zone: Tz) -> Option<Self> {
+        let ago = |age: Duration| {
+            Self::At(Wall(now.0.saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX))))
+        };
+        let is_id = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let is_age = !is_id || text.len() < MIN_ID_ONLY_LEN && text.ends_with('d');
+        match (text, settings::parse_span(text).filter(|_| is_age)) {
+            ("newest", _) => Some(Self::Newest),
+            ("yesterday", _) => Some(ago(Duration::from_hours(24))),
+            (_, Some(age)) => Some(ago(age)),
+            _ if is_id => Some(Self::Id(text.to_ascii_lowercase())),
+            _ => time(text, zone).map(Self::At),
+        }
+    }
+
+    /// Returns the selected snapshot. Only an id selects a conflict; `newest` and times select data of a
+    /// removed agent only if no agent has the name.
+    pub(super) fn select<'a>(
+        &self,
+        history: &'a DataHistory,
+    ) -> Result<&'a SnapshotView, BackupError> {
+        let (name, all) = (history.name.clone(), &history.snapshots);
+        let mut line = all.iter().filter(|snapshot| {
+            matches!(snapshot.standing, SnapshotStanding::Newest | SnapshotStanding::Earlier)
+                || snapshot.standing == SnapshotStanding::Removed && !history.has_agent
+        });
+        let found = match self {
+            Self::Newest => line.find(|snapshot| snapshot.standing != SnapshotStanding::Earlier),
+            Self::At(time) => line.find(|snapshot| snapshot.taken <= *time),
+            Self::Id(digits) => {
+                let mut fitting = all.iter().filter(|snapshot| snapshot.id.starts_with(digits));
+                let first = fitting.next();
+                if fitting.next().is_some() {
+                    return Err(BackupError::AmbiguousId { name, digits: digits.clone() });
+                }
+                first
+            }
+        };
+        found.ok_or(BackupError::NoSnapshot { name })
+    }
+}
+
+/// Parses a date or a time. The result is the end of the stated second or day, so that a time of a list
+/// selects its own row.
+fn time(text: &str, zone: Tz) -> Option<Wall> {
+    let (local, zone) = text.strip_suffix('Z').map_or((text, zone), |utc| (utc, Tz::UTC));
+    let local = local.replacen(' ', "T", 1);
+    let formats = ["%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M"];
+    let time = formats.iter().find_map(|format| NaiveDateTime::parse_from_str(&local, format).ok());
+    let day = || NaiveDate::parse_from_str(&local, "%Y-%m-%d").ok()?.and_hms_opt(23, 59, 59);
+    let seconds = match time.or_else(day) {
+        Some(time) => zone.from_local_datetime(&time).earliest()?.timestamp(),
+        None => DateTime::parse_from_rfc3339(text).ok()?.timestamp(),
+    };
+    Some(Wall(u64::try_from(seconds).ok()?.checked_mul(1_000)?.checked_add(999)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{Name, NodeId};
+
+    use super::*;
+
+    /// 2026-01-31T12:00:00Z.
+    const NOON: u64 = 1_769_860_800_000;
+    const HOUR: u64 = 3_600_000;
+
+    #[test]
+    fn selectors_are_ids_ages_and_times() {
+        let at = |ms| Some(SnapshotSelector::At(Wall(ms)));
+        let id = |digits: &str| Some(SnapshotSelector::Id(digits.to_owned()));
+        for (text, selector) in [
+            ("newest", Some(SnapshotSelector::Newest)),
+            ("yesterday", at(NOON - 24 * HOUR)),
+            ("2h", at(NOON - 2 * HOUR)),
+            ("2d", at(NOON - 48 * HOUR)),
+            ("3F2a", id("3f2a")),
+            ("1234", id("1234")),
+            ("1234567d", id("1234567d")),
+            ("2026-01-31T12:00", at(NOON - HOUR + 999)),
+            ("2026-01-31T12:00:00Z", at(NOON + 999)),
+            ("2026-01-31T12:00:00+02:00", at(NOON - 2 * HOUR + 999)),
+            ("2026-01-31", at(NOON + 11 * HOUR - 1)),
+            ("", None),
+            ("last week", None),
+        ] {
+            let parsed = SnapshotSelector::parse(text, Wall(NOON), Tz::Europe__Berlin);
+
+            assert_eq!(parsed, selector, "{text}");
+        }
+    }
+
+    #[test]
+    fn time_selects_neither_a_conflict_nor_a_later_snapshot() {
+        let history = history(&[
+            ("aa", 40, SnapshotStanding::Newest),
+            ("ab", 30, SnapshotStanding::Conflict),
+            ("c", 25, SnapshotStanding::Removed),
+            ("d", 20, SnapshotStanding::Earlier),
+        ]);
+        let select = |selector: SnapshotSelector| {
+            selector.select(&history).ok().map(|snapshot| snapshot.id.as_str())
+        };
+
+        assert_eq!(select(SnapshotSelector::At(Wall(39))), Some("d"));
+        assert_eq!(select(SnapshotSelector::At(Wall(19))), None);
+        assert_eq!(select(SnapshotSelector::Newest), Some("aa"));
+        assert_eq!(select(SnapshotSelector::Id("ab".to_owned())), Some("ab"));
+        assert_eq!(select(SnapshotSelector::Id("a".to_owned())), None);
+    }
+
+    fn history(rows: &[(&str, u64, SnapshotStanding)]) -> DataHistory {
+        let snapshot = |(id, taken, standing): &(&str, u64, SnapshotStanding)| SnapshotView {
+            id: (*id).to_owned(),
+            standing: *standing,
+            taken: Wall(*taken),
+            since: None,
+            size: 0,
+            files: 0,
+            cause: String::new(),
+            node: NodeId([1; 32]),
+            nodes: Vec::new(),
+        };
+        DataHistory {
+            name: Name::new("notes").unwrap(),
+            has_agent: true,
+            snapshots: rows.iter().map(snapshot).collect(),
+            silent: Vec::new(),
+            wait: None,
+            risk: None,
+        }
+    }
+}

@@ -1,0 +1,175 @@
+//! Snapshots and their files, as people see them.
+
+use covey_types::{Name, NodeId, Wall, secret::SecretName};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+/// Snapshots of the data folder of an agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct DataHistory {
+    pub name: Name,
+    /// `true` if an agent of this name exists, and has a data folder.
+    pub has_agent: bool,
+    /// Snapshots: the newest, and then the others from the latest on.
+    pub snapshots: Vec<SnapshotView>,
+    /// Live members that did not reply: their snapshots may be missing.
+    pub silent: Vec<NodeId>,
+    /// Wait of the agent for a computer or a person.
+    pub wait: Option<DataWaitView>,
+    /// Danger to the data, as a sentence.
+    pub risk: Option<String>,
+}
+
+/// Snapshot of a data folder: all files as of one instant.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct SnapshotView {
+    /// Id in hexadecimal digits.
+    pub id: String,
+    pub standing: SnapshotStanding,
+    pub taken: Wall,
+    /// Time of the last snapshot that a conflict shares with the newest snapshot, if that is known.
+    pub since: Option<Wall>,
+    /// Size of all files, in bytes.
+    pub size: u64,
+    /// Number of files and links.
+    pub files: u64,
+    /// Occasion, as a phrase; empty for a change while the program ran.
+    pub cause: String,
+    /// Node that took the snapshot.
+    pub node: NodeId,
+    /// Nodes that have the snapshot.
+    pub nodes: Vec<NodeId>,
+}
+
+impl SnapshotView {
+    /// Returns the first digits of the id, as lists show them.
+    #[must_use]
+    pub fn short_id(&self) -> &str {
+        self.id.get(..8).unwrap_or(&self.id)
+    }
+}
+
+/// Relation of a snapshot to the data with which the agent continues.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum SnapshotStanding {
+    Newest,
+    /// Snapshot of the history.
+    Earlier,
+    /// Changes without which the agent continues, until a person decides.
+    Conflict,
+    /// Conflict with only the last seconds of a computer that crashed.
+    LastSeconds,
+    /// Data of a removed agent of the same name.
+    Removed,
+    /// Earlier snapshot of the other side of a conflict, or of a removed agent.
+    Aside,
+}
+
+impl SnapshotStanding {
+    /// Returns `true` for a snapshot that stays until a person discards it.
+    pub(super) fn is_undecided(self) -> bool {
+        matches!(self, Self::Conflict | Self::LastSeconds | Self::Removed)
+    }
+}
+
+/// Wait of an agent whose newest data may be on an absent node only.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct DataWaitView {
+    /// Node for which the agent waits.
+    pub holder: NodeId,
+    /// Snapshot from which the agent can start without that node; `None` for an empty folder.
+    pub offer: Option<SnapshotOffer>,
+}
+
+/// Snapshot from which a waiting agent can start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct SnapshotOffer {
+    /// Node on which the agent would start.
+    pub node: NodeId,
+    pub taken: Wall,
+}
+
+/// Files of one folder of a snapshot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct FileListing {
+    /// First entries, in the order of their names.
+    pub entries: Vec<ListedFile>,
+    /// Number of all entries.
+    pub total: u64,
+}
+
+/// File, folder or link in a snapshot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ListedFile {
+    /// Name, with `\xNN` for each byte that is not UTF-8.
+    pub name: String,
+    pub kind: ListedKind,
+    /// Size in bytes; for a folder, of all files below.
+    pub size: u64,
+    pub modified: Option<Wall>,
+}
+
+/// Kind of a [`ListedFile`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ListedKind {
+    Folder,
+    File,
+    Link,
+}
+
+/// Differences between two snapshots.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct FileChanges {
+    /// First changes, in the order of their paths.
+    pub changes: Vec<PathChange>,
+    /// Number of all changes.
+    pub total: u64,
+}
+
+/// Difference between two snapshots at one path.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct PathChange {
+    /// Path, with `\xNN` for each byte that is not UTF-8.
+    pub path: String,
+    pub kind: PathChangeKind,
+}
+
+/// Kind of a [`PathChange`], from the first snapshot to the second.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum PathChangeKind {
+    Added,
+    Removed,
+    Changed,
+}
+
+/// Files of a snapshot that were written to a folder.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct WrittenSnapshot {
+    pub snapshot: SnapshotView,
+    /// Absolute path of the folder.
+    pub folder: String,
+    /// Files that are damaged, or on no reachable node.
+    pub left_out: LeftOutPaths,
+}
+
+/// Paths that a download lacks.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct LeftOutPaths {
+    /// First paths; a range of paths whose names are lost counts as one.
+    pub paths: Vec<String>,
+    /// Number of all paths.
+    pub total: u64,
+}
+
+/// Agent that starts from an export.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ImportedData {
+    pub name: Name,
+    /// Time of the exported snapshot.
+    pub taken: Wall,
+    /// Secrets that the agent needs, and that this cluster lacks: an export has none.
+    pub missing_secrets: Vec<SecretName>,
+}

@@ -1,0 +1,123 @@
+// Data on real nodes, by the panel alone: a folder goes in, a deleted file comes back the next day, and a
+// new cluster continues from an export.
+
+import assert from "node:assert/strict";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+
+import { launch, open } from "./support/browser.mjs";
+import { Cluster } from "./support/cluster.mjs";
+import { go } from "./support/harness.mjs";
+import { until } from "./support/webdriver.mjs";
+
+const PATIENCE_MS = 60_000;
+const home = mkdtempSync(join(tmpdir(), "covey-data-"));
+const inHome = (path) => join(home, path);
+const first = new Cluster({
+  LD_PRELOAD: "/usr/$LIB/faketime/libfaketimeMT.so.1",
+  FAKETIME_TIMESTAMP_FILE: inHome("clock"),
+  FAKETIME_DONT_FAKE_MONOTONIC: "1",
+  FAKETIME_NO_CACHE: "1",
+  NO_FAKE_STAT: "1",
+});
+const second = new Cluster();
+let browser;
+
+before(async () => {
+  browser = await launch();
+});
+
+after(async () => {
+  await browser?.close();
+  await Promise.all([first.end(), second.end()]);
+  rmSync(home, { recursive: true, force: true });
+});
+
+test("deleted file comes back the next day, and a new cluster continues from an export", async () => {
+  setClock("+0");
+  mkdirSync(inHome("my-notes"));
+  writeFileSync(inHome("my-notes/todo.txt"), "milk");
+  writeFileSync(inHome("my-notes/diary.txt"), "Monday");
+  const studio = await first.start("studio");
+  const { page, faults } = await open(browser, studio.panel);
+  page.setDefaultTimeout(PATIENCE_MS);
+
+  await go(page, "#/agents");
+  await page.getByRole("button", { name: "Start an agent" }).first().click();
+  const form = page.getByRole("dialog");
+  await form.getByText("Program", { exact: true }).click();
+  await form.getByLabel("Name", { exact: true }).fill("notes");
+  await form
+    .getByLabel("Command")
+    .fill(`sh -c 'ln -sfn "$COVEY_DATA" ${inHome("live")}; exec sleep 900'`);
+  await form.getByLabel("Keep the files").check();
+  await form.getByLabel("Begin with the files of").fill(inHome("my-notes"));
+  await form.getByRole("button", { name: "Start notes" }).click();
+  await has("todo.txt", "milk");
+
+  rmSync(inHome("live/todo.txt"));
+  writeFileSync(inHome("live/diary.txt"), "Monday, Tuesday");
+  await go(page, "#/agents/notes?tab=data");
+  await page.locator("[data-standing=earlier]").first().waitFor();
+  setClock("+24h");
+  await page.getByLabel("Open the snapshot").last().click();
+  await page
+    .getByRole("row", { name: /todo\.txt/ })
+    .getByRole("button", { name: "Restore…" })
+    .click();
+  await page.getByRole("button", { name: "Restore this path" }).click();
+  await has("todo.txt", "milk");
+  await has("diary.txt", "Monday, Tuesday");
+
+  await page.getByRole("cell", { name: "Newest restored" }).waitFor();
+  await page.getByLabel("Open the snapshot").last().click();
+  await page.getByRole("button", { name: "Download all…" }).click();
+  await submit(page, "Download", "old-notes");
+  assert.equal(readFileSync(inHome("old-notes/diary.txt"), "utf8"), "Monday");
+  await page.getByRole("button", { name: "Export…" }).click();
+  await submit(page, "Export", "backup");
+  await page.getByRole("button", { name: "Put a folder…" }).click();
+  await submit(page, "Replace the files", "old-notes");
+  await has("diary.txt", "Monday");
+  assert.deepEqual(faults, []);
+
+  await page.close();
+  await first.end();
+  const attic = await second.start("attic");
+  const next = await open(browser, attic.panel);
+  next.page.setDefaultTimeout(PATIENCE_MS);
+  await go(next.page, "#/agents");
+  await next.page.getByRole("button", { name: "Import an export…" }).click();
+  await submit(next.page, "Import", "backup");
+  await has("todo.txt", "milk");
+  await has("diary.txt", "Monday, Tuesday");
+  assert.deepEqual(next.faults, []);
+});
+
+/** Waits until the folder of the running program has a file with this text. */
+function has(file, text) {
+  const read = () => readFileSync(inHome(`live/${file}`), "utf8") === text;
+  return until(`${file} reads ${text}`, read, PATIENCE_MS);
+}
+
+/** Enters a folder in the open dialog, and waits until its deed is done. */
+async function submit(page, deed, folder) {
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Folder on").fill(inHome(folder));
+  await dialog.getByRole("button", { name: deed, exact: true }).click();
+  await dialog.waitFor({ state: "detached" });
+}
+
+function setClock(offset) {
+  writeFileSync(inHome("clock.new"), offset);
+  renameSync(inHome("clock.new"), inHome("clock"));
+}

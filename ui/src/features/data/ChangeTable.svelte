@@ -1,0 +1,80 @@
+<!-- @component Paths that differ between a snapshot and the newest. -->
+<script lang="ts">
+  import type { Snippet } from "svelte";
+
+  import Breakable from "$design/Breakable.svelte";
+  import Table from "$design/Table.svelte";
+  import { CHANGES } from "$lib/format/data";
+  import { count } from "$lib/format/number";
+  import type { PathChange, FileChanges } from "$lib/ipc/bindings";
+  import type { Result } from "$lib/state/commands";
+  import { readChanges } from "$lib/state/data";
+
+  type Props = {
+    name: string;
+    /** Ids of the snapshot and of the newest. */
+    from: string;
+    to: string;
+    /** Maximum number of rows. */
+    most?: number;
+    deeds?: Snippet<[PathChange]>;
+  };
+  const { name, from, to, most = Infinity, deeds }: Props = $props();
+
+  let read = $state.raw<Result<FileChanges>>();
+  /** Changes with the ids alone, and not with each reading of the history. */
+  const pair = $derived(`${from} ${to}`);
+
+  $effect(() => {
+    const [from = "", to = ""] = pair.split(" ");
+    let current = true;
+    void readChanges(name, from, to).then((result) => {
+      if (current) read = result;
+    });
+    return () => (current = false);
+  });
+</script>
+
+{#if read?.ok && read.value.total > 0}
+  {@const shown = read.value.changes.slice(0, most)}
+  <Table dense label="Differences">
+    <thead>
+      <tr>
+        <th scope="col" class="path">Path</th>
+        <th scope="col">Difference</th>
+        {#if deeds}<th scope="col" class="deeds"><span class="unseen">Actions</span></th>{/if}
+      </tr>
+    </thead>
+    <tbody>
+      {#each shown as change (change.path)}
+        <tr>
+          <th scope="row"><span><Breakable text={change.path} /></span></th>
+          <td><span>{CHANGES[change.kind]}</span></td>
+          {#if deeds}<td class="number">{@render deeds(change)}</td>{/if}
+        </tr>
+      {/each}
+    </tbody>
+  </Table>
+  {#if read.value.total > shown.length}
+    <p class="quiet">and {count(read.value.total - shown.length)} more</p>
+  {/if}
+{:else}
+  <p class="quiet" role="status">
+    {read === undefined ? "Comparing…" : read.ok ? "The same files as the newest." : read.text}
+  </p>
+{/if}
+
+<style>
+  tbody span {
+    overflow-wrap: anywhere;
+    white-space: normal;
+  }
+
+  .path {
+    width: 45%;
+  }
+
+  .deeds {
+    width: calc(var(--size-control) * 3);
+  }
+</style>

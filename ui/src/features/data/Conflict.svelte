@@ -1,0 +1,87 @@
+<!-- @component Changes that the agent continues without, until a person decides. -->
+<script lang="ts">
+  import Button from "$design/Button.svelte";
+  import Confirm from "$design/Confirm.svelte";
+  import Section from "$design/Section.svelte";
+  import StatusMark from "$design/StatusMark.svelte";
+  import { shortSnapshot, snapshotTime } from "$lib/format/data";
+  import { lineOf } from "$lib/format/shell";
+  import { timeWords } from "$lib/format/time";
+  import type { SnapshotView } from "$lib/ipc/bindings";
+  import { discard, useConflict } from "$lib/state/data";
+
+  import ChangeTable from "./ChangeTable.svelte";
+
+  type Props = {
+    name: string;
+    snapshot: SnapshotView;
+    /** Id of the newest snapshot, if there is one. */
+    newest: string | undefined;
+    now: number;
+    nodeName: (id: string) => string;
+    reason: string | null;
+    onopen: () => void;
+  };
+  const { name, snapshot, newest, now, nodeName, reason, onopen }: Props = $props();
+
+  /** Differences that the card has room for; the dialog has all. */
+  const SHOWN = 5;
+
+  const { id, since, taken } = $derived(snapshot);
+  const isMinor = $derived(snapshot.standing === "last_seconds");
+  const computer = $derived(nodeName(snapshot.node));
+  const when = $derived(snapshotTime(taken, now));
+  const span = $derived(
+    since === null
+      ? `until ${timeWords(taken, now)}`
+      : `between ${timeWords(since, now)} and ${timeWords(taken, now)}`,
+  );
+</script>
+
+<Section title={isMinor ? `Last seconds of ${computer}` : `Conflict with ${computer}`} card>
+  <p class="line">
+    <StatusMark tone={isMinor ? "idle" : "warn"} word={isMinor ? "Notice" : "Undecided"} bare />
+    <span>
+      {name} continues without the changes that it made on {computer}
+      {span}. They are kept in this snapshot until you decide.
+    </span>
+  </p>
+  {#if newest !== undefined && reason === null}
+    <ChangeTable {name} from={id} to={newest} most={SHOWN} />
+  {/if}
+  <div class="deeds">
+    <Button small {reason} onclick={onopen}>Open…</Button>
+    <Confirm
+      deed="Use the files of {computer}"
+      sentence="Stops {name}, and lets it continue with the files of {computer} as of {when}. The present files stay in the history."
+      {reason}
+      line={lineOf("data.restore", name, shortSnapshot(id))}
+      onconfirm={() => useConflict(name, id, when)}>Use this one…</Confirm
+    >
+    <Confirm
+      deed="Discard for good"
+      sentence="Deletes the changes made on {computer} {span}. This cannot be undone."
+      keep="Keep"
+      {reason}
+      line={lineOf("data.discard", name, shortSnapshot(id))}
+      onconfirm={() => discard(name, id)}>Discard…</Confirm
+    >
+  </div>
+</Section>
+
+<style>
+  .line {
+    display: grid;
+    grid-template-columns: max-content minmax(0, 1fr);
+    align-items: baseline;
+    gap: var(--space-2);
+    margin-bottom: var(--space-2);
+  }
+
+  .deeds {
+    margin-top: var(--space-2);
+    display: flex;
+    flex-wrap: wrap;
+    gap: var(--space-2);
+  }
+</style>

@@ -1,0 +1,100 @@
+<!-- @component Files of one folder of a snapshot. -->
+<script lang="ts">
+  import type { Snippet } from "svelte";
+
+  import Button from "$design/Button.svelte";
+  import Table from "$design/Table.svelte";
+  import { bytes, count } from "$lib/format/number";
+  import { moment, timeWords } from "$lib/format/time";
+  import type { FileListing } from "$lib/ipc/bindings";
+  import type { Result } from "$lib/state/commands";
+  import { readFiles } from "$lib/state/data";
+
+  type Props = { name: string; snapshot: string; now: number; deeds: Snippet<[path: string]> };
+  const { name, snapshot, now, deeds }: Props = $props();
+
+  let folders = $state.raw<readonly string[]>([]);
+  let read = $state.raw<Result<FileListing>>();
+
+  $effect(() => {
+    let current = true;
+    read = undefined;
+    void readFiles(name, snapshot, folders.join("/")).then((result) => {
+      if (current) read = result;
+    });
+    return () => (current = false);
+  });
+</script>
+
+<nav aria-label="Folder">
+  {#each [name, ...folders] as folder, depth (depth)}
+    <Button small look="ghost" onclick={() => (folders = folders.slice(0, depth))}>
+      {folder}/
+    </Button>
+  {/each}
+</nav>
+{#if read?.ok && read.value.total > 0}
+  {@const { entries, total } = read.value}
+  <Table dense label="Files">
+    <thead>
+      <tr>
+        <th scope="col">Name</th>
+        <th scope="col" class="number size spare">Size</th>
+        <th scope="col" class="time roomy">Changed</th>
+        <th scope="col" class="deeds"><span class="unseen">Actions</span></th>
+      </tr>
+    </thead>
+    <tbody>
+      {#each entries as { name: file, kind, size, modified } (file)}
+        <tr>
+          <th scope="row" title={file}>
+            {#if kind === "folder"}
+              <button type="button" onclick={() => (folders = [...folders, file])}>{file}/</button>
+            {:else}{file}{/if}
+          </th>
+          <td class="number spare">{kind === "link" ? "link" : bytes(size)}</td>
+          <td class="roomy" title={modified === null ? undefined : moment(modified)}>
+            {modified === null ? "" : timeWords(modified, now)}
+          </td>
+          <td class="number">{@render deeds([...folders, file].join("/"))}</td>
+        </tr>
+      {/each}
+    </tbody>
+  </Table>
+  {#if total > entries.length}
+    <p class="quiet">and {count(total - entries.length)} more; a download has all</p>
+  {/if}
+{:else}
+  <p class="quiet" role="status">
+    {read === undefined ? "Loading…" : read.ok ? "This folder is empty." : read.text}
+  </p>
+{/if}
+
+<style>
+  nav {
+    display: flex;
+    flex-wrap: wrap;
+  }
+
+  th button {
+    padding: 0;
+    border: none;
+    background: none;
+    color: inherit;
+    font: inherit;
+    text-decoration: underline;
+    cursor: pointer;
+  }
+
+  .size {
+    width: calc(var(--size-control) * 2.5);
+  }
+
+  .time {
+    width: 18%;
+  }
+
+  .deeds {
+    width: calc(var(--size-control) * 6.5);
+  }
+</style>

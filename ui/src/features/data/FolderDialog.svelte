@@ -1,0 +1,73 @@
+<!-- @component Dialog that asks for a folder on this computer, and stays open until the deed is done. -->
+<script lang="ts">
+  import { untrack } from "svelte";
+
+  import Button from "$design/Button.svelte";
+  import CommandLine from "$design/CommandLine.svelte";
+  import Modal from "$design/Modal.svelte";
+  import TextField from "$design/TextField.svelte";
+
+  type Props = {
+    title: string;
+    sentence: string;
+    deed: string;
+    /** Name of this computer. */
+    computer: string;
+    /** Folder that the field has at first. */
+    first?: string;
+    /** Returns the command line that does the same. */
+    line: (folder: string) => string;
+    /** Returns the refusal, or null. */
+    onsubmit: (folder: string) => Promise<string | null>;
+    onclose: () => void;
+  };
+  const { title, sentence, deed, computer, first = "", line, onsubmit, onclose }: Props = $props();
+  const id = $props.id();
+
+  let folder = $state(untrack(() => first));
+  let busy = $state(false);
+  let refusal = $state<string | null>(null);
+
+  const path = $derived(folder.trim());
+
+  async function submit(event: SubmitEvent) {
+    event.preventDefault();
+    if (busy || path === "") return;
+    busy = true;
+    refusal = await onsubmit(path);
+    busy = false;
+    if (refusal === null) onclose();
+  }
+</script>
+
+<Modal {title} {onclose}>
+  <form {id} novalidate onsubmit={submit}>
+    <p>{sentence}</p>
+    <TextField
+      label="Folder on {computer}"
+      hint="The whole path; ~ is the home folder."
+      code
+      bind:value={folder}
+    />
+    <CommandLine line={line(path === "" ? "FOLDER" : path)} />
+    {#if refusal !== null}<p class="refusal" role="alert">{refusal}</p>{/if}
+  </form>
+  {#snippet footer()}
+    <Button onclick={onclose}>{busy ? "Close" : "Cancel"}</Button>
+    <Button look="primary" type="submit" form={id} reason={path === "" ? "Enter a folder." : null}>
+      {busy ? "Copying…" : deed}
+    </Button>
+  {/snippet}
+</Modal>
+
+<style>
+  form {
+    display: grid;
+    gap: var(--space-3);
+  }
+
+  .refusal {
+    color: var(--color-text-bad);
+    overflow-wrap: anywhere;
+  }
+</style>

@@ -1,0 +1,74 @@
+<!-- @component Data that outlived its agents, and the way to continue from an export. -->
+<script lang="ts">
+  import Button from "$design/Button.svelte";
+  import { lineOf } from "$lib/format/shell";
+  import { followData, importData } from "$lib/state/data";
+  import { agentHref, route, setQuery } from "$lib/state/route.svelte";
+
+  import FolderDialog from "./FolderDialog.svelte";
+
+  type Props = {
+    /** Whether the cluster has no agent, as after the loss of all computers. */
+    isEmpty: boolean;
+    /** Name of this computer. */
+    computer: string;
+    reason: string | null;
+  };
+  const { isEmpty, computer, reason }: Props = $props();
+
+  let removed = $state.raw<readonly string[]>([]);
+
+  $effect(() =>
+    followData((read) => {
+      if (!read.ok) return;
+      removed = read.value
+        .filter(({ snapshots }) => snapshots.some(({ standing }) => standing === "removed"))
+        .map(({ name }) => name);
+    }),
+  );
+</script>
+
+{#if removed.length > 0 || isEmpty}
+  <div class="kept">
+    {#if removed.length > 0}
+      <p>
+        Data of removed agents:
+        {#each removed as name, at (name)}
+          {at > 0 ? ", " : ""}<a href={agentHref(name, { tab: "data" })}>{name}</a>
+        {/each}
+      </p>
+    {/if}
+    <Button small {reason} onclick={() => setQuery({ show: "import" })}>Import an export…</Button>
+  </div>
+{/if}
+
+{#if route().query["show"] === "import"}
+  <FolderDialog
+    title="Import an export"
+    sentence="Starts the agents that were exported to this folder, each with its data. Existing agents are not replaced."
+    deed="Import"
+    {computer}
+    line={(folder) => lineOf("data.import", folder)}
+    onsubmit={importData}
+    onclose={() => setQuery({ show: null })}
+  />
+{/if}
+
+<style>
+  .kept {
+    display: flex;
+    flex: none;
+    flex-wrap: wrap;
+    align-items: center;
+    justify-content: space-between;
+    gap: var(--space-2);
+    padding: var(--space-2) var(--space-4);
+    border-top: var(--border-thin) solid var(--color-line);
+    color: var(--color-text-soft);
+    font-size: var(--text-small);
+  }
+
+  a {
+    text-decoration: underline;
+  }
+</style>

@@ -1,0 +1,117 @@
+<!-- @component One snapshot: its files and its differences to the newest, to restore or to download. -->
+<script lang="ts">
+  import { untrack } from "svelte";
+
+  import Button from "$design/Button.svelte";
+  import Confirm from "$design/Confirm.svelte";
+  import Modal from "$design/Modal.svelte";
+  import Segments from "$design/Segments.svelte";
+  import { extent, shortSnapshot, snapshotTime } from "$lib/format/data";
+  import { lineOf, quoted } from "$lib/format/shell";
+  import type { SnapshotView } from "$lib/ipc/bindings";
+  import { discard, restore } from "$lib/state/data";
+
+  import ChangeTable from "./ChangeTable.svelte";
+  import FileTable from "./FileTable.svelte";
+
+  type Props = {
+    name: string;
+    snapshot: SnapshotView;
+    /** Id of the newest snapshot, if there is one. */
+    newest: string | undefined;
+    now: number;
+    nodeName: (id: string) => string;
+    /** Why nothing can be restored. */
+    reason: string | null;
+    /** Receives the path to download; empty: all files. */
+    ondownload: (path: string) => void;
+    onclose: () => void;
+  };
+  const { name, snapshot, newest, now, nodeName, reason, ondownload, onclose }: Props = $props();
+
+  const PARTS = [
+    { value: "changes", word: "Differences" },
+    { value: "files", word: "Files" },
+  ] as const;
+  const KEPT = "The present files stay in the history.";
+
+  const id = $derived(snapshot.id);
+  const other = $derived(newest === id ? undefined : newest);
+  const when = $derived(snapshotTime(snapshot.taken, now));
+  const line = $derived(lineOf("data.restore", name, shortSnapshot(id)));
+  let part = $state<"changes" | "files">(untrack(() => (other ? "changes" : "files")));
+
+  function restoreAndClose(path?: string) {
+    void restore(name, id, when, path);
+    onclose();
+  }
+</script>
+
+{#snippet restorePath(path: string)}
+  <Confirm
+    deed="Restore this path"
+    sentence="Stops {name}, puts back {path} as of {when}, and starts it again if it ran. All other files stay as they are."
+    {reason}
+    line="{line} --path {quoted(path)}"
+    onconfirm={() => restoreAndClose(path)}>Restore…</Confirm
+  >
+{/snippet}
+
+<Modal title="Snapshot of {when}" wide {onclose}>
+  <div class="parts">
+    <p class="quiet">
+      {shortSnapshot(id)}, taken on {nodeName(snapshot.node)}: {extent(snapshot)}
+    </p>
+    {#if other !== undefined}
+      <div>
+        <Segments label="Show" options={PARTS} value={part} onchange={(next) => (part = next)} />
+      </div>
+    {/if}
+    {#if part === "changes" && other !== undefined}
+      <ChangeTable {name} from={id} to={other}>
+        {#snippet deeds({ path, kind })}
+          {#if kind !== "added"}{@render restorePath(path)}{/if}
+        {/snippet}
+      </ChangeTable>
+    {:else}
+      <FileTable {name} snapshot={id} {now}>
+        {#snippet deeds(path)}
+          <Button small aria-label="Download {path}" onclick={() => ondownload(path)}>
+            Download…
+          </Button>
+          {@render restorePath(path)}
+        {/snippet}
+      </FileTable>
+    {/if}
+  </div>
+  {#snippet footer()}
+    {#if snapshot.standing === "removed"}
+      <Confirm
+        deed="Discard for good"
+        sentence="Deletes the data of the removed agent on all computers. This cannot be undone."
+        line={lineOf("data.discard", name, shortSnapshot(id))}
+        onconfirm={() => {
+          void discard(name, id);
+          onclose();
+        }}>Discard…</Confirm
+      >
+    {/if}
+    <Button small onclick={() => ondownload("")}>Download all…</Button>
+    <Confirm
+      look="primary"
+      deed="Restore all files"
+      sentence="Stops {name}, replaces all its files by those of {when}, and starts it again if it ran. {KEPT}"
+      {reason}
+      {line}
+      onconfirm={() => restoreAndClose()}>Restore all…</Confirm
+    >
+  {/snippet}
+</Modal>
+
+<style>
+  .parts {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--space-2);
+  }
+</style>

@@ -1,0 +1,72 @@
+<!-- @component Snapshots of an agent, the newest first. -->
+<script lang="ts">
+  import Button from "$design/Button.svelte";
+  import Table from "$design/Table.svelte";
+  import { SNAPSHOT_STANDINGS } from "$lib/format/data";
+  import { bytes, count } from "$lib/format/number";
+  import { moment, timeWords } from "$lib/format/time";
+  import type { SnapshotView } from "$lib/ipc/bindings";
+
+  type Props = {
+    snapshots: readonly SnapshotView[];
+    now: number;
+    nodeName: (id: string) => string;
+    /** Why this node may not read the files. */
+    reason: string | null;
+    onopen: (snapshot: SnapshotView) => void;
+  };
+  const { snapshots, now, nodeName, reason, onopen }: Props = $props();
+</script>
+
+<Table label="Snapshots">
+  <thead>
+    <tr>
+      <th scope="col">Time</th>
+      <th scope="col" class="wide roomy">Note</th>
+      <th scope="col" class="number narrow roomy">Files</th>
+      <th scope="col" class="number size">Size</th>
+      <th scope="col" class="wide spare">Computers</th>
+      <th scope="col" class="deeds"><span class="unseen">Actions</span></th>
+    </tr>
+  </thead>
+  <tbody>
+    {#each snapshots as snapshot (snapshot.id)}
+      {@const { id, taken, standing, cause, files, size } = snapshot}
+      {@const nodes = snapshot.nodes.map(nodeName).join(", ")}
+      {@const word = SNAPSHOT_STANDINGS[standing]}
+      <tr data-snapshot={id} data-standing={standing}>
+        <th scope="row" title={moment(taken)}>{timeWords(taken, now)}</th>
+        <td class="roomy" title={cause}>
+          {#if word !== ""}<b>{word}</b>{/if}
+          <span class="quiet">{cause}</span>
+        </td>
+        <td class="number roomy">{count(files)}</td>
+        <td class="number">{bytes(size)}</td>
+        <td class="spare" title={nodes}>{nodes}</td>
+        <td class="number">
+          <Button
+            small
+            {reason}
+            aria-label="Open the snapshot of {timeWords(taken, now)}"
+            onclick={() => onopen(snapshot)}>Open…</Button
+          >
+        </td>
+      </tr>
+    {/each}
+  </tbody>
+</Table>
+
+<style>
+  .wide {
+    width: 26%;
+  }
+
+  .narrow {
+    width: 8%;
+  }
+
+  .size,
+  .deeds {
+    width: calc(var(--size-control) * 3);
+  }
+</style>

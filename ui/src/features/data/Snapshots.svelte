@@ -1,0 +1,152 @@
+<!-- @component Data of an agent: a wait and conflicts, and on request all snapshots with their deeds. -->
+<script lang="ts">
+  import Button from "$design/Button.svelte";
+  import Help from "$design/Help.svelte";
+  import Section from "$design/Section.svelte";
+  import StatusMark from "$design/StatusMark.svelte";
+  import { isConflict, shortSnapshot, snapshotTime } from "$lib/format/data";
+  import { lineOf, quoted } from "$lib/format/shell";
+  import type { DataHistory, SnapshotView } from "$lib/ipc/bindings";
+  import type { Result } from "$lib/state/commands";
+  import { download, exportData, followHistory, putFolder } from "$lib/state/data";
+
+  import Conflict from "./Conflict.svelte";
+  import FolderDialog from "./FolderDialog.svelte";
+  import SnapshotDialog from "./SnapshotDialog.svelte";
+  import SnapshotTable from "./SnapshotTable.svelte";
+  import Waiting from "./Waiting.svelte";
+
+  type Props = {
+    name: string;
+    /** `decisions`: only what waits for a person. `kept`: snapshots only if there are any. */
+    shows: "decisions" | "kept" | "all";
+    now: number;
+    nodeName: (id: string) => string;
+    /** Name of this computer. */
+    computer: string;
+    /** Why this node may not read and change data. */
+    reason: string | null;
+  };
+  const { name, shows, now, nodeName, computer, reason }: Props = $props();
+
+  type Dialog =
+    | { kind: "put" | "export" }
+    | { kind: "snapshot"; snapshot: SnapshotView }
+    | { kind: "download"; snapshot: SnapshotView; path: string };
+
+  let read = $state.raw<Result<DataHistory>>();
+  let dialog = $state.raw<Dialog>();
+
+  const history = $derived(read?.ok ? read.value : undefined);
+  const snapshots = $derived(history?.snapshots ?? []);
+  const newest = $derived(snapshots.find(({ standing }) => standing === "newest")?.id);
+  const conflicts = $derived(
+    snapshots.filter((one) =>
+      shows === "decisions" ? one.standing === "conflict" : isConflict(one),
+    ),
+  );
+  const changeReason = $derived(
+    reason ?? (history?.has_agent ? null : `First start an agent ${name} that keeps its files.`),
+  );
+
+  $effect(() => followHistory(name, (result) => (read = result)));
+
+  const open = (snapshot: SnapshotView) => (dialog = { kind: "snapshot", snapshot });
+  const onclose = () => (dialog = undefined);
+</script>
+
+{#if history?.wait}<Waiting {name} wait={history.wait} {now} {nodeName} {reason} />{/if}
+{#each conflicts as snapshot (snapshot.id)}
+  <Conflict {name} {snapshot} {newest} {now} {nodeName} {reason} onopen={() => open(snapshot)} />
+{/each}
+
+{#if shows === "all" || (shows === "kept" && snapshots.length > 0)}
+  <Section title="Snapshots" card>
+    {#snippet tools()}
+      {#if history?.has_agent}
+        <Button small {reason} onclick={() => (dialog = { kind: "put" })}>Put a folder…</Button>
+        <Button small {reason} onclick={() => (dialog = { kind: "export" })}>Export…</Button>
+      {/if}
+      <Help about="snapshots">
+        <p>A snapshot has all files of the agent's folder as of one instant.</p>
+        <p>Open one to get back a single file, or all. Older snapshots are thinned out.</p>
+        <p>Only an export outlasts the loss of all computers.</p>
+      </Help>
+    {/snippet}
+    {#if history?.risk}
+      <p class="risk"><StatusMark tone="warn" word="At risk" bare /><span>{history.risk}</span></p>
+    {/if}
+    {#if snapshots.length > 0}
+      <SnapshotTable {snapshots} {now} {nodeName} {reason} onopen={open} />
+    {:else}
+      <p class="quiet" role="status">
+        {read === undefined ? "Loading…" : read.ok ? "No snapshot yet." : read.text}
+      </p>
+    {/if}
+    {#if history && history.silent.length > 0}
+      <p class="quiet">
+        No answer from {history.silent.map(nodeName).join(", ")}: snapshots may be missing here.
+      </p>
+    {/if}
+  </Section>
+{/if}
+
+{#if dialog?.kind === "snapshot"}
+  {@const { snapshot } = dialog}
+  <SnapshotDialog
+    {name}
+    {snapshot}
+    {newest}
+    {now}
+    {nodeName}
+    reason={changeReason}
+    ondownload={(path) => (dialog = { kind: "download", snapshot, path })}
+    {onclose}
+  />
+{:else if dialog?.kind === "download"}
+  {@const { snapshot, path } = dialog}
+  {@const short = shortSnapshot(snapshot.id)}
+  <FolderDialog
+    title="Download"
+    sentence="Saves {path === '' ? 'all files' : path} as of {snapshotTime(
+      snapshot.taken,
+      now,
+    )} in a new or empty folder. {name} is not changed."
+    deed="Download"
+    {computer}
+    first="~/Downloads/{name}-{short}"
+    line={(folder) =>
+      lineOf("data.get", name, short, folder) + (path === "" ? "" : ` --path ${quoted(path)}`)}
+    onsubmit={(folder) => download(name, snapshot.id, path, folder)}
+    {onclose}
+  />
+{:else if dialog?.kind === "put"}
+  <FolderDialog
+    title="Put a folder into {name}"
+    sentence="Stops {name}, replaces all its files by a copy of this folder, and starts it again if it ran. The present files stay in the history."
+    deed="Replace the files"
+    {computer}
+    line={(folder) => lineOf("data.put", name, folder)}
+    onsubmit={(folder) => putFolder(name, folder)}
+    {onclose}
+  />
+{:else if dialog?.kind === "export"}
+  <FolderDialog
+    title="Export {name}"
+    sentence="Writes the newest snapshot and the specification to a folder outside Covey, best on another disk. A new cluster can continue from it."
+    deed="Export"
+    {computer}
+    line={(folder) => lineOf("data.export", folder, name)}
+    onsubmit={(folder) => exportData(name, folder)}
+    {onclose}
+  />
+{/if}
+
+<style>
+  .risk {
+    display: grid;
+    grid-template-columns: max-content minmax(0, 1fr);
+    align-items: baseline;
+    gap: var(--space-2);
+  }
+</style>

@@ -1,0 +1,49 @@
+<!-- @component Agent that waits for the computer with its newest data, and the way to start without it. -->
+<script lang="ts">
+  import Confirm from "$design/Confirm.svelte";
+  import Section from "$design/Section.svelte";
+  import { snapshotTime } from "$lib/format/data";
+  import { lineOf } from "$lib/format/shell";
+  import type { DataWaitView } from "$lib/ipc/bindings";
+  import { acceptLoss } from "$lib/state/data";
+
+  type Props = {
+    name: string;
+    wait: DataWaitView;
+    now: number;
+    nodeName: (id: string) => string;
+    reason: string | null;
+  };
+  const { name, wait, now, nodeName, reason }: Props = $props();
+
+  const holder = $derived(nodeName(wait.holder));
+  const { label, loss } = $derived.by(() => {
+    if (wait.offer === null) return { label: "Start without any files", loss: "all its files" };
+    const when = snapshotTime(wait.offer.taken, now);
+    return {
+      label: `Start on ${nodeName(wait.offer.node)} from the snapshot of ${when}`,
+      loss: `anything that it wrote after ${when}`,
+    };
+  });
+</script>
+
+<Section title="Waiting for {holder}" card>
+  <p>
+    The newest data of {name} may be on {holder} only. When that computer is back, {name} starts by itself,
+    and nothing is lost.
+  </p>
+  <Confirm
+    deed="Start without {holder}"
+    sentence="{name} continues without {loss}. If {holder} returns, its files are kept as a conflict."
+    keep="Keep waiting"
+    {reason}
+    line={lineOf("data.accept_loss", name)}
+    onconfirm={() => acceptLoss(name)}>{label}</Confirm
+  >
+</Section>
+
+<style>
+  p {
+    margin-bottom: var(--space-2);
+  }
+</style>

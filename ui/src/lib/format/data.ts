@@ -1,0 +1,38 @@
+// Words for the snapshots of data folders.
+
+import type { PathChange, SnapshotStanding, SnapshotView } from "$lib/ipc/bindings";
+
+import { bytes, counted } from "./number";
+import { dayOfYear, minuteOfDay } from "./time";
+
+export const SNAPSHOT_STANDINGS = {
+  newest: "Newest",
+  earlier: "",
+  conflict: "Conflict",
+  last_seconds: "Last seconds",
+  removed: "Removed agent",
+  aside: "Other history",
+} as const satisfies Record<SnapshotStanding, string>;
+
+/** Changes from an earlier snapshot to the newest, as seen from the earlier one. */
+export const CHANGES = {
+  removed: "Only in this snapshot",
+  added: "Only in the newest",
+  changed: "Differs",
+} as const satisfies Record<PathChange["kind"], string>;
+
+/** `21:58`, with the day if that is not today. */
+export function snapshotTime(at: number, now: number): string {
+  const isToday = new Date(at).toDateString() === new Date(now).toDateString();
+  return isToday ? minuteOfDay(at) : `${dayOfYear(at)} ${minuteOfDay(at)}`;
+}
+
+/** `12 files, 3.0 MiB`. */
+export const extent = ({ files, size }: SnapshotView): string =>
+  `${counted(files, "file")}, ${bytes(size)}`;
+
+/** First digits of an id, as the command line prints them. */
+export const shortSnapshot = (id: string): string => id.slice(0, 8);
+
+export const isConflict = ({ standing }: SnapshotView): boolean =>
+  standing === "conflict" || standing === "last_seconds";
