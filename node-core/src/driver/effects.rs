@@ -91,7 +91,7 @@ impl Driver {
             }
             Effect::Route { name, route } => {
                 self.views.changed(ViewChange::Facts);
-                self.parts.rpc.routes().set(name.clone(), route);
+                self.parts.rpc.set_route(&name, route);
                 if let Some(route) = route {
                     self.route_requests.routed(&name, route, self.is_reachable(route.node));
                 }

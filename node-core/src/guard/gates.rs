@@ -13,6 +13,8 @@ use tokio::sync::oneshot;
 pub(super) struct Gate {
     pub(super) breaker: Breaker,
     pub(super) bulkhead: Bulkhead<oneshot::Sender<()>>,
+    /// Node of the agent before its route last changed.
+    pub(super) node: Option<NodeId>,
     /// Calls rejected by the circuit breaker.
     pub(super) rejected_by_breaker: u64,
     /// Calls rejected by the bulkhead.
@@ -26,7 +28,7 @@ pub(super) struct SharedGate(Arc<Mutex<Gate>>);
 /// Guards of all agents.
 #[derive(Debug)]
 pub(super) struct Gates {
-    me: NodeId,
+    pub(super) me: NodeId,
     shards: Sharded<RwLock<NameMap<SharedGate>>>,
 }
 
@@ -75,6 +77,7 @@ impl Gates {
             SharedGate(Arc::new(Mutex::new(Gate {
                 breaker: Breaker::new(self.me),
                 bulkhead: Bulkhead::default(),
+                node: None,
                 rejected_by_breaker: 0,
                 rejected_by_bulkhead: 0,
             })))

@@ -225,6 +225,28 @@ impl Guard {
         gate.lock().breaker.apply_remote_change(now, &rule, heard);
     }
 
+    /// Handles a change of the node that runs `name`: the failures on one node prove nothing about the
+    /// agent on another. Returns the state change if this node had opened the circuit breaker.
+    pub(crate) fn on_route(
+        &self,
+        name: &Name,
+        before: Option<NodeId>,
+        after: Option<NodeId>,
+    ) -> Option<BreakerChange> {
+        let gate = self.0.gates.get(name)?;
+        let mut gate = gate.lock();
+        gate.node = before.or(gate.node);
+        if after.is_none() || after == gate.node {
+            return None;
+        }
+        let state = gate.breaker.phase(self.now());
+        gate.breaker.close();
+        let (BreakerState::Open(opened) | BreakerState::HalfOpen(opened)) = state else {
+            return None;
+        };
+        (opened.by == self.0.gates.me).then_some(BreakerChange::Closed)
+    }
+
     /// Closes the circuit breaker of `name`, or all of them. Returns the names whose breaker was
     /// not closed.
     pub(crate) fn reset(&self, name: Option<&Name>) -> Vec<Name> {

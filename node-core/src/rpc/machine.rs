@@ -349,6 +349,14 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         &self.shared.routes
     }
 
+    /// Sets or removes the route to `name`; a route to another node closes the circuit breaker.
+    pub(crate) fn set_route(&self, name: &Name, route: Option<Route>) {
+        let before = self.shared.routes.get(name).map(|route| route.node);
+        self.shared.routes.set(name.clone(), route);
+        let change = self.shared.guard.on_route(name, before, route.map(|route| route.node));
+        self.publish_breaker_change(name, change);
+    }
+
     /// Fails all pending requests to `peer`, whose connection was lost.
     pub(crate) fn disconnected(&self, peer: NodeId) {
         self.link(peer).fail_pending();

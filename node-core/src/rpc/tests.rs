@@ -272,6 +272,31 @@ async fn breaker_that_opens_stops_calls_on_the_other_node_too() {
     assert!(matches!(fail(&pair.b).await, AgentCallError::Agent { .. }), "both are closed");
 }
 
+/// Calls to a silent node time out until the node is known to be down.
+#[tokio::test(start_paused = true)]
+async fn breaker_closes_after_a_failover_and_not_after_a_restart() {
+    let pair = Pair::new();
+    let (rpc, echo) = (&pair.a.comms, name("echo"));
+    pair.b.agents.run("echo", 1);
+    rpc.set_route(&echo, Some(route(B, 1)));
+    for _ in 0..Values::default().breaker_failures {
+        let brief = RpcCall { timeout: Duration::from_millis(200), ..call("echo", "never") };
+        rpc.call(brief).await.unwrap_err();
+    }
+    let call_at = async |side: &Side, route: Route| {
+        side.agents.run("echo", route.epoch.0);
+        rpc.set_route(&echo, None);
+        rpc.set_route(&echo, Some(route));
+        rpc.call(call("echo", "echo")).await.map(|reply| reply.node)
+    };
+
+    let restarted = call_at(&pair.b, route(B, 2)).await;
+    let moved = call_at(&pair.a, route(A, 3)).await;
+
+    assert!(matches!(restarted, Err(AgentCallError::Guarded(_))), "{restarted:?}");
+    assert_eq!(moved, Ok(A));
+}
+
 #[tokio::test(start_paused = true)]
 async fn what_callers_get_wrong_stops_no_calls() {
     let pair = Pair::new();
