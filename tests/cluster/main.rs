@@ -104,6 +104,8 @@ mod restart;
 #[cfg(test)]
 mod rolling;
 #[cfg(test)]
+mod router;
+#[cfg(test)]
 mod scheduled_runs;
 #[cfg(test)]
 mod secrets;
@@ -131,5 +133,7 @@ mod truth;
 mod two_computers;
 #[cfg(test)]
 mod versions;
+#[cfg(test)]
+mod witness;
 #[cfg(test)]
 mod workflows;

@@ -62,6 +62,7 @@ mod replicas;
 #[cfg(test)]
 mod restart;
 #[cfg(test)]
+mod returns;
 mod rolling;
 #[cfg(test)]
 mod secrets;

@@ -387,6 +387,7 @@ const SERVERS: &[&str] = &[
     "divided",
     "gigabyte",
     "images",
+    "router",
     "scheduled_runs",
     "servers",
     "slow",

@@ -95,6 +95,9 @@ pub(super) fn status_text(status: &StatusView) -> String {
         format!("in sync   {} of {} nodes", status.converged, status.nodes_alive),
         format!("messages  {} a second", status.messages_per_s),
     ]);
+    if status.nodes_known > 1 {
+        lines.push(format!("witness   {}", status.witness.description()));
+    }
     if let Some(NetworkView { name, home }) = &status.network {
         lines.push(format!("network   {name}: {}", if *home { "home" } else { "not home" }));
     }

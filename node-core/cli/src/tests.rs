@@ -94,6 +94,7 @@ fn status_begins_with_what_is_wrong() {
         converged: 1,
         messages_per_s: 0,
         writable: true,
+        witness: covey_types::uplink::Witness::Router,
         problems: vec![ProblemView::NoQuorum { have: 1, need: 2 }],
         frozen: None,
         questions: Vec::new(),
@@ -103,6 +104,7 @@ fn status_begins_with_what_is_wrong() {
 
     assert!(text.starts_with("problem   no quorum: 1 of 2 required voters"), "{text}");
     assert!(text.contains("in sync   1 of 1 nodes"), "{text}");
+    assert!(!text.contains("witness"), "a single node loses no member: {text}");
 }
 
 #[test]

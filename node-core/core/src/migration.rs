@@ -29,16 +29,18 @@
 //! - **V3 Never older.** A new instance starts with a state at least as new as the newest that two
 //!   nodes stored, if one of them is live.
 //! - **V4 Asked first.** Without a request or a leaving node, only agents with state hand-off
-//!   migrate; a plan that a person started moves the others as well.
+//!   migrate; a plan that a person started moves the others as well, and so does V8.
 //! - **V5 Offered once.** The state of an instance that lost its name is merged into the winner at
 //!   most once, and is in transfer before the loser is reported as stopped.
 //! - **V6 Known to be elsewhere.** A node that sees an agent leave, but not yet where it runs, does
 //!   not treat the agent as lost: the source publishes the new node, and leaves gracefully only
 //!   after the others have received that.
 //! - **V7 No gap.** While a service moves, an instance runs, and every node has a route to it.
+//! - **V8 Home again.** An agent returns to its preferred node once that node has been up for two
+//!   minutes. So does an agent without data that was placed before this node first heard the other.
 //!
 //! `tests/simulation/moving.rs` checks the first five, `tests/simulation/rolling.rs` the sixth, and
-//! `tests/simulation/services.rs` the last.
+//! `tests/simulation/services.rs` the seventh; `tests/simulation/returns.rs` checks V8.
 //!
 //! # Not here
 //!
@@ -56,6 +58,7 @@ mod machine;
 mod outgoing;
 mod plan;
 mod queue;
+mod returns;
 mod scheduling_view;
 mod state_conflicts;
 #[cfg(test)]

@@ -12,7 +12,7 @@
 //! # Invariants
 //!
 //! - **S1 Sticky.** An agent stays on its node while the node is present, regardless of scores,
-//!   unless a user moves it.
+//!   unless a user moves it, or it returns after an outage (V8 of `migration`).
 //! - **S2 Fenced.** Every instance of an agent has a higher epoch than all instances known before.
 //! - **S3 Settled first.** A node places no agents until it has compared digests with a member, or
 //!   has waited [`SETTLE_TIMEOUT`](covey_types::limits::SETTLE_TIMEOUT) for a member, and again

@@ -31,7 +31,10 @@ pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
             );
     }
     let has = up.iter().map(|address| format!("{} has {}.", address.interface, address.ip));
-    CheckView::new(kind, Verdict::Ok, "Connected to a network").with_evidence(has)
+    let status = &facts.views.status;
+    let witness = format!("Witness of a failover: {}.", status.witness.description());
+    CheckView::new(kind, Verdict::Ok, "Connected to a network")
+        .with_evidence(has.chain((status.nodes_known > 1).then_some(witness)))
 }
 
 /// Checks multicast on every interface.

@@ -614,6 +614,7 @@ fn status() -> StatusView {
         converged: 2,
         messages_per_s: 0,
         writable: true,
+        witness: covey_types::uplink::Witness::Router,
         problems: Vec::new(),
         frozen: None,
         questions: Vec::new(),

@@ -52,3 +52,18 @@ pub enum Witness {
     /// No witness: the node observes no loss of a member, except that of its process.
     None,
 }
+
+impl Witness {
+    /// Returns the witness as a phrase for people; without one, the consequences.
+    #[must_use]
+    pub fn description(self) -> &'static str {
+        match self {
+            Self::Router => "the router",
+            Self::Link => "the network link of this computer",
+            Self::None => {
+                "none (direct cable or virtual network): if a computer is lost, its agents without \
+                 data start after a minute, and those with data wait for a person"
+            }
+        }
+    }
+}

@@ -410,6 +410,7 @@ export class World {
         .length,
       messages_per_s: alive.reduce((sum, node) => sum + node.messages_per_s, 0),
       writable: true,
+      witness: "router",
       problems: this.problems,
       frozen: this.frozen,
       network: this.network,

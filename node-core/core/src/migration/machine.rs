@@ -20,6 +20,7 @@ use crate::{
         incoming::IncomingHandOffs,
         outgoing::{HandOffCause, OutgoingHandOffs},
         queue::{NewNodeChecks, PlannedMoves},
+        returns::Returns,
         state_conflicts::StateConflicts,
     },
     outbox::{InternalEvent, Liveness, Outbox},
@@ -42,6 +43,7 @@ pub struct Migration {
     pinned_elsewhere: BTreeMap<Name, NodeId>,
     evacuation: Option<Evacuation>,
     new_node_checks: NewNodeChecks,
+    returns: Returns,
     planned: PlannedMoves,
     /// Last published status.
     published: MigrationStatus,
@@ -67,6 +69,7 @@ impl Migration {
             pinned_elsewhere: BTreeMap::new(),
             evacuation: None,
             new_node_checks: NewNodeChecks::default(),
+            returns: Returns::new(me),
             planned: PlannedMoves::default(),
             published: MigrationStatus::default(),
             dirty: true,
@@ -76,6 +79,7 @@ impl Migration {
     /// Publishes the versions of the snapshots on disk, and continues a drain.
     pub fn begin(&mut self, now: Now, tables: Tables<'_>, out: &mut Outbox) {
         self.copies.publish_versions(out);
+        self.returns.begin(tables);
         self.on_scheduling(now, self.me, tables, out);
     }
 
@@ -149,6 +153,7 @@ impl Migration {
             }
             InternalEvent::LivenessChanged(node, Liveness::Present) => {
                 self.new_node_checks.on_open(now, *node);
+                self.returns.on_open(*node, tables);
             }
             InternalEvent::LivenessChanged(node, Liveness::Absent) => {
                 self.on_node_down(*node, tables, out);
@@ -194,6 +199,7 @@ impl Migration {
 
     fn on_node_down(&mut self, node: NodeId, tables: Tables<'_>, out: &mut Outbox) {
         self.new_node_checks.on_node_down(node);
+        self.returns.on_node_down(node);
         self.copies.on_node_down(node);
         self.state_conflicts.on_node_down(node);
         self.incoming.on_node_down(node, out);
@@ -232,6 +238,7 @@ impl Migration {
             let others = tables.roster.iter().map(|(node, _)| node).filter(|node| *node != self.me);
             for node in others.filter(|node| tables.membership.is_present(*node)) {
                 self.new_node_checks.on_open(now, node);
+                self.returns.on_open(node, tables);
             }
         }
     }
@@ -241,6 +248,7 @@ impl Migration {
         if node != self.me {
             if !cordoned && tables.membership.is_present(node) {
                 self.new_node_checks.on_open(now, node);
+                self.returns.on_open(node, tables);
             }
             return;
         }
@@ -406,7 +414,11 @@ impl Migration {
         let own = match &self.evacuation {
             Some(evacuation) => [evacuation.next_timeout(tables.now), None],
             None => [
-                self.new_node_checks.next_timeout(),
+                self.new_node_checks
+                    .next_timeout()
+                    .into_iter()
+                    .chain(self.returns.next_timeout())
+                    .min(),
                 self.planned.next_timeout(&self.outgoing, tables),
             ],
         };
@@ -441,6 +453,7 @@ impl Migration {
         } else {
             let moves = (self.me, &mut self.outgoing, &mut self.planned);
             self.new_node_checks.advance(now, moves, sight, out);
+            self.returns.advance(now, &mut self.outgoing, sight, out);
             self.planned.advance(now, (self.me, &mut self.outgoing), sight, out);
         }
         self.publish_status(out);

@@ -27,7 +27,7 @@ pub(super) enum HandOffCause {
     Asked,
     /// The node is draining or leaving.
     Evacuated,
-    /// Placement prefers a node that joined.
+    /// Placement prefers a node that joined or returned.
     Joined,
     /// Part of the rebalance plan.
     Planned,

@@ -81,7 +81,7 @@ impl NewNodeChecks {
             self.waiting.clear();
         }
         for _ in 0..self.waiting.len() {
-            if outgoing.count(HandOffCause::Joined) == Self::MAX_CONCURRENT {
+            if outgoing.count(HandOffCause::Joined) >= Self::MAX_CONCURRENT {
                 return;
             }
             let Some(name) = self.waiting.pop_front() else { return };

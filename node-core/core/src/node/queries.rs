@@ -175,6 +175,7 @@ impl Node {
             converged: count(equal),
             messages_per_s: alive.iter().map(|node| node.messages_per_s).sum(),
             writable: self.read_only.is_none(),
+            witness: self.membership.witness(),
             problems: self.problems(&nodes, &agents),
             frozen: freeze_of(&self.gossip).map(|(stamp, _)| FreezeView {
                 by: stamp.node,

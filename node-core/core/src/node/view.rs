@@ -11,6 +11,7 @@ use covey_types::{
     ids::{ClusterId, Name, NodeId},
     node_summary::DiskState,
     time::Wall,
+    uplink::Witness,
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -40,6 +41,8 @@ pub struct StatusView {
     pub messages_per_s: u32,
     /// `true` if the store accepts writes.
     pub writable: bool,
+    /// Means by which this node tells the loss of a member from the loss of its own network.
+    pub witness: Witness,
     /// Problems, most severe first.
     pub problems: Vec<ProblemView>,
     /// Freeze of placement: agents stay on their nodes; `None` if placement is not frozen.

@@ -136,6 +136,7 @@ fn views() -> Views {
             converged: 1,
             messages_per_s: 0,
             writable: true,
+            witness: covey_types::uplink::Witness::Router,
             problems: Vec::new(),
             frozen: None,
             questions: Vec::new(),

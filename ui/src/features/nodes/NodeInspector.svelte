@@ -15,6 +15,8 @@
   import { DISK_STATES, isHeard, NODE_STATES, osWord, pictureWords, ROLES } from "$lib/format/node";
   import { counted, percent, took } from "$lib/format/number";
   import { ago, moment, span } from "$lib/format/time";
+  import { WITNESSES } from "$lib/format/witness";
+  import { cluster } from "$lib/state/cluster.svelte";
   import { agentHref } from "$lib/state/route.svelte";
 
   import Draining from "./Draining.svelte";
@@ -40,6 +42,9 @@
 
   const heard = $derived(isHeard(node.state));
   const picture = $derived(pictureWords(node));
+  const witness = $derived(
+    cluster.status && cluster.status.nodes_known > 1 ? WITNESSES[cluster.status.witness] : null,
+  );
   const labels = $derived(Object.entries(node.labels));
   /** As many as one reads; the page of agents has them all. */
   const SHOWN = 24;
@@ -78,6 +83,12 @@
   <Section title="Connection">
     {#if node.this}
       <p class="quiet">This panel is connected to this node.</p>
+      {#if witness}
+        <Facts>
+          <dt>Witness</dt>
+          <dd>{witness.word}<br /><span class="quiet">{witness.meaning}</span></dd>
+        </Facts>
+      {/if}
     {:else if node.link}
       <Facts>
         <dt>Round trip</dt>

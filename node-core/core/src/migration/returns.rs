@@ -1,0 +1,127 @@
+//! Return of agents to their nodes after an outage (V8).
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    time::Duration,
+};
+
+use covey_types::{
+    agent::AgentPhase,
+    ids::{Name, NodeId},
+    time::{Instant, Now},
+};
+
+use crate::{
+    migration::{
+        MigrationContext,
+        outgoing::{HandOffCause, OutgoingHandOffs},
+        plan::obstacle,
+    },
+    outbox::{InternalEvent, Outbox},
+    supervision::{Tables, desired_state, freeze_of, moves_by_hand_off, status_of},
+};
+
+/// Members that are back, and the agents of this node that may belong there.
+#[derive(Debug)]
+pub(super) struct Returns {
+    me: NodeId,
+    /// Members that this node has not heard since its start.
+    unheard: BTreeSet<NodeId>,
+    returned: BTreeMap<NodeId, ReturnedNode>,
+    waiting: VecDeque<(Name, NodeId)>,
+}
+
+#[derive(Debug)]
+struct ReturnedNode {
+    /// Time at which agents move there.
+    due: Instant,
+    /// Agents that this node started before it first heard the member.
+    early: BTreeSet<Name>,
+}
+
+impl Returns {
+    /// Time for which a node is up before agents return: a laptop that is opened for a moment, or a
+    /// computer that keeps crashing, gets none.
+    const STABLE_AFTER: Duration = Duration::from_mins(2);
+    /// Maximum number of concurrent hand-offs, each of which may transfer a folder.
+    const MAX_CONCURRENT: usize = 2;
+
+    pub(super) fn new(me: NodeId) -> Self {
+        Self { me, unheard: BTreeSet::new(), returned: BTreeMap::new(), waiting: VecDeque::new() }
+    }
+
+    /// Records the members at the start of this node.
+    pub(super) fn begin(&mut self, tables: Tables<'_>) {
+        self.unheard = tables.roster.iter().map(|(node, _)| node).collect();
+    }
+
+    /// Starts the waiting time of a node that can take agents.
+    pub(super) fn on_open(&mut self, node: NodeId, tables: Tables<'_>) {
+        let due = tables.now.at + Self::STABLE_AFTER;
+        let returned =
+            self.returned.entry(node).or_insert(ReturnedNode { due, early: BTreeSet::new() });
+        if self.unheard.remove(&node) {
+            returned.early =
+                tables.gossip.agents_of(self.me).map(|(name, _)| name.clone()).collect();
+        }
+    }
+
+    /// Forgets a node that is down.
+    pub(super) fn on_node_down(&mut self, node: NodeId) {
+        if self.returned.remove(&node).is_some_and(|returned| !returned.early.is_empty()) {
+            self.unheard.insert(node);
+        }
+        self.waiting.retain(|(_, to)| *to != node);
+    }
+
+    /// Returns the time at which [`Self::advance`] is due.
+    pub(super) fn next_timeout(&self) -> Option<Instant> {
+        self.returned.values().map(|returned| returned.due).min()
+    }
+
+    /// Moves the agents of nodes whose waiting time has ended, once: an agent whose hand-off fails
+    /// stays.
+    pub(super) fn advance(
+        &mut self,
+        now: Now,
+        outgoing: &mut OutgoingHandOffs,
+        context: MigrationContext<'_>,
+        out: &mut Outbox,
+    ) {
+        let (me, tables) = (self.me, context.tables);
+        for (node, returned) in self.returned.extract_if(.., |_, returned| returned.due <= now.at) {
+            let held = tables.gossip.agents_of(me).map(|(name, _)| name);
+            let displaced = held.filter(|name| is_displaced(name, node, &returned, tables));
+            self.waiting.extend(displaced.map(|name| (name.clone(), node)));
+        }
+        if self.waiting.is_empty() || outgoing.count(HandOffCause::Joined) >= Self::MAX_CONCURRENT {
+            return;
+        }
+        let places = context.places();
+        while outgoing.count(HandOffCause::Joined) < Self::MAX_CONCURRENT
+            && let Some((name, to)) = self.waiting.pop_front()
+        {
+            let status = status_of(tables.gossip, me, &name);
+            let runs = status.is_some_and(|status| status.phase == AgentPhase::Running);
+            let is_frozen = freeze_of(tables.gossip).is_some();
+            if !runs || is_frozen || context.choose(&name, &places) != Some(to) {
+                continue;
+            }
+            if moves_by_hand_off(&name, (me, to), tables) {
+                outgoing.begin(now, (&name, to, HandOffCause::Joined), tables, out);
+            } else {
+                // Placement starts it on the same node that was chosen here.
+                out.internal_event(InternalEvent::AgentReleased(name));
+            }
+        }
+    }
+}
+
+/// Returns `true` if an agent prefers `node`, or was placed without regard to it after a power cut. An
+/// agent with data returns only to a preferred node: its first node was not chosen by chance.
+fn is_displaced(name: &Name, node: NodeId, returned: &ReturnedNode, tables: Tables<'_>) -> bool {
+    desired_state(tables.gossip, name).is_some_and(|wanted| {
+        let is_free = wanted.spec.data.is_none() && obstacle(&wanted).is_none();
+        wanted.intent.pin == Some(node) || is_free && returned.early.contains(name)
+    })
+}
