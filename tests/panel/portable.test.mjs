@@ -37,12 +37,12 @@ test("computer that is away asks before it stops an agent at home", async () => 
     world.changed();
     const stop = async (answer) => {
       await page.getByRole("button", { name: "Stop", exact: true }).click();
+      await page.getByRole("button", { name: "Stop echo-0" }).click();
       await page.getByText("cannot see echo-0").waitFor();
       assert.deepEqual(await seriousFaults(page), []);
       await page.getByRole("button", { name: answer }).click();
     };
-    const shouldRun = () =>
-      world.agents.find(({ id }) => id === "echo-0").should_run;
+    const shouldRun = () => world.agents.get("echo-0").should_run;
     await go("#/agents/echo-0");
     await page.getByRole("button", { name: "Away from home" }).waitFor();
 

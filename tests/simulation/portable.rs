@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_core::{
     Command, CommandError, CommandOutcome, Input,
-    migration::Absence,
+    migration::HandOverReason,
     node::{NodeState, ProblemView},
 };
 use covey_sim::{World, workload};
@@ -183,7 +183,10 @@ fn agents_leave_before_a_sleep_with_their_last_writes() {
         world.run_for(SOON);
         let written = (0..10).filter_map(|_| world.call(DESKTOP, &mail)).last();
 
-        run(&mut world, LAPTOP, |_| Command::HandOver { before: Absence::Sleep, limit: LIMIT });
+        run(&mut world, LAPTOP, |_| Command::HandOver {
+            before: HandOverReason::Sleep,
+            limit: LIMIT,
+        });
         let stayed = [&notes, &pinned, &mail].map(|agent| runs(&world, agent));
         world.tell(LAPTOP, Input::Suspending);
         world.run_for(Duration::from_millis(100));
@@ -223,8 +226,8 @@ fn node_accepts_agents_again_after_a_cancelled_sleep() {
     for_seeds("portable::node_accepts_agents", |mut world| {
         start(&mut world, DESKTOP, workload::spec(name("guest")), Some(LAPTOP));
 
-        let ticket =
-            world.command(LAPTOP, Command::HandOver { before: Absence::Sleep, limit: LIMIT });
+        let ticket = world
+            .command(LAPTOP, Command::HandOver { before: HandOverReason::Sleep, limit: LIMIT });
         world.run_for(Duration::from_millis(1));
         world.tell(LAPTOP, Input::Resumed);
         world.run_for(SOON);
@@ -242,7 +245,10 @@ fn node_hands_agents_of_others_over_before_its_departure() {
         let mail = start(&mut world, DESKTOP, with_data("mail"), Some(PI));
         let written = (0..10).filter_map(|_| world.call(DESKTOP, &mail)).last();
 
-        run(&mut world, PI, |_| Command::HandOver { before: Absence::Departure, limit: SOON });
+        run(&mut world, PI, |_| Command::HandOver {
+            before: HandOverReason::Departure,
+            limit: SOON,
+        });
         assert_eq!(place(&world, &own), PI);
         run(&mut world, PI, |_| Command::LeaveCluster);
         world.run_for(SOON);

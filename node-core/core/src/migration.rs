@@ -68,7 +68,7 @@ mod transfer;
 pub(crate) use backup_nodes::may_have_state;
 pub use command::Rebalance;
 pub use context::MigrationContext;
-pub use evacuation::Absence;
+pub use evacuation::HandOverReason;
 pub use machine::Migration;
 pub(crate) use machine::scheduling_of;
 pub use plan::{ImmovableAgents, RebalancePreview, plan_moves};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, Node, migration::Absence};
+use covey_core::{Command, Node, migration::HandOverReason};
 use covey_types::{Name, NodeId, agent::AgentPhase};
 use tokio::time::{Instant, sleep};
 
@@ -19,7 +19,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Hands the agents of other owners over; those of this node's user move to its new cluster.
 pub(super) async fn hand_over_own(control: &Control) -> ApiResult<()> {
     let actor = control.node.id();
-    let command = Command::HandOver { before: Absence::Departure, limit: HAND_OVER_TIMEOUT };
+    let command = Command::HandOver { before: HandOverReason::Departure, limit: HAND_OVER_TIMEOUT };
     let queue = control.node.messages.request_queue();
     let begun = Instant::now();
     let outcome = queue.request(|reply| DriverRequest::Command { actor, command, reply }).await?;

@@ -226,7 +226,8 @@ impl Driver {
             generation: self.node.generation(),
             peer_loss: PeerLoss::Unconfirmed,
         };
-        if let Some(peer) = membership.only_peer(me) {
+        // A computer that is away runs no schedules in place of the one at home.
+        if let Some(peer) = membership.only_peer(me).filter(|_| !self.node.is_away()) {
             membership.peer_loss = match self.node.loss(peer) {
                 Some(Loss::Announced | Loss::Seen { .. }) => PeerLoss::Seen,
                 Some(Loss::Unseen) if self.node.has_stayed_away(peer) => PeerLoss::Presumed,

@@ -5,7 +5,7 @@
 
 use std::{future::pending, time::Duration};
 
-use covey_core::{Command, Input, migration::Absence};
+use covey_core::{Command, Input, migration::HandOverReason};
 use futures::StreamExt as _;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use zbus::{Connection, Message, Proxy, proxy::SignalStream, zvariant::OwnedFd};
@@ -104,7 +104,7 @@ impl Logind {
         let granted = granted.map_or(DEFAULT_DELAY, Duration::from_micros);
         let limit = granted.min(MAX_DELAY).saturating_sub(RESERVE);
         let PowerTargets { me, requests, consensus, .. } = &self.node;
-        let command = Command::HandOver { before: Absence::Sleep, limit };
+        let command = Command::HandOver { before: HandOverReason::Sleep, limit };
         let agents =
             requests.request(|reply| DriverRequest::Command { actor: *me, command, reply });
         let vote = async {

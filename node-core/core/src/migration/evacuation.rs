@@ -32,12 +32,12 @@ pub(super) enum EvacuationDeadline {
     /// Graceful leave.
     Leave(Instant),
     /// Hand-over by a node that keeps running; no agent is stopped at the deadline.
-    HandOver(Absence, Instant),
+    HandOver(HandOverReason, Instant),
 }
 
 /// Reason for the hand-over of a node's agents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Absence {
+pub enum HandOverReason {
     /// The computer is about to sleep; agents that travel with it stay.
     Sleep,
     /// The node is about to leave its cluster; the agents of its user stay, and move to the new one.
@@ -153,8 +153,8 @@ impl Evacuation {
                 let is_going = self.stopping.contains(*name) || outgoing.get(name).is_some();
                 let leaves =
                     desired_state(tables.gossip, name).is_some_and(|wanted| match before {
-                        Absence::Sleep => !travels_from(me, &wanted, tables),
-                        Absence::Departure => wanted.intent.owner != me,
+                        HandOverReason::Sleep => !travels_from(me, &wanted, tables),
+                        HandOverReason::Departure => wanted.intent.owner != me,
                     });
                 is_going || leaves && sight.successor(name, me).is_some()
             });

@@ -16,7 +16,7 @@ use crate::{
     migration::{
         MigrationContext,
         copies::{SnapshotCopies, newest},
-        evacuation::{Absence, Evacuation, EvacuationDeadline},
+        evacuation::{Evacuation, EvacuationDeadline, HandOverReason},
         incoming::IncomingHandOffs,
         outgoing::{HandOffCause, OutgoingHandOffs},
         queue::{NewNodeChecks, PlannedMoves},
@@ -273,7 +273,7 @@ impl Migration {
     }
 
     /// Begins to hand agents over, and accepts none until [`Self::end_hand_over`].
-    pub fn hand_over(&mut self, before: Absence, until: Instant, out: &mut Outbox) {
+    pub fn hand_over(&mut self, before: HandOverReason, until: Instant, out: &mut Outbox) {
         self.evacuation = Some(Evacuation::new(EvacuationDeadline::HandOver(before, until)));
         self.incoming.close(out);
         // The members must know before the first agent is released.
@@ -490,7 +490,7 @@ impl Migration {
         let drained = evacuation.and_then(Evacuation::progress);
         let departing = matches!(
             evacuation.map(Evacuation::until),
-            Some(EvacuationDeadline::HandOver(Absence::Departure, _))
+            Some(EvacuationDeadline::HandOver(HandOverReason::Departure, _))
         );
         let moves = MigrationStatus { leaving, drained, plan: self.planned.progress(), departing };
         if moves != self.published {

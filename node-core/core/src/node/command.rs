@@ -14,7 +14,7 @@ use covey_types::{
 
 use crate::{
     crdt::CrdtCommand,
-    migration::{Absence, Rebalance},
+    migration::{HandOverReason, Rebalance},
     monitor::AlertCommand,
     registry::NameCommand,
 };
@@ -89,7 +89,7 @@ pub enum Command {
     Leave,
     /// Hands over the agents that another node can run, and replies once the members know, or after
     /// `limit`; the remaining agents keep running.
-    HandOver { before: Absence, limit: Duration },
+    HandOver { before: HandOverReason, limit: Duration },
     /// Cordons a node, or uncordons it, which ends its drain.
     Cordon {
         node: NodeId,

@@ -9,7 +9,7 @@ use covey_types::{
 };
 
 use crate::{
-    migration::{Absence, MigrationContext},
+    migration::{HandOverReason, MigrationContext},
     node::{Node, machine::tables},
     outbox::CommandOutcome,
 };
@@ -18,7 +18,7 @@ use crate::{
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PendingHandOver {
     ticket: Ticket,
-    before: Absence,
+    before: HandOverReason,
     pub(super) until: Instant,
 }
 
@@ -35,7 +35,7 @@ impl Node {
     pub(super) fn begin_hand_over(
         &mut self,
         ticket: Ticket,
-        before: Absence,
+        before: HandOverReason,
         limit: Duration,
     ) -> Option<CommandOutcome> {
         if self.supervision.is_leaving() || self.present() < 2 {
@@ -67,7 +67,7 @@ impl Node {
         let Some(PendingHandOver { ticket, before, .. }) = self.hand_over.take() else { return };
         self.graceful_leave.take_if(|sync| sync.is_for_hand_over());
         self.replies.push((ticket, Ok(CommandOutcome::Done)));
-        if before == Absence::Departure {
+        if before == HandOverReason::Departure {
             self.migration.end_hand_over(tables!(self), &mut self.out);
         }
     }
@@ -81,7 +81,7 @@ impl Node {
 
     /// Accepts agents again after a sleep, or after a cancelled one.
     pub(super) fn end_sleep(&mut self) {
-        if self.hand_over.is_none_or(|pending| pending.before == Absence::Sleep) {
+        if self.hand_over.is_none_or(|pending| pending.before == HandOverReason::Sleep) {
             self.finish_hand_over();
             self.migration.end_hand_over(tables!(self), &mut self.out);
         }

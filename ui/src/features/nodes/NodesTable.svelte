@@ -150,7 +150,6 @@
   {#snippet cell(node, key)}
     {#if key === "name"}
       <span class="clip name">{node.name}</span>{#if node.this}<span class="this">you</span>{/if}
-      {#if node.portable}<span class="this">portable</span>{/if}
     {:else if key === "state"}
       <StatusMark {...nodeStanding(node)} />
       {#if node.seen_by.length > 0}

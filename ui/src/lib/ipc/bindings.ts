@@ -114,7 +114,11 @@ missed?: MissedRule,
 /**
  * Rule for runs whose predecessor has not ended.
  */
-overlap?: OverlapRule, work: ScheduledWork, };
+overlap?: OverlapRule, 
+/**
+ * Rule for the computer without a majority, when the other of two is lost.
+ */
+alone?: AloneRule, work: ScheduledWork, };
 
 /**
  * Adds to a counter.
@@ -498,6 +502,11 @@ acknowledged: AlertAcknowledged | null, muted: AlertMuted | null,
 times: number, };
 
 /**
+ * Rule for the computer without a majority, in a cluster of two whose other computer is lost.
+ */
+export type AloneRule = "run" | "wait";
+
+/**
  * Form of an answer.
  */
 export type AnswerForm = "approval" | { "choice": { options: Array<string>, } } | { "fields": { 
@@ -592,7 +601,7 @@ max: number, } | { "code": "unknown_node", node: string, } | { "code": "unreacha
 /**
  * Node, or part of this node.
  */
-target: string, } | { "code": "dial_failed", reason: string, } | { "code": "bad_spec", reason: string, } | { "code": "bad_value", field: string, value: string, } | { "code": "bad_link", reason: string, } | { "code": "pairing_rejected", reason: Refusal, } | { "code": "own_node" } | { "code": "no_active_rebalance" } | { "code": "placement_frozen" } | { "code": "no_active_alert" } | { "code": "too_many_points", points: number, 
+target: string, } | { "code": "dial_failed", reason: string, } | { "code": "bad_spec", reason: string, } | { "code": "bad_value", field: string, value: string, } | { "code": "bad_link", reason: string, } | { "code": "pairing_rejected", reason: Refusal, } | { "code": "own_node" } | { "code": "no_active_rebalance" } | { "code": "placement_frozen" } | { "code": "no_network" } | { "code": "shared_network" } | { "code": "hand_over_incomplete", agents: Array<string>, } | { "code": "no_active_alert" } | { "code": "too_many_points", points: number, 
 /**
  * Maximum number of values.
  */
@@ -3034,7 +3043,7 @@ key?: string, };
 /**
  * End of a program.
  */
-export type JobExit = { "code": number } | { "signal": number };
+export type JobExit = { "code": number } | { "signal": number } | { "timeout": number };
 
 /**
  * Output of a program: text, or base64 if a terminal would not show the bytes as they are.
@@ -3128,7 +3137,11 @@ inputs: Array<string>,
  * Arguments after `command` that are too long for a task, or no UTF-8: a file named
  * `arguments`, in which each ends with a null byte.
  */
-arguments?: string | null, };
+arguments?: string | null, 
+/**
+ * Time after which the program is ended, in milliseconds; `None`: 30 days.
+ */
+timeout_ms?: number, };
 
 /**
  * Job.
@@ -4222,6 +4235,19 @@ seen: number,
 offers: boolean, };
 
 /**
+ * Local network of a computer.
+ */
+export type NetworkView = { 
+/**
+ * Subnet, and the hardware address of the router.
+ */
+name: string, 
+/**
+ * `true` for a home network, the only kind that agents are served to.
+ */
+home: boolean, };
+
+/**
  * Event to append.
  */
 export type NewEvent = { 
@@ -4398,7 +4424,15 @@ certified_by: string | null,
 /**
  * Time of the admission, or of the latest change of the role.
  */
-certified: number | null, };
+certified: number | null, 
+/**
+ * `true` for a computer that is carried around.
+ */
+portable?: boolean, 
+/**
+ * `true` if the computer is portable and reported that it has left its home networks.
+ */
+away?: boolean, };
 
 /**
  * Journal entry.
@@ -4885,7 +4919,7 @@ spread_percent: number, };
 /**
  * Problem that needs the attention of a user.
  */
-export type ProblemView = { "kind": "no_quorum", have: number, need: number, } | { "kind": "read_only", reason: string, } | { "kind": "disk_full", path: string, free_bytes: number, } | { "kind": "disk_read_only", path: string, } | { "kind": "disk_failing", path: string, reason: string, } | { "kind": "store_damaged", path: string, reason: string, } | { "kind": "group_filling", path: string, } | { "kind": "group_damaged", path: string, reason: string, } | { "kind": "group_unusable", path: string, reason: string, } | { "kind": "node_disk", node: string, name: string, disk: DiskState, } | { "kind": "duplicate_identity", address: string, } | { "kind": "cut_off", since: number, } | { "kind": "node_down", node: string, name: string, since: number, } | { "kind": "clock_ahead", node: string, name: string, } | { "kind": "agent_failed", name: string, node: string, } | { "kind": "agent_unplaced", name: string, } | { "kind": "one_admin" };
+export type ProblemView = { "kind": "no_quorum", have: number, need: number, } | { "kind": "read_only", reason: string, } | { "kind": "disk_full", path: string, free_bytes: number, } | { "kind": "disk_read_only", path: string, } | { "kind": "disk_failing", path: string, reason: string, } | { "kind": "store_damaged", path: string, reason: string, } | { "kind": "group_filling", path: string, } | { "kind": "group_damaged", path: string, reason: string, } | { "kind": "group_unusable", path: string, reason: string, } | { "kind": "node_disk", node: string, name: string, disk: DiskState, } | { "kind": "duplicate_identity", address: string, } | { "kind": "cut_off", since: number, } | { "kind": "node_down", node: string, name: string, since: number, } | { "kind": "clock_ahead", node: string, name: string, } | { "kind": "agent_failed", name: string, node: string, } | { "kind": "agent_unplaced", name: string, } | { "kind": "unknown_network", network: string, } | { "kind": "one_admin" };
 
 /**
  * Program, and what its standard streams carry.
@@ -5814,7 +5848,11 @@ export type ScheduleStarted = { task: number, };
 /**
  * Schedule.
  */
-export type ScheduleView = { name: string, cron: string, zone: string, missed: MissedRule, overlap: OverlapRule, 
+export type ScheduleView = { name: string, cron: string, zone: string, missed: MissedRule, overlap: OverlapRule, alone: AloneRule, 
+/**
+ * Time after which a run is ended, in milliseconds; `None`: 30 days.
+ */
+timeout_ms: number | null, 
 /**
  * Command line of the job, or method and capabilities of the task.
  */
@@ -6131,6 +6169,15 @@ queue?: string,
 strategy?: StrategyKind, };
 
 /**
+ * Names the current network as a home of this computer.
+ */
+export type SetHome = { 
+/**
+ * `false` to forget the network.
+ */
+home: boolean, };
+
+/**
  * Replaces the metadata of a name of this node.
  */
 export type SetName = { name: string, 
@@ -6143,6 +6190,15 @@ expected?: number, metadata: { [key in string]: string | string[] }, };
  * Sets the backend of a namespace.
  */
 export type SetNamespace = { namespace: string, backend: NameBackend, };
+
+/**
+ * Declares this computer portable or fixed.
+ */
+export type SetPortable = { 
+/**
+ * `true` for a computer that is carried around; default: `true` if it has a battery.
+ */
+portable?: boolean, };
 
 /**
  * Sets which users' programs this node runs.
@@ -6656,7 +6712,15 @@ frozen?: FreezeView,
 /**
  * Open questions that the user of this node may answer. Clients read the forms that they show.
  */
-questions?: Array<OpenQuestionView>, };
+questions?: Array<OpenQuestionView>, 
+/**
+ * Local network of this computer; `None` without one.
+ */
+network?: NetworkView, 
+/**
+ * `true` if this computer is portable and has left its home networks.
+ */
+away?: boolean, };
 
 /**
  * Contents of a program's standard streams.
@@ -7597,6 +7661,8 @@ export type Commands = {
   "node.rename": { args: RenameNode; reply: null };
   "node.label": { args: LabelNode; reply: null };
   "node.programs": { args: SetPrograms; reply: null };
+  "node.portable": { args: SetPortable; reply: null };
+  "node.home": { args: SetHome; reply: null };
   "node.stop": { args: StopNode; reply: null };
   "node.cordon": { args: CordonNode; reply: null };
   "node.drain": { args: DrainNode; reply: null };
@@ -7805,6 +7871,8 @@ export const COMMANDS = [
   {"description":"Change the name of this node.","keywords":["name"],"name":"node.rename","role":"observer","tier":"t0","title":"Rename this node"},
   {"description":"Replace the labels of this node, which agents can require.","keywords":["tag","constraint"],"name":"node.label","role":"observer","tier":"t0","title":"Label this node"},
   {"description":"Choose between agents of this node's user and agents of all operators.","keywords":["allow","trust","permission"],"name":"node.programs","role":"observer","tier":"t1","title":"Allow agents from other computers"},
+  {"description":"Declare this computer portable or fixed.","keywords":["laptop","battery","travel","fixed"],"name":"node.portable","role":"observer","tier":"t0","title":"Mark this computer as portable"},
+  {"description":"Name the current network as a home of this computer, or forget it.","keywords":["away","trust","router","wifi"],"name":"node.home","role":"observer","tier":"t1","title":"Mark this network as home"},
   {"description":"Stop this node gracefully; its agents move.","keywords":["quit","shutdown","exit"],"name":"node.stop","role":"observer","tier":"t1","title":"Stop this node"},
   {"description":"Exclude a node from new placements, or include it again.","keywords":["schedule","maintenance","uncordon"],"name":"node.cordon","role":"operator","tier":"t1","title":"Cordon a node"},
   {"description":"Move all agents off a node before a deadline.","keywords":["evacuate","maintenance","empty"],"name":"node.drain","role":"operator","tier":"t1","title":"Drain a node"},
