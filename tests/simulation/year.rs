@@ -325,6 +325,10 @@ impl Home {
         let machine = self.victim();
         self.world.isolate(&[machine]);
         self.pass_without(machine, 40, 120);
+        if self.machines().len() == 2 {
+            // Each is half of the members, and cut off from the other.
+            self.lost.extend(self.machines());
+        }
     }
 
     fn moves(&mut self) {

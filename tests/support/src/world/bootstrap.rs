@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_core::{
+use covey_core::{Node, 
     Command,
     records::{Profile, SharedKey, SharedValue},
 };
@@ -87,6 +87,9 @@ impl World {
         let machines = self.setup.machines;
         let host = self.id(0);
         for index in 1..machines {
+            if self.node(index).map(Node::cluster) == self.node(0).map(Node::cluster) {
+                continue;
+            }
             self.meet(index);
             self.command(index, Command::Ask { peer: host });
             let node = self.id(index);
