@@ -1,10 +1,10 @@
-//! Large stored files, and stores without room for them.
+//! Large stored files, stores without room for them, and stores that a disk damages.
 
 use std::{
     fs::{self, File},
-    io::ErrorKind,
+    io::{self, ErrorKind, Read as _},
     os::unix::fs::FileExt as _,
-    path::PathBuf,
+    path::{Path, PathBuf},
     thread,
     time::Duration,
 };
@@ -103,6 +103,92 @@ fn full_disk_damage_and_quota_stop_nothing_else() {
     is_within_quota().unwrap();
     StoredFile::new(&at_source, SMALL, PATIENCE).unwrap();
     is_within_quota().unwrap();
+}
+
+#[test]
+fn chunks_of_old_snapshots_leave_room_for_a_film() {
+    let Some(mut cluster) = Cluster::new(2, 0) else { return };
+    cluster.nodes.iter_mut().for_each(Node::kill);
+    let _volumes: Vec<Volume> = cluster.nodes.iter().map(|node| Volume::under(node, 200)).collect();
+    cluster.nodes.iter_mut().for_each(Node::start);
+    cluster.await_all();
+    let folder = start_with_data(&cluster.nodes[0]);
+
+    for version in 0..14 {
+        write_version(&folder, version, 10 << 20, &cluster.nodes[1]);
+    }
+
+    for node in &cluster.nodes {
+        let film = node.data().join("film");
+        eventually("a film of 100 MiB fits", PATIENCE, || {
+            let written = fs::write(&film, vec![1; 100 << 20]).map_err(|error| error.to_string());
+            fs::remove_file(&film).unwrap();
+            written
+        });
+    }
+}
+
+#[test]
+fn snapshot_of_a_stopped_agent_is_repaired_after_a_start() {
+    let Some(mut cluster) = Cluster::new(2, 0) else { return };
+    let [home, standby] = &mut cluster.nodes[..] else { panic!("two nodes") };
+    let folder = start_with_data(home);
+    let chunks = write_version(&folder, 1, 1 << 20, standby);
+    home.does(&["stop", "db"]);
+    standby.kill();
+    let chunks: Vec<PathBuf> = chunks.iter().map(|chunk| standby.data().join(chunk)).collect();
+    let intact: Vec<Vec<u8>> = chunks.iter().map(|chunk| fs::read(chunk).unwrap()).collect();
+    for (chunk, bytes) in chunks.iter().zip(&intact) {
+        fs::write(chunk, vec![0; bytes.len()]).unwrap();
+    }
+
+    standby.start();
+
+    eventually("all chunks are intact", 2 * PATIENCE, || {
+        let is_damaged =
+            |(chunk, bytes): &(&PathBuf, &Vec<u8>)| fs::read(chunk).ok().as_ref() != Some(*bytes);
+        chunks
+            .iter()
+            .zip(&intact)
+            .find(is_damaged)
+            .map_or(Ok(()), |(chunk, _)| Err(format!("{chunk:?}")))
+    });
+}
+
+/// Starts the agent `db`, which does nothing, on `node`. Returns its data folder.
+fn start_with_data(node: &Node) -> PathBuf {
+    let note = node.data().join("folder-of-db");
+    let script = format!(r#"printf %s "$COVEY_DATA" > {}; exec sleep 3600"#, note.display());
+    let start = ["start", "db", "--on", node.name(), "--keep-data", "--copy-every", "1s"];
+    node.does(&[&start[..], &["--", "sh", "-c", &script]].concat());
+    let read = || fs::read_to_string(&note).ok().filter(|folder| !folder.is_empty());
+    eventually("the program runs", PATIENCE, || read().ok_or_else(String::new)).0.into()
+}
+
+/// Replaces the file in a data folder by random bytes, and waits until `standby` keeps them. Returns the
+/// chunks that are new there.
+fn write_version(folder: &Path, version: u32, size: u64, standby: &Node) -> Vec<PathBuf> {
+    let (before, next) = (objects(standby), folder.with_file_name(format!("next-{version}")));
+    let mut random = File::open("/dev/urandom").unwrap().take(size);
+    io::copy(&mut random, &mut File::create(&next).unwrap()).unwrap();
+    let begun = fs::metadata(&next).unwrap().modified().unwrap();
+    fs::rename(next, folder.join("db")).unwrap();
+    let kept = || {
+        let stat = |file: &PathBuf| fs::metadata(standby.data().join(file)).ok();
+        let mut new = objects(standby);
+        new.retain(|file| !before.contains(file));
+        let stats: Vec<_> = new.iter().filter_map(stat).collect();
+        let arrived: u64 = stats.iter().map(fs::Metadata::len).sum();
+        let last = stats.iter().map(|stat| stat.modified().unwrap()).max().unwrap_or(begun);
+        let owners = fs::read_dir(standby.data().join("content/owners")).into_iter().flatten();
+        let mut lists = owners.flatten().filter(|list| list.path().extension().is_none());
+        let is_kept = lists
+            .any(|list| list.metadata().and_then(|it| it.modified()).is_ok_and(|at| at >= last));
+        // Pages are smaller, and may belong to a snapshot that is not kept.
+        new.retain(|file| stat(file).is_some_and(|stat| stat.len() >= 16 << 10));
+        if arrived > size && is_kept { Ok(new) } else { Err(format!("{arrived} bytes")) }
+    };
+    eventually("the standby keeps the version", PATIENCE, kept).0
 }
 
 /// Returns the files of all stored objects, relative to the data folder of the node.

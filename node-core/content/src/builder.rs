@@ -12,6 +12,7 @@ use crate::{
     index::Class,
     page::{Attributes, Child, Entry, EntryKind, FileContent, Page, Part, PartList, Root},
     record::KnownLeaf,
+    version::LARGE,
     walk::Stamp,
 };
 
@@ -33,7 +34,7 @@ pub(crate) struct Totals {
     /// Sum of the digests of the entries, in two halves: unlike a hash over them, it does not depend on
     /// the cuts between leaves, which attributes may move.
     digest: [u128; 2],
-    size: u64,
+    pub(crate) size: u64,
     files: u64,
 }
 
@@ -132,11 +133,13 @@ impl<'a> TreeBuilder<'a> {
             return Ok(());
         };
         let (totals, is_closed) = (Totals::of(&self.entries), is_closed(&self.entries));
+        let is_large = totals.size >= LARGE && self.class == Class::Data;
+        let entries = is_large.then(|| self.entries.as_slice().into());
         let page = Page::Leaf(mem::take(&mut self.entries));
         let has_references = !page.references().is_empty();
         let child = Child { id: self.store.put_page(&page, self.class)?, first, has_references };
         let stamps = mem::take(&mut self.stamps);
-        self.leaves.push(KnownLeaf { child, totals, is_closed, stamps });
+        self.leaves.push(KnownLeaf { child, totals, is_closed, stamps, entries });
         self.size = 0;
         Ok(())
     }

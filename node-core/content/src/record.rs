@@ -1,6 +1,6 @@
 //! Memory of the trees that folders equal: files with unchanged stamps are neither read nor written.
 
-use std::sync::Arc;
+use std::{cmp::Reverse, sync::Arc};
 
 use covey_types::{ContentId, content::ObjectId};
 
@@ -15,6 +15,8 @@ use crate::{
 
 /// Remembered folders: more than a node has data folders. Files of a forgotten folder are read again.
 const RECORDS: usize = 1_024;
+/// Maximum number of leaves of a record whose entries are in memory: half a megabyte.
+const HELD_LEAVES: usize = 16;
 
 /// Folder as the last scan or update in this run of the node left it.
 #[derive(Debug, Default)]
@@ -35,6 +37,9 @@ pub(crate) struct KnownLeaf {
     pub(crate) is_closed: bool,
     /// Stamp of each entry; `None` if the file may change without a trace.
     pub(crate) stamps: Vec<Option<Stamp>>,
+    /// Entries, if the leaf has large files. A leaf that differs from a kept one only in times is deleted,
+    /// and its files would be read again.
+    pub(crate) entries: Option<Arc<[Entry]>>,
 }
 
 /// Reader of the entries of a record, for paths in ascending order.
@@ -44,7 +49,7 @@ pub(crate) struct RecordReader<'a> {
     record: &'a FolderRecord,
     /// Leaf that was read last, and its entries.
     leaf: Option<ObjectId>,
-    entries: Vec<Entry>,
+    entries: Arc<[Entry]>,
 }
 
 /// Entry that a record has for the path of a file.
@@ -80,14 +85,17 @@ impl FolderRecord {
 impl<'a> RecordReader<'a> {
     /// Begins before the first entry.
     pub(crate) fn new(store: &'a ContentStore, record: &'a FolderRecord) -> Self {
-        Self { store, record, leaf: None, entries: Vec::new() }
+        Self { store, record, leaf: None, entries: Arc::default() }
     }
 
     /// Returns the entry with the path of a file; `None` if there is none, or its leaf is deleted.
     pub(crate) fn entry(&mut self, file: &Found) -> Result<Option<EarlierEntry>, ContentError> {
         let Some(leaf) = self.record.leaf_of(&file.path) else { return Ok(None) };
         if self.leaf != Some(leaf.child.id) {
-            self.entries = self.store.entries(&leaf.child)?.unwrap_or_default();
+            self.entries = match &leaf.entries {
+                Some(entries) => Arc::clone(entries),
+                None => self.store.entries(&leaf.child)?.unwrap_or_default().into(),
+            };
             self.leaf = Some(leaf.child.id);
         }
         let place = self.entries.binary_search_by(|entry| entry.path.cmp(&file.path)).ok();
@@ -112,7 +120,8 @@ impl ContentStore {
             root => self.leaves(&root?)?,
         };
         let (totals, is_closed) = (Totals::default(), false);
-        let known = |child| KnownLeaf { child, totals, is_closed, stamps: Vec::new() };
+        let known =
+            |child| KnownLeaf { child, totals, is_closed, stamps: Vec::new(), entries: None };
         Ok(FolderRecord {
             leaves: leaves.into_iter().map(known).collect(),
             ..FolderRecord::default()
@@ -120,7 +129,11 @@ impl ContentStore {
     }
 
     /// Replaces the record of a folder.
-    pub(crate) fn remember(&self, record: FolderRecord) {
+    pub(crate) fn remember(&self, mut record: FolderRecord) {
+        let mut held: Vec<_> =
+            record.leaves.iter_mut().filter(|leaf| leaf.entries.is_some()).collect();
+        held.sort_by_key(|leaf| Reverse(leaf.totals.size));
+        held.into_iter().skip(HELD_LEAVES).for_each(|leaf| leaf.entries = None);
         let mut records = self.0.records.lock();
         records.retain(|other| other.folder != record.folder);
         records.truncate(RECORDS - 1);

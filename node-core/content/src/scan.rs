@@ -1,9 +1,11 @@
 //! Reads folders and files into the store.
 
 use std::{
+    cmp::Reverse,
     collections::BTreeMap,
     fs::{self, File},
     io::{self, ErrorKind, Read as _},
+    mem,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -210,7 +212,7 @@ impl Scan {
     /// Reads the changed files, and stores the tree.
     pub(crate) fn finish(mut self) -> Result<StoredFolder, ContentError> {
         let (store, earlier) = (self.store.clone(), Arc::clone(&self.earlier));
-        let (found, class) = (std::mem::take(&mut self.found), self.class());
+        let (found, class) = (mem::take(&mut self.found), self.class());
         let mut tree = TreeBuilder::new(&store, class);
         let (mut reader, mut linked) = (RecordReader::new(&store, &earlier), BTreeMap::new());
         let mut rest = found.as_slice();
@@ -335,7 +337,7 @@ impl Scan {
         let changed = self.found.iter().filter(|file| !self.earlier.is_current(file));
         let mut changed: Vec<&Found> = changed.take(MAX_HELD + 1).collect();
         // The first clone shows whether there are any.
-        changed.sort_by_key(|file| std::cmp::Reverse(file.stat.size));
+        changed.sort_by_key(|file| Reverse(file.stat.size));
         if changed.len() > MAX_HELD || changed.first().is_none_or(|file| file.stat.size < LARGE) {
             return Ok(None);
         }

@@ -3,6 +3,8 @@
 mod damage;
 mod files;
 mod pages;
+#[cfg(target_os = "linux")]
+mod power;
 mod space;
 mod update;
 

@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
-    io,
+    io, mem,
     path::{Path, PathBuf},
     thread,
     time::Duration,
@@ -190,7 +190,7 @@ impl Update<'_> {
             stamps.push(file.and_then(|file| file.stamp));
         }
         let (totals, is_closed) = (Totals::of(&entries), builder::is_closed(&entries));
-        self.leaves.push(KnownLeaf { child, totals, is_closed, stamps });
+        self.leaves.push(KnownLeaf { child, totals, is_closed, stamps, entries: None });
         Ok(())
     }
 
@@ -293,7 +293,7 @@ impl Update<'_> {
         let (mut paths, started) = (Vec::new(), clock::wall());
         paths.extend(self.folder.parent().map(Path::to_owned));
         // From the innermost outwards: a folder may forbid changes to its files.
-        for (path, same_as) in std::mem::take(&mut self.unsynced).into_iter().rev() {
+        for (path, same_as) in mem::take(&mut self.unsynced).into_iter().rev() {
             let on_disk = self.on_disk(&path);
             if let Some(OpenFolder { mode, modified }) = self.folders.get(&path) {
                 disk::set_mode_and_time(&on_disk, *mode, *modified)?;

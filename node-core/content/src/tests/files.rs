@@ -221,6 +221,29 @@ fn scan_reads_only_changed_files() {
     assert_eq!(second, snapshot(&store, source.path()));
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn large_file_is_not_read_again_after_its_neighbour_was_touched() {
+    let ((_folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    write(&source, "film", bytes(1, 4 << 20));
+    write(&source, "lock", "");
+    let scan = |last| {
+        let mut scan = Scan::new(&store, source.path(), Some(&agent()), &[], last).unwrap();
+        scan.started = Wall(scan.started.0 + 60_000);
+        Some(scan.finish().unwrap().content)
+    };
+    let kept = scan(None);
+    store.keep("data/db", kept.as_slice()).unwrap();
+    set_modified(&source.path().join("lock"), 1);
+    let touched = scan(kept);
+    store.collect().unwrap();
+
+    let (again, read, _) = traffic(|| scan(touched));
+
+    assert!(read < 10_000, "{read}");
+    assert_eq!(again, touched);
+}
+
 /// The temporary folder has reflinks only on some machines.
 #[test]
 fn capture_has_the_files_of_its_instant() {
