@@ -57,7 +57,7 @@ pub(crate) const SERVERS: &[&str] = &[
 ];
 
 /// Programs that the benchmark measures beside Covey, and the installer of a further one.
-pub(crate) const PEERS: &[&str] = &["nginx", "parallel", "python3-venv"];
+pub(crate) const PEERS: &[&str] = &["nginx", "parallel", "python3-venv", "restic"];
 
 /// Packages for rendering the icons.
 pub(crate) const ICONS: &[&str] = &["librsvg2-bin"];

@@ -63,7 +63,7 @@ pub(crate) enum Area {
     Gateway,
     /// Jobs: duration of one, and rate of many beside GNU parallel
     Jobs,
-    /// Data folders: how long a program stands still for a copy, and the age of the copy
+    /// Snapshots: pause of the program, age, traffic, gap of a move, first copy beside restic
     Data,
     /// Stored files: time to another node, from one holder and from three
     Store,
@@ -138,7 +138,7 @@ impl Area {
             Self::Balancer => balancer::measure(report).await,
             Self::Gateway => gateway::measure(report, peers.is_some()).await,
             Self::Jobs => jobs::measure(report, peers.is_some()).await,
-            Self::Data => data::measure(report).await,
+            Self::Data => data::measure(report, private, peers).await,
             Self::Store => store::measure(report, private).await,
             Self::Mcp => mcp::measure(report).await,
             Self::Models => models::measure(report, peers).await,
