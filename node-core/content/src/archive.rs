@@ -11,7 +11,7 @@ use tar::{Archive, Builder, EntryType, Header};
 use tempfile::SpooledTempFile;
 
 use crate::{
-    ContentError, ContentStore, LeftOut,
+    ContentError, ContentStore,
     builder::TreeBuilder,
     disk,
     index::Class,
@@ -123,43 +123,9 @@ impl ContentStore {
         path: &Path,
         target: impl Write,
     ) -> Result<(), ContentError> {
-        self.archive(id, path, OnDamage::Fail, target).map(drop)
-    }
-
-    /// Writes every intact file as [`archive_path`](Self::archive_path) does. Returns the others.
-    ///
-    /// # Errors
-    ///
-    /// [`ContentError::NoFile`], [`ContentError::Missing`] if the root is not here, and I/O errors.
-    pub fn salvage_archive(
-        &self,
-        id: ContentId,
-        path: &Path,
-        target: impl Write,
-    ) -> Result<Vec<LeftOut>, ContentError> {
-        self.archive(id, path, OnDamage::LeaveOut, target)
-    }
-
-    /// Returns the files that [`salvage_archive`](Self::salvage_archive) would leave out. Reads all chunks.
-    ///
-    /// # Errors
-    ///
-    /// See [`salvage_archive`](Self::salvage_archive).
-    pub fn left_out(&self, id: ContentId, path: &Path) -> Result<Vec<LeftOut>, ContentError> {
-        let _guard = self.guard();
-        self.visit(id, &TreePath::of(path)?, OnDamage::LeaveOut, |_| Ok(()))
-    }
-
-    fn archive(
-        &self,
-        id: ContentId,
-        path: &Path,
-        on_damage: OnDamage,
-        target: impl Write,
-    ) -> Result<Vec<LeftOut>, ContentError> {
         let _guard = self.guard();
         let (mut archive, mut files) = (Builder::new(target), BTreeSet::new());
-        let left_out = self.visit(id, &TreePath::of(path)?, on_damage, |entry| {
+        self.visit(id, &TreePath::of(path)?, OnDamage::Fail, |entry| {
             self.append(&mut archive, &entry, &files).map_err(|error| {
                 let is_damaged =
                     self.has_all(entry.references(), Class::Unknown).is_ok_and(|has| !has);
@@ -169,7 +135,7 @@ impl ContentStore {
             Ok(())
         })?;
         archive.into_inner()?.flush()?;
-        Ok(left_out)
+        Ok(())
     }
 
     /// Adds an entry to an archive that has the paths `files`.

@@ -49,7 +49,7 @@ pub use covey_types::content::ObjectId;
 pub use error::ContentError;
 pub use file::FileChunk;
 pub use listing::{FileChange, FileInfo, FileKind};
-pub use scan::Capture;
+pub use scan::FrozenFolder;
 pub use store::{ContentStore, EvictionGuard};
 pub use tree::{LeftOut, StoredFolder};
 pub use verify::DamagedTree;

@@ -73,22 +73,6 @@ impl ContentStore {
         Ok(())
     }
 
-    /// Releases the first owner, in the order of the names, that begins with `prefix`: an operation
-    /// that found the store full may then have room for `size` bytes. Returns `false` if there is no
-    /// such owner, and if the quota is below `size`.
-    ///
-    /// # Errors
-    ///
-    /// I/O errors; the owner remains.
-    pub fn release_first(&self, prefix: &str, size: u64) -> Result<bool, ContentError> {
-        let owners = self.owners()?;
-        let first = owners.into_keys().find(|owner| owner.starts_with(prefix));
-        match first.filter(|_| size <= self.quota()) {
-            Some(owner) => self.release(&owner).map(|()| true),
-            None => Ok(false),
-        }
-    }
-
     /// Returns the kept trees of each owner.
     ///
     /// # Errors

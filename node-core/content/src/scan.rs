@@ -25,18 +25,18 @@ use crate::{
     walk::{self, Found},
 };
 
-/// Maximum number of changed files that a capture holds: each takes a descriptor, or up to a chunk of memory.
+/// Maximum number of changed files that a frozen folder holds: each takes a descriptor, or up to a chunk of memory.
 const MAX_HELD: usize = 128;
 
 /// State of a data folder at one instant, which later writes do not change.
 #[derive(Debug)]
-pub struct Capture {
-    state: CaptureState,
+pub struct FrozenFolder {
+    state: FrozenState,
     _guard: EvictionGuard,
 }
 
 #[derive(Debug)]
-enum CaptureState {
+enum FrozenState {
     Stored(StoredFolder),
     /// Scan that holds clones of the changed files.
     Held(Box<Scan>),
@@ -109,26 +109,26 @@ impl ContentStore {
     }
 
     /// Does the part of [`put_data`](Self::put_data) for which a program has to stand still. Where the file
-    /// system has reflinks, large files are cloned, and [`Capture::store`] reads the clones.
+    /// system has reflinks, large files are cloned, and [`FrozenFolder::store`] reads the clones.
     ///
     /// # Errors
     ///
     /// See [`ContentError`].
-    pub fn capture_data(
+    pub fn freeze_data(
         &self,
         agent: &Name,
         folder: &Path,
         exclude: &[String],
         last: Option<ContentId>,
-    ) -> Result<Capture, ContentError> {
+    ) -> Result<FrozenFolder, ContentError> {
         let _guard = self.guard();
         let mut scan = Scan::new(self, folder, Some(agent), exclude, last)?;
         scan.held = scan.hold_changes()?;
         let state = match scan.held {
-            Some(_) => CaptureState::Held(Box::new(scan)),
-            None => CaptureState::Stored(scan.finish()?),
+            Some(_) => FrozenState::Held(Box::new(scan)),
+            None => FrozenState::Stored(scan.finish()?),
         };
-        Ok(Capture { state, _guard })
+        Ok(FrozenFolder { state, _guard })
     }
 
     /// Stores bytes as a tree with one file.
@@ -146,11 +146,11 @@ impl ContentStore {
     }
 }
 
-impl Capture {
+impl FrozenFolder {
     /// Returns `true` if [`store`](Self::store) has clones to read.
-    #[must_use]
-    pub fn has_clones(&self) -> bool {
-        matches!(self.state, CaptureState::Held(_))
+    #[cfg(test)]
+    pub(crate) fn has_clones(&self) -> bool {
+        matches!(self.state, FrozenState::Held(_))
     }
 
     /// Stores the files as they were.
@@ -160,8 +160,8 @@ impl Capture {
     /// See [`ContentError`].
     pub fn store(self) -> Result<StoredFolder, ContentError> {
         match self.state {
-            CaptureState::Stored(stored) => Ok(stored),
-            CaptureState::Held(scan) => scan.finish(),
+            FrozenState::Stored(stored) => Ok(stored),
+            FrozenState::Held(scan) => scan.finish(),
         }
     }
 }

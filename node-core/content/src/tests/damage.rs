@@ -37,9 +37,6 @@ fn damaged_tree_is_not_restored_but_salvaged() {
     assert_eq!(left_out, [LeftOut::File("b".into())]);
     let read = |name| fs::read(target.path().join(name)).ok();
     assert_eq!(["a", "b", "c"].map(read), [Some(bytes(1, 10_000)), None, Some(bytes(3, 10_000))]);
-    let mut archive = Vec::new();
-    assert_eq!(store.salvage_archive(id, "".as_ref(), &mut archive).unwrap(), left_out);
-    assert_eq!(store.summary(store.put_archive(&archive[..]).unwrap()).unwrap().files, 2);
 }
 
 #[test]

@@ -246,19 +246,19 @@ fn large_file_is_not_read_again_after_its_neighbour_was_touched() {
 
 /// The temporary folder has reflinks only on some machines.
 #[test]
-fn capture_has_the_files_of_its_instant() {
+fn frozen_folder_has_the_files_of_its_instant() {
     let ((folder, store), source) = (store(AMPLE), tempdir().unwrap());
     write(&source, "database", bytes(1, 5 << 20));
     write(&source, "log", "first");
     let database = File::open(source.path().join("database")).unwrap();
     let expected = snapshot(&store, source.path());
 
-    let capture = store.capture_data(&agent(), source.path(), &[], Some(expected.content)).unwrap();
+    let frozen = store.freeze_data(&agent(), source.path(), &[], Some(expected.content)).unwrap();
     write(&source, "database", "overwritten");
     write(&source, "log", "second");
 
-    assert_eq!(capture.has_clones(), disk::clone_file(&database, folder.path()).is_some());
-    assert_eq!(capture.store().unwrap(), expected);
+    assert_eq!(frozen.has_clones(), disk::clone_file(&database, folder.path()).is_some());
+    assert_eq!(frozen.store().unwrap(), expected);
 }
 
 #[test]

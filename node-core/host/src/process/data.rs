@@ -208,19 +208,19 @@ impl InstanceFolder {
     /// is that of one instant, as after a power failure. Returns `false` if the folder has changed while
     /// no program can be paused.
     async fn snapshot(&self, host: &HostInner, name: &Name) -> io::Result<bool> {
-        let scan = || {
-            let name = name.clone();
-            host.on_disk(move |folders| folders.scan(&name))
-        };
-        let _guard = host.programs.folders.guard();
-        let (mut files, mut pause) = (scan().await?, (host.programs.folders.now(), Duration::ZERO));
+        let (agent, _guard) = (name.clone(), host.programs.folders.guard());
+        let scanned = host.on_disk(move |folders| folders.scan(&agent)).await?;
+        let (mut files, mut pause) = (scanned, (host.programs.folders.now(), Duration::ZERO));
         if !host.programs.folders.catalog(name).is_unchanged(&files) {
             let (taken, begun) = (host.programs.folders.now(), Instant::now());
             let Some(others) = self.pause().await? else { return Ok(false) };
-            let scanned = scan().await;
+            let agent = name.clone();
+            let frozen = host.on_disk(move |folders| folders.freeze(&agent)).await;
             drop(others);
             self.resume().await;
-            (files, pause) = (scanned?, (taken, begun.elapsed()));
+            pause = (taken, begun.elapsed());
+            let (agent, frozen) = (name.clone(), frozen?);
+            files = host.on_disk(move |folders| folders.store_frozen(&agent, frozen)).await?;
         }
         let (name, occasion) = (name.clone(), self.occasion(SnapshotCause::Running, Some(pause)));
         host.on_disk(move |folders| folders.record(&name, files, occasion)).await.map(|()| true)

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use covey_content::{ContentError, ContentStore, EvictionGuard, StoredFolder};
+use covey_content::{ContentError, ContentStore, EvictionGuard, FrozenFolder, StoredFolder};
 use covey_os::{
     entropy,
     folder::{create_private, remove},
@@ -191,6 +191,27 @@ impl DataFolders {
         self.scan_folder(name, &mut self.place(name).folder.lock())
     }
 
+    /// Does the part of a [`scan`](Self::scan) for which a program has to stand still.
+    pub(super) fn freeze(&self, name: &Name) -> io::Result<FrozenFolder> {
+        let place = self.place(name);
+        let folder = place.folder.lock();
+        self.read_folder(name, &folder, ContentStore::freeze_data)
+    }
+
+    /// Completes a scan after [`freeze`](Self::freeze). If the store is full by now, the next scan makes
+    /// room.
+    pub(super) fn store_frozen(
+        &self,
+        name: &Name,
+        frozen: FrozenFolder,
+    ) -> io::Result<SnapshotFiles> {
+        let place = self.place(name);
+        let mut folder = place.folder.lock();
+        let stored = frozen.store().map_err(io::Error::other)?;
+        folder.scanned = Some(stored.content);
+        Ok(files_of(stored))
+    }
+
     /// Records files that [`scan`](Self::scan) returned as a snapshot, unless they have not changed.
     pub(crate) fn record(
         &self,
@@ -363,16 +384,30 @@ impl DataFolders {
     }
 
     fn scan_folder(&self, name: &Name, folder: &mut FolderUse) -> io::Result<SnapshotFiles> {
+        let stored = self.read_folder(name, folder, ContentStore::put_data)?;
+        folder.scanned = Some(stored.content);
+        Ok(files_of(stored))
+    }
+
+    /// Reads the folder into the store. While the store is full, history gives way.
+    fn read_folder<T>(
+        &self,
+        name: &Name,
+        folder: &FolderUse,
+        read: impl Fn(
+            &ContentStore,
+            &Name,
+            &Path,
+            &[String],
+            Option<ContentId>,
+        ) -> Result<T, ContentError>,
+    ) -> io::Result<T> {
         let (path, catalog) = (self.path(name), self.catalog(name));
         let last = folder.scanned.or(catalog.folder_snapshot().map(|it| it.files.content));
         loop {
-            match self.content.put_data(name, &path, &catalog.exclude, last) {
+            match read(&self.content, name, &path, &catalog.exclude, last) {
                 Err(error) if error.is_full() && self.shed_history(size_of(&path))? => {}
-                stored => {
-                    let stored = stored.map_err(io::Error::other)?;
-                    folder.scanned = Some(stored.content);
-                    return Ok(files_of(stored));
-                }
+                stored => return stored.map_err(io::Error::other),
             }
         }
     }

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_core::{Node, 
-    Command,
+use covey_core::{
+    Command, Node,
     records::{Profile, SharedKey, SharedValue},
 };
 use covey_types::{
