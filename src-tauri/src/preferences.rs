@@ -26,7 +26,7 @@ pub(crate) enum Subject {
     JoinRequests,
     Connections,
     Agents,
-    Disks,
+    Problems,
     Alerts,
     Questions,
 }
@@ -36,8 +36,8 @@ impl Subject {
     pub(crate) const ALL: [(Self, &str); 6] = [
         (Self::JoinRequests, "Join requests"),
         (Self::Connections, "Lost computers"),
-        (Self::Agents, "Crashing agents"),
-        (Self::Disks, "Full or damaged disks"),
+        (Self::Agents, "Agents and their data"),
+        (Self::Problems, "Disks, schedules and the cluster"),
         (Self::Alerts, "Alerts by your own rules"),
         (Self::Questions, "Questions"),
     ];

@@ -18,10 +18,6 @@ use crate::{
     tray, window,
 };
 
-/// Problems with the disk of this computer.
-const DISK: &[&str] =
-    &["disk_full", "disk_read_only", "disk_failing", "read_only", "store_damaged"];
-
 /// Maximum number of offers that notifications report until the next start. Anyone on the network can
 /// make some, under any names; the panel shows all.
 const MAX_OFFERS: usize = 3;
@@ -47,34 +43,43 @@ pub(crate) struct Status {
     /// First nodes that offered this one the membership, with their names, from the topic `pairing`.
     #[serde(skip)]
     offers: BTreeMap<String, String>,
-    /// Active alerts by rules of users, from the topic `alerts`; `None` before its first frame.
+    /// Time of the latest notification that was due for each problem; `None` before the first
+    /// status.
     #[serde(skip)]
-    alerts: Option<BTreeSet<Alert>>,
+    alerted: Option<BTreeMap<String, u64>>,
 }
 
-/// A problem that the topic `status` reports.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+/// Entry of the node's list of problems.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
 struct Problem {
     kind: String,
-    #[serde(default)]
-    name: String,
+    subject: Value,
+    severity: String,
+    text: String,
+    detail: String,
+    rule: Value,
+    /// Time since which a notification is due.
+    alerted: Option<u64>,
 }
 
-/// An active alert by a rule of a user; other alerts are in the panel, or are problems as well.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Alert {
-    rule: String,
-    /// Agent of the alert; `None` for a computer.
-    agent: Option<String>,
-}
+impl Problem {
+    /// Returns the key of the alert, or of a problem without one.
+    fn key(&self) -> String {
+        format!("{} {}", self.rule, self.subject)
+    }
 
-impl Alert {
-    /// Reads a row of the topic `alerts`.
-    fn of(row: &Value) -> Option<Self> {
-        let rule = row.get("rule")?.get("own")?.as_str()?.to_owned();
-        let agent = row.get("subject")?.get("agent").and_then(Value::as_str).map(str::to_owned);
-        let is_active = row.get("state")? == "active" && row.get("muted")?.is_null();
-        is_active.then_some(Self { rule, agent })
+    /// Returns the switch that covers the problem; `None` for load, which the user of a desktop
+    /// causes, and which stays in the panel.
+    fn switch(&self) -> Option<Subject> {
+        let of_agent = self.subject.get("agent").is_some();
+        Some(match self.kind.as_str() {
+            "threshold" if self.rule.get("own").is_some() => Subject::Alerts,
+            "threshold" if self.severity != "critical" => return None,
+            "node_down" | "cut_off" | "no_quorum" => Subject::Connections,
+            _ if of_agent => Subject::Agents,
+            _ => Subject::Problems,
+        })
     }
 }
 
@@ -107,8 +112,7 @@ impl Status {
 
     /// Number of open join requests, questions and problems.
     pub(crate) fn open_issues(&self) -> usize {
-        // A cluster with one admin is sound; the panel advises a second.
-        let problems = self.problems.iter().filter(|problem| problem.kind != "one_admin").count();
+        let problems = self.problems.iter().filter(|problem| problem.severity != "notice").count();
         problems + self.requests.len() + self.questions.len()
     }
 
@@ -157,53 +161,39 @@ impl Status {
             let text = format!("{by} waits for an answer. The first one counts.");
             message(Subject::Questions, question.text.clone(), &text, "#/")
         }));
-        let Some(before) = before else { return news };
-        let fresh = |kinds: &[&str]| -> Vec<String> {
-            let of = |status: &Self| -> BTreeSet<Problem> {
-                status.problems.iter().filter(|it| kinds.contains(&&*it.kind)).cloned().collect()
+        let Some(known) = before.and_then(|old| old.alerted.as_ref()) else { return news };
+        let mut fresh: BTreeMap<Subject, Vec<&Problem>> = BTreeMap::new();
+        for problem in &self.problems {
+            if let (Some(at), Some(switch)) = (problem.alerted, problem.switch())
+                && known.get(&problem.key()) != Some(&at)
+            {
+                fresh.entry(switch).or_default().push(problem);
+            }
+        }
+        news.extend(fresh.into_iter().filter_map(|(switch, problems)| {
+            let (first, more) = problems.split_first()?;
+            let text = match more.len() {
+                0 => first.detail.clone(),
+                count => format!("And {count} more; the page Home lists all."),
             };
-            of(self).difference(&of(before)).map(|problem| problem.name.clone()).collect()
-        };
-        news.extend(fresh(&["node_down"]).iter().map(|name| {
-            let text = "Its agents start on other computers that may run them.";
-            message(Subject::Connections, format!("{name} is gone"), text, "#/computers")
+            Some(message(switch, first.text.clone(), &text, "#/"))
         }));
-        if !fresh(&["cut_off"]).is_empty() {
-            let title = "This computer is cut off".to_owned();
-            let text = "No other computer of the cluster can be reached. Check its network.";
-            news.push(message(Subject::Connections, title, text, "#/computers?do=check"));
-        }
-        let text = "View its logs, then restart it.";
-        match &*fresh(&["agent_failed"]) {
-            [] => {}
-            [name] => {
-                let (title, place) = (format!("{name} keeps crashing"), format!("#/agents/{name}"));
-                news.push(message(Subject::Agents, title, text, &place));
-            }
-            names => {
-                let title = format!("{} agents keep crashing", names.len());
-                let text = "View the logs of one, then restart it.";
-                news.push(message(Subject::Agents, title, text, "#/agents?state=failed"));
-            }
-        }
-        if !fresh(DISK).is_empty() {
-            let title = "This computer cannot write to its disk".to_owned();
-            news.push(message(Subject::Disks, title, "Until then it rejects changes.", "#/"));
-        }
-        if let (Some(now), Some(known)) = (&self.alerts, &before.alerts) {
-            news.extend(now.difference(known).map(|Alert { rule, agent }| {
-                let subject = agent.as_deref().unwrap_or("a computer");
-                let text = "The page Load has its value and its rule.";
-                message(Subject::Alerts, format!("{rule} on {subject}"), text, "#/load")
-            }));
-        }
         news
+    }
+
+    /// Returns the status in a row of the topic `status`, with the remaining parts of `before`.
+    fn read(row: &Value, before: Option<&Self>) -> Option<Self> {
+        let Self { requests, offers, alerted, .. } = before.cloned().unwrap_or_default();
+        let status = Self::deserialize(row).ok()?;
+        let mut alerted = alerted.unwrap_or_default();
+        alerted.extend(status.problems.iter().filter_map(|it| Some((it.key(), it.alerted?))));
+        Some(Self { requests, offers, alerted: Some(alerted), ..status })
     }
 
     /// Returns a status with `problems` nodes down.
     #[cfg(test)]
     pub(crate) fn example(nodes_alive: u32, nodes_known: u32, problems: usize) -> Self {
-        let problem = Problem { kind: "node_down".to_owned(), name: "heron".to_owned() };
+        let problem = Problem { kind: "node_down".to_owned(), ..Problem::default() };
         Self { nodes_alive, nodes_known, problems: vec![problem; problems], ..Self::default() }
     }
 
@@ -223,15 +213,14 @@ fn message(subject: Subject, title: String, text: &str, place: &str) -> News {
 /// # Errors
 ///
 /// See [`Local::subscribe`](covey_node::control::Local::subscribe).
-pub(crate) fn follow(app: &AppHandle, core: &Core) -> Result<[Watching; 3], Box<ApiError>> {
+pub(crate) fn follow(app: &AppHandle, core: &Core) -> Result<[Watching; 2], Box<ApiError>> {
     let last: Arc<Mutex<Option<Status>>> = Arc::default();
     let status = {
         let (app, last) = (app.clone(), Arc::clone(&last));
         let mut picture = TopicView::default();
         core.local().subscribe(0, "status", json!({}), move |frame| {
             on_frame(&app, &last, row(&mut picture, frame), |before, row| {
-                let Status { requests, offers, alerts, .. } = before.cloned().unwrap_or_default();
-                Some(Status { requests, offers, alerts, ..Status::deserialize(row).ok()? })
+                Status::read(row, before)
             });
             true
         })?
@@ -249,18 +238,7 @@ pub(crate) fn follow(app: &AppHandle, core: &Core) -> Result<[Watching; 3], Box<
             true
         })?
     };
-    let app = app.clone();
-    let mut picture = TopicView::default();
-    let alerts = core.local().subscribe(0, "alerts", json!({}), move |frame| {
-        let rows =
-            picture.apply(frame).ok().map(|()| picture.0.values().cloned().collect::<Value>());
-        on_frame(&app, &last, rows.as_ref(), |before, rows| {
-            let alerts = Some(rows.as_array()?.iter().filter_map(Alert::of).collect());
-            Some(Status { alerts, ..before.cloned().unwrap_or_default() })
-        });
-        true
-    })?;
-    Ok([status, pairing, alerts])
+    Ok([status, pairing])
 }
 
 /// Applies `frame` and returns the only row of the topic.
@@ -352,58 +330,43 @@ mod tests {
     }
 
     #[test]
-    fn loss_of_a_node_is_told_when_it_happens_and_not_at_start() {
-        let (whole, lost) = (Status::example(2, 2, 0), Status::example(1, 2, 1));
+    fn problem_is_told_once_when_its_alert_is_raised_and_not_at_start() {
+        let (open, alerted) = (crashing("photos", None), crashing("photos", Some(7)));
+        let (again, second) = (crashing("photos", Some(9)), crashing("mail", Some(9)));
 
-        assert_eq!(
-            lost.news_since(Some(&whole)).first().map(|news| &*news.title),
-            Some("heron is gone")
-        );
-        assert_eq!(lost.news_since(None), []);
+        let told = told(&[&[], &[&open], &[&alerted], &[], &[&alerted], &[&again, &second]]);
+
+        assert_eq!(told, ["2 photos keeps crashing: cause", "5 photos keeps crashing: And 1 more"]);
+        assert_eq!(self::told(&[&[&alerted], &[&alerted]]), [""; 0]);
     }
 
     #[test]
-    fn crashing_agents_and_a_full_disk_are_told_once() {
-        let status = |problems: &[(&str, &str)]| {
-            let problem = |&(kind, name): &(&str, &str)| Problem {
-                kind: kind.to_owned(),
-                name: name.to_owned(),
-            };
-            let problems = problems.iter().map(problem).collect();
-            Status { problems, ..Status::example(2, 2, 0) }
-        };
-        let told = |now: &Status, before: &Status| -> Vec<String> {
-            let news = now.news_since(Some(before)).into_iter();
-            news.map(|news| format!("{} {}", news.title, news.place)).collect()
-        };
-        let photos = ("agent_failed", "photos");
-        let (whole, one) = (status(&[]), status(&[photos, ("disk_full", "")]));
-        let more = status(&[photos, ("agent_failed", "a"), ("agent_failed", "b")]);
+    fn load_stays_in_the_panel_and_a_rule_of_a_user_does_not() {
+        let threshold = |rule: Value| json!({"kind": "threshold", "severity": "warning", "rule": rule, "text": "x", "alerted": 1});
 
-        assert_eq!(
-            told(&one, &whole),
-            ["photos keeps crashing #/agents/photos", "This computer cannot write to its disk #/"]
-        );
-        assert_eq!(told(&more, &one), ["2 agents keep crashing #/agents?state=failed"]);
-        assert_eq!(told(&more, &more), [""; 0]);
+        assert_eq!(told(&[&[], &[&threshold(json!("cpu"))]]), [""; 0]);
+        assert_eq!(told(&[&[], &[&threshold(json!({"own": "late"}))]]).len(), 1);
     }
 
-    #[test]
-    fn alert_by_a_rule_of_a_user_is_told_once_and_not_at_start() {
-        let row = json!({
-            "rule": {"own": "late"}, "subject": {"agent": "worker"}, "state": "active", "muted": null,
-        });
-        let status = |rows: &[&Value]| Status {
-            alerts: Some(rows.iter().filter_map(|row| Alert::of(row)).collect()),
-            ..Status::example(1, 1, 0)
-        };
-        let calm = status(&[&json!({"rule": "cpu", "subject": {"node": "00"}, "state": "active"})]);
+    fn crashing(agent: &str, alerted: Option<u64>) -> Value {
+        json!({
+            "kind": "agent_restarting", "subject": {"agent": agent}, "severity": "critical",
+            "text": format!("{agent} keeps crashing"), "detail": "cause", "rule": "restarts",
+            "alerted": alerted,
+        })
+    }
 
-        let news = status(&[&row]).news_since(Some(&calm));
-
-        assert_eq!(news.iter().map(|news| &*news.title).collect::<Vec<_>>(), ["late on worker"]);
-        assert_eq!(status(&[&row]).news_since(Some(&status(&[&row]))), []);
-        assert_eq!(status(&[&row]).news_since(Some(&Status::example(1, 1, 0))), []);
+    /// Returns the notifications for a series of lists, each with the index of its list.
+    fn told(lists: &[&[&Value]]) -> Vec<String> {
+        let (mut last, mut told) = (None, Vec::new());
+        for (index, problems) in lists.iter().enumerate() {
+            let now = Status::read(&json!({ "problems": problems }), last.as_ref()).unwrap();
+            for News { title, text, .. } in now.news_since(last.as_ref()) {
+                told.push(format!("{index} {title}: {}", text.split(';').next().unwrap()));
+            }
+            last = Some(now);
+        }
+        told
     }
 
     #[test]
@@ -411,8 +374,8 @@ mod tests {
         let row = json!({
             "name": "wren", "cluster_name": "home", "nodes_alive": 1, "nodes_known": 2,
             "problems": [
-                {"kind": "one_admin"},
-                {"kind": "node_down", "node": "00", "name": "heron", "since": 1},
+                {"kind": "one_admin", "severity": "notice"},
+                {"kind": "node_down", "severity": "critical", "since": 1},
             ],
         });
 

@@ -14,6 +14,7 @@ const INSTEAD: &[(&str, &str, &str)] = &[
         "-- python3 -m http.server 5432 --bind 127.0.0.1",
         "a server that needs no data",
     ),
+    ("covey status", "covey status || [ $? = 5 ]", "the alert about memory is a problem"),
     ("--send film.blend", "--send hello.py", "a file that is there"),
     ("--url https://api", "--wait 0s --url https://api", "the test has no internet"),
     (
@@ -30,7 +31,7 @@ const INSTEAD: &[(&str, &str, &str)] = &[
     ),
     (
         "covey coordination election observe",
-        "heard 'covey status' covey coord election observe",
+        "heard 'covey node ls' covey coord election observe",
         ENDLESS,
     ),
     ("covey event tail", "heard 'covey event append test.told' covey event tail", ENDLESS),

@@ -136,9 +136,11 @@ fn flaps_until_it_is_parked(node: &Node) {
     let agent = row(node, "flapper");
     assert_eq!((&agent["phase"], &agent["restarts"]), (&json!("failed"), &json!(3)), "{agent}");
     assert_eq!(agent["last_exit"]["tail"], json!(["born to fail"]), "{agent}");
-    let status = node.does(&["status"]);
+    let answer = node.cli(&["status"]);
+    assert_eq!(answer.code, Some(5), "{answer:?}");
+    let status = answer.json;
     let problems = status["problems"].as_array().unwrap();
-    let told = |problem: &Value| problem["kind"] == "agent_failed" && problem["name"] == "flapper";
+    let told = |it: &Value| it["kind"] == "agent_failed" && it["subject"]["agent"] == "flapper";
     assert!(problems.iter().any(told), "{status}");
     node.does(&["agent", "rm", "flapper"]);
 }

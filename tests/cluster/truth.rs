@@ -133,7 +133,7 @@ impl<'a> Truth<'a> {
         let tells = |kind: &str| problems.iter().any(|problem| problem["kind"] == kind);
         let down = |node: &Node| {
             let mut down = problems.iter().filter(|problem| problem["kind"] == "node_down");
-            down.any(|problem| problem["node"] == node.id())
+            down.any(|problem| problem["subject"]["node"] == node.id())
         };
         let alive = self.others.len() + 1 - self.lost().count();
         // A node that is cut off states nothing about the others.

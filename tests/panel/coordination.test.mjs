@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { noQuorum } from "./mock/problems.mjs";
 import { panel } from "./support/harness.mjs";
 
 const at = panel();
@@ -136,7 +137,7 @@ test("write over what another wrote meanwhile is refused, and both values are sh
 test("what a recovery by force loses is listed before it, and it takes the cluster's name", async () => {
   await at("three", {}, async ({ page, world, go }) => {
     world.mute = true;
-    world.problems = [{ kind: "no_quorum", have: 1, need: 2 }];
+    world.problems = [noQuorum()];
     world.changed();
     const said = page.getByText("No majority: 1 of 2 needed voters reachable");
     await said.waitFor();

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
+import { cutOff } from "./mock/problems.mjs";
 import { SCENES } from "./mock/scenes.mjs";
 import { joinPlan } from "./mock/world.mjs";
 import { panel } from "./support/harness.mjs";
@@ -353,7 +354,7 @@ test("computer that is cut off says so, and nothing else of the others", async (
       world.setNode(id, { state: "down", since, link: null });
       world.fact({ kind: "member_down", node: id, cause: "silent" });
     }
-    world.problems = [{ kind: "cut_off", since }];
+    world.problems = [cutOff(world.self, since)];
     world.changed();
 
     const bar = page.getByRole("contentinfo");

@@ -101,7 +101,8 @@ test("alert is acknowledged and silenced, and counts no more", async () => {
 
 test("status bar counts an alert as a problem, and leads to where each is told once", async () => {
   await at("trouble", {}, async ({ page, world }) => {
-    const { problems } = world.status();
+    const all = world.status().problems;
+    const problems = all.filter(({ severity }) => severity !== "notice");
     world.monitor.raise("cpu", { node: world.nodes[1].id }, { value: 93 });
     const bar = page.getByRole("contentinfo");
     const counted = (number) =>
@@ -109,7 +110,7 @@ test("status bar counts an alert as a problem, and leads to where each is told o
     await counted(problems.length + 1).click();
     const list = page.getByRole("region", { name: "Health" });
     await list.getByText("High CPU on brisk-heron: 93 %").waitFor();
-    assert.equal(await list.getByRole("listitem").count(), problems.length + 1);
+    assert.equal(await list.getByRole("listitem").count(), all.length + 1);
     await list
       .getByRole("listitem")
       .filter({ hasText: "High CPU" })

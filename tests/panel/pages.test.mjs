@@ -283,7 +283,7 @@ test("Home states who waits, what is wrong with its remedy, and where agents are
     await page.getByRole("button", { name: "Decline" }).click();
     await page.getByText("407 915").waitFor({ state: "detached" });
     assert.equal(await excess(page, "main .page, main .column"), 0);
-    await health.getByRole("button", { name: "Restart planner-3" }).click();
+    await health.getByRole("button", { name: "Restart" }).click();
     await health.getByText("All 10 agents are healthy").waitFor();
   });
 });

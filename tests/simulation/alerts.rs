@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, time::Duration};
 use covey_core::{
     Command, Input,
     monitor::{AlertCommand, AlertNotice, AlertState, AlertView},
-    node::ProblemView,
+    problems::{ProblemKind, ProblemView},
     records::{AlertChange, Breach},
     supervision::placement,
 };
@@ -101,6 +101,43 @@ fn each_change_of_an_alert_is_to_be_notified_by_one_node() {
     });
 }
 
+/// Every node finds the problem, and a node restarts while the problem lasts.
+#[test]
+fn lasting_problem_is_notified_once_and_so_is_its_end() {
+    each_seed("alerts::problem", 0..10, |seed| {
+        let mut world = calm(seed);
+        let subject = Subject::Schedule("backup".parse().unwrap());
+        let failed = ProblemView::new(ProblemKind::ScheduleFailed, subject, "backup failed");
+        let mut sent = Vec::new();
+        let mut run = |world: &mut World, seconds, open: &[ProblemView]| {
+            for _ in 0..seconds {
+                for index in 0..MACHINES {
+                    world.tell(index, Input::Problems(open.to_vec()));
+                    let due = world.node(index).unwrap().alert_notices();
+                    for notice in due.into_iter().filter(|it| failed.is_reported_by(&it.alert)) {
+                        sent.push(notice.change);
+                        world.tell(index, Input::AlertNotified(notice));
+                    }
+                }
+                measure(world, 1, &|_| Vec::new());
+            }
+            sent.clone()
+        };
+        let open = std::slice::from_ref(&failed);
+
+        expect("a short problem is none", run(&mut world, 20, open).is_empty())?;
+        expect("one is sent", run(&mut world, 25, open) == [AlertChange::Raised])?;
+        let restarted = Dice::new(seed, 35).index(MACHINES);
+        world.kill(restarted);
+        world.boot(restarted);
+        run(&mut world, 10, &[]);
+        expect("a pause repeats nothing", run(&mut world, 45, open) == [AlertChange::Raised])?;
+
+        let all = run(&mut world, 45, &[]);
+        expect(&format!("{all:?}"), all == [AlertChange::Raised, AlertChange::Cleared])
+    });
+}
+
 #[test]
 fn alert_of_a_node_goes_with_the_node_that_says_it() {
     each_seed("alerts::goes", 0..20, |seed| {
@@ -169,8 +206,8 @@ fn member_that_is_missing_at_the_start_of_a_node_is_reported() {
         for index in [started, 3] {
             let told = connection(&world, index);
             let right = match &told[..] {
-                [ProblemView::NodeDown { node, name, .. }] => {
-                    (*node, name) == (world.id(dead), &known)
+                [ProblemView { kind: ProblemKind::NodeDown, subject, text, .. }] => {
+                    subject.node() == Some(world.id(dead)) && text.ends_with(&known)
                 }
                 _ => false,
             };
@@ -193,8 +230,8 @@ fn cut_off_node_says_so_and_claims_nothing_of_the_others() {
         for index in 0..MACHINES {
             let told = connection(&world, index);
             let right = match &told[..] {
-                [ProblemView::CutOff { .. }] => index == alone,
-                [ProblemView::NodeDown { node, .. }] => *node == world.id(alone),
+                [ProblemView { kind: ProblemKind::CutOff, .. }] => index == alone,
+                [ProblemView { subject, .. }] => subject.node() == Some(world.id(alone)),
                 _ => false,
             };
             expect(&format!("{index}: {told:?}"), right)?;
@@ -249,8 +286,7 @@ fn notices(world: &World) -> Vec<(usize, AlertNotice)> {
 /// Returns the connection problems that a node reports.
 fn connection(world: &World, index: usize) -> Vec<ProblemView> {
     let problems = world.node(index).unwrap().status().problems.into_iter();
-    let tells =
-        |it: &ProblemView| matches!(it, ProblemView::CutOff { .. } | ProblemView::NodeDown { .. });
+    let tells = |it: &ProblemView| matches!(it.kind, ProblemKind::CutOff | ProblemKind::NodeDown);
     problems.filter(tells).collect()
 }
 

@@ -7,10 +7,7 @@ mod words;
 
 use std::{collections::BTreeMap, fmt::Debug, time::Duration};
 
-use covey_core::{
-    Command, CommandError, CommandOutcome,
-    node::{NodeState, ProblemView},
-};
+use covey_core::{Command, CommandError, CommandOutcome, node::NodeState, problems::ProblemKind};
 use covey_sim::{World, invariant::Violation, workload};
 use covey_types::{certificate::Role, event::EventKind};
 
@@ -209,9 +206,9 @@ fn clock_ten_minutes_ahead_is_named_and_harms_nobody() {
         }
         let node = world.id(2);
         let problems = world.node(0).unwrap().status().problems;
-        let named = problems.iter().any(
-            |problem| matches!(problem, ProblemView::ClockAhead { node: id, .. } if *id == node),
-        );
+        let named = problems.iter().any(|problem| {
+            problem.kind == ProblemKind::ClockAhead && problem.subject.node() == Some(node)
+        });
         assert!(named, "seed {seed}: {problems:?}");
         Ok(())
     });

@@ -5,7 +5,8 @@ use std::time::Duration;
 use covey_core::{
     Command, CommandError, CommandOutcome, Input,
     migration::HandOverReason,
-    node::{NodeState, ProblemView},
+    node::NodeState,
+    problems::ProblemKind,
 };
 use covey_sim::{World, workload};
 use covey_types::{
@@ -159,7 +160,8 @@ fn desktop_in_an_unknown_network_reports_its_closed_agents() {
     let album = start(&mut world, PI, spec, Some(DESKTOP));
     let has_problem = |world: &World| {
         let problems = world.node(DESKTOP).unwrap().status().problems;
-        format!("{problems:?}").contains(&format!("{:?}", unknown_network(NEW_ROUTER)))
+        let name = network(NEW_ROUTER).to_string();
+        problems.iter().any(|it| it.kind == ProblemKind::UnknownNetwork && it.detail.contains(&name))
     };
 
     connect(&mut world, DESKTOP, NEW_ROUTER);
@@ -279,10 +281,6 @@ fn home(seed: u64) -> World {
 
 fn network(router: u8) -> NetworkId {
     NetworkId::new([192, 168, 1, 0].into(), 24, Some([router; 6]))
-}
-
-fn unknown_network(router: u8) -> ProblemView {
-    ProblemView::UnknownNetwork { network: network(router).to_string() }
 }
 
 fn connect(world: &mut World, index: usize, router: u8) {

@@ -10,9 +10,8 @@
   import TopBar from "$features/frame/TopBar.svelte";
   import PageMenu from "$features/palette/PageMenu.svelte";
   import PlanStrip from "$features/rebalance/PlanStrip.svelte";
-  import { alertProblems } from "$lib/format/alert";
   import { count, counted } from "$lib/format/number";
-  import { problemLines } from "$lib/format/problem";
+  import { isNotice } from "$lib/format/problem";
   import { keyedActions, perform } from "$lib/state/actions";
   import { alerts } from "$lib/state/alerts.svelte";
   import { appearance, toggleTheme } from "$lib/state/appearance.svelte";
@@ -62,10 +61,7 @@
       } as const
     )[link().kind],
   );
-  const problems = $derived(
-    problemLines(cluster.status?.problems ?? [], 0).length +
-      alertProblems(alerts.besides, (id) => id).length,
-  );
+  const problems = $derived(cluster.status?.problems.filter((it) => !isNotice(it)).length ?? 0);
   const nodes = $derived(cluster.nodes.length);
   const agents = $derived(cluster.agents.length);
   const counts = $derived({

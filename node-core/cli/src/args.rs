@@ -63,7 +63,8 @@ Exit codes:
   1  refused or failed; see standard error
   2  invalid arguments or settings
   3  no node runs with this data folder
-  4  timed out";
+  4  timed out
+  5  `covey status`: a problem is open";
 
 /// Run the computers on a LAN as one cluster, without a server.
 #[derive(Debug, Parser)]
@@ -141,7 +142,7 @@ pub(super) enum Verb {
     /// Start the services of a compose file, Procfile or MCP configuration as agents, after showing the
     /// plan
     Import(ImportArgs),
-    /// Show this node, its cluster and current problems
+    /// Show this node, its cluster and open problems; exit code 5 while there is one
     Status,
     /// Explain why nodes are not found or not reachable, and how to fix it
     Doctor,

@@ -13,7 +13,7 @@ pub(super) type CliResult<T> = Result<T, CliError>;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CliError {
-    /// A job ended with this exit code, or a person rejected: neither needs a message.
+    /// A job ended with this exit code, a person rejected, or a problem is open: none needs a message.
     #[error("exit code {0}")]
     Exit(u8),
     /// The node refused the request.

@@ -5,8 +5,8 @@ use std::time::Duration;
 use covey_core::monitor::{AlertState, AlertView, Metric, MetricUnit};
 use covey_node::control::{
     AcknowledgeAlert, AlertEpisode, AlertRuleRow, AlertTargetOutcome, ExportMetrics, GetMetrics,
-    GetMetricsNow, ListAlertRules, ListAlerts, ListMetrics, ListNodes, ListPastAlerts, MetricsNow,
-    MetricsRead, MuteAlert, TestAlertTargets, UnmuteAlert,
+    GetMetricsNow, GetStatus, ListAlertRules, ListAlerts, ListMetrics, ListNodes, ListPastAlerts,
+    MetricsNow, MetricsRead, MuteAlert, TestAlertTargets, UnmuteAlert,
 };
 use covey_types::{
     Name, NodeId, Wall,
@@ -219,7 +219,13 @@ async fn alert(client: &Client, out: &Out, verb: Option<AlertVerb>) -> CliResult
 }
 
 async fn alert_subject(client: &Client, of: AlertArgs) -> CliResult<Subject> {
-    subject(client, of.node.as_deref(), of.agent).await
+    match of {
+        AlertArgs { schedule: Some(name), .. } => Ok(Subject::Schedule(name)),
+        AlertArgs { node: None, agent: None, .. } => {
+            Ok(Subject::Cluster(client.request(&GetStatus {}).await?.cluster))
+        }
+        AlertArgs { node, agent, .. } => subject(client, node.as_deref(), agent).await,
+    }
 }
 
 async fn subject(client: &Client, node: Option<&str>, agent: Option<Name>) -> CliResult<Subject> {

@@ -6,7 +6,10 @@ pub(super) mod store;
 
 use std::{path::Path, time::Duration};
 
-use covey_core::node::{FailoverTargetView, FreezeView, NetworkView, NodeView, StatusView};
+use covey_core::{
+    node::{FailoverTargetView, FreezeView, NetworkView, NodeView, StatusView},
+    problems::{ProblemView, Remedy},
+};
 use covey_node::control::{
     GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, RevokeMember, SetHome, SetPortable,
     SetPrograms, SetRole, StopNode, WakeNode, WhatIfLost, endpoint::Endpoint,
@@ -24,6 +27,8 @@ use super::{
     words::{self, NodeNameTable},
 };
 
+/// Exit code of `covey status` while a problem is open.
+const PROBLEM_OPEN: u8 = 5;
 /// Timeout for the graceful leave of a node, in addition to the stop timeouts of its agents.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Polling interval of [`stop`].
@@ -74,15 +79,32 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: NodeArgs) -> CliR
     }
 }
 
+/// Prints the status; the exit code states whether a problem is open.
 pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
-    client.show(out, &GetStatus {}, status_text).await
+    let status = client.request(&GetStatus {}).await?;
+    out.result(&status, || status_text(&status));
+    let is_well = status.problems.iter().all(ProblemView::is_notice);
+    if is_well { Ok(()) } else { Err(CliError::Exit(PROBLEM_OPEN)) }
+}
+
+/// Returns the lines of a problem: its sentence, the detail, and the commands of its remedies.
+fn problem_lines(problem: &ProblemView) -> Vec<String> {
+    let word = if problem.is_notice() { "notice " } else { "problem" };
+    let since = problem.since.map(|since| format!(" (since {})", words::format_time(since)));
+    let mut lines = vec![format!("{word}   {}{}", problem.text, since.unwrap_or_default())];
+    if !problem.detail.is_empty() {
+        lines.push(format!("          {}", problem.detail));
+    }
+    lines.extend(problem.remedies.iter().map(|Remedy { label, line, snapshot_taken, .. }| {
+        let snapshot = |taken| format!(" from the snapshot of {}", words::format_time(taken));
+        format!("          {label}{}: {line}", snapshot_taken.map(snapshot).unwrap_or_default())
+    }));
+    lines
 }
 
 pub(super) fn status_text(status: &StatusView) -> String {
     let StatusView { node, name, cluster, cluster_name, role, version, .. } = status;
-    let problems = status.problems.iter();
-    let mut lines: Vec<String> =
-        problems.map(|problem| format!("problem   {}", words::problem(problem))).collect();
+    let mut lines: Vec<String> = status.problems.iter().flat_map(problem_lines).collect();
     lines.extend(status.questions.iter().map(|asked| {
         let (id, text) = (asked.id, asked.text.as_str());
         format!("question  {id}: {text} (`covey session answer {id}`)")

@@ -8,8 +8,9 @@ use std::{fs, path::PathBuf, time::Duration};
 
 use clap::{CommandFactory as _, Parser as _, error::ErrorKind};
 use covey_core::{
-    node::{ProblemView, StatusView},
+    node::StatusView,
     pairing::PairingView,
+    problems::{ProblemKind, ProblemView, Remedy},
 };
 use covey_node::control::{GetStatus, endpoint::Endpoint};
 use covey_types::{
@@ -77,6 +78,9 @@ fn event_that_stands_for_several_says_how_many() {
 
 #[test]
 fn status_begins_with_what_is_wrong() {
+    let name = Name::new("web").unwrap();
+    let subject = covey_types::alert::Subject::Agent(name.clone());
+    let problem = ProblemView::new(ProblemKind::AgentFailed, subject, "web keeps crashing");
     let status = StatusView {
         network: None,
         away: false,
@@ -95,14 +99,15 @@ fn status_begins_with_what_is_wrong() {
         messages_per_s: 0,
         writable: true,
         witness: covey_types::uplink::Witness::Router,
-        problems: vec![ProblemView::NoQuorum { have: 1, need: 2 }],
+        problems: vec![problem.clone().remedy(Remedy::view_logs(&name)), problem.quiet()],
         frozen: None,
         questions: Vec::new(),
     };
 
     let text = status_text(&status);
 
-    assert!(text.starts_with("problem   no quorum: 1 of 2 required voters"), "{text}");
+    let start = "problem   web keeps crashing\n          View logs: covey logs web\nnotice    web";
+    assert!(text.starts_with(start), "{text}");
     assert!(text.contains("in sync   1 of 1 nodes"), "{text}");
     assert!(!text.contains("witness"), "a single node loses no member: {text}");
 }

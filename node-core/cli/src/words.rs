@@ -10,7 +10,7 @@ use std::{collections::BTreeMap, time::Duration};
 use chrono::{DateTime, Utc};
 use covey_core::{
     message::DiscoveryMethod,
-    node::{AgentView, NodeState, ProblemView},
+    node::{AgentView, NodeState},
 };
 use covey_state::settings;
 use covey_types::{
@@ -22,7 +22,6 @@ use covey_types::{
         AppEvent, DownCause, EventKind, EventRecord, PlacedFor, PlanPhase, Repeats, SettingLayer,
     },
     name_claim::NameBackend,
-    node_summary::DiskState,
 };
 
 /// Names of nodes; nodes without an entry are shown by short id.
@@ -93,79 +92,6 @@ pub(super) fn discovery_method(by: DiscoveryMethod) -> &'static str {
         DiscoveryMethod::Inbound => "incoming request",
         DiscoveryMethod::Dns => "DNS",
         DiscoveryMethod::Referred => "a member",
-    }
-}
-
-pub(super) fn problem(problem: &ProblemView) -> String {
-    match problem {
-        ProblemView::NoQuorum { have, need } => format!(
-            "no quorum: {have} of {need} required voters are reachable, so locks, settings and \
-             tasks are refused; start the missing nodes, or recover without them: first \
-             `covey coordination recovery`, then `covey coordination recover --yes`"
-        ),
-        ProblemView::DuplicateIdentity { address } => {
-            format!("duplicate identity: {address} runs a copy of this node; stop one of them")
-        }
-        ProblemView::ReadOnly { reason } => format!("the disk rejects writes: {reason}"),
-        ProblemView::DiskFull { path, free_bytes } => format!(
-            "disk full: {path} has {free_bytes} bytes left; the node resumes once there is space"
-        ),
-        ProblemView::DiskReadOnly { path } => {
-            format!("disk read-only: {path}; the node resumes once the disk is writable")
-        }
-        ProblemView::DiskFailing { path, reason } => {
-            format!("disk error: {path}: {reason}; the node resumes once the disk works")
-        }
-        ProblemView::StoreDamaged { path, reason } => format!(
-            "database damaged: {path}: {reason}; stop the node, run `covey node store set-aside`, \
-             and start the node again: other members refill the database, if there are any"
-        ),
-        ProblemView::NodeDisk { name, disk, .. } => format!("{name}: {}", disk_state(*disk)),
-        ProblemView::GroupFilling { path } => {
-            format!("the Raft store was damaged, and moved to {path}; other nodes are refilling it")
-        }
-        ProblemView::GroupDamaged { reason, .. } => format!(
-            "the Raft store is damaged, and no other node has a copy: {reason}; to continue \
-             without it: `covey coordination set-aside --yes`"
-        ),
-        ProblemView::GroupUnusable { reason, .. } => {
-            format!("this node does not take part in consensus: {reason}")
-        }
-        ProblemView::CutOff { since } => format!(
-            "no network: this computer has no connection to any other since {}; check its network",
-            format_time(*since)
-        ),
-        ProblemView::NodeDown { name, since, .. } => {
-            format!("{name} is offline since {}", format_time(*since))
-        }
-        ProblemView::ClockAhead { name, .. } => format!("clock out of sync: {name}"),
-        ProblemView::AgentFailed { name, .. } => format!(
-            "{name} keeps crashing; see `covey logs {name}`, then `covey agent restart {name}`"
-        ),
-        ProblemView::AgentUnplaced { name } => {
-            format!("no eligible node for {name}; see `covey agent why {name}`")
-        }
-        ProblemView::UnknownNetwork { network } => format!(
-            "unknown network {network}: agents are closed to its devices; if it is your home: \
-             `covey node home`"
-        ),
-        ProblemView::OneAdmin => {
-            "only one admin: without that node, nobody can admit members; add a second admin: \
-             `covey node role NODE admin`"
-                .to_owned()
-        }
-    }
-}
-
-/// Describes the state of another node's disk.
-pub(super) fn disk_state(disk: DiskState) -> &'static str {
-    match disk {
-        DiskState::Healthy => "disk healthy",
-        DiskState::Filling => "a damaged store is being refilled by other nodes",
-        DiskState::Full => "disk full",
-        DiskState::ReadOnly => "disk read-only",
-        DiskState::Failing => "disk error",
-        DiskState::Damaged => "a store is damaged; run `covey status` there",
     }
 }
 
@@ -407,7 +333,8 @@ fn plan_verb(phase: PlanPhase) -> &'static str {
 pub(super) fn subject(subject: &Subject, names: &NodeNameTable) -> String {
     match subject {
         Subject::Node(node) => names.of(*node),
-        Subject::Agent(name) => name.to_string(),
+        Subject::Agent(name) | Subject::Schedule(name) => name.to_string(),
+        Subject::Cluster(_) => "the cluster".to_owned(),
     }
 }
 

@@ -15,6 +15,7 @@ pub mod monitor;
 pub mod node;
 pub mod outbox;
 pub mod pairing;
+pub mod problems;
 pub mod records;
 pub mod registry;
 pub mod routes;

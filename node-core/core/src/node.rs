@@ -24,6 +24,7 @@ mod joining;
 mod machine;
 mod monitor;
 mod names;
+mod problems;
 mod queries;
 mod restore;
 mod secrets;
@@ -40,5 +41,5 @@ pub use machine::Node;
 pub use restore::{Machine, Restore, StoredState};
 pub use view::{
     AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, NetworkView,
-    NodeState, NodeView, PeerOpinionView, PlacementView, ProblemView, StatusView,
+    NodeState, NodeView, PeerOpinionView, PlacementView, StatusView,
 };

@@ -198,6 +198,9 @@ pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<Met
             let nodes = present(control).await?.into_iter().map(|(node, _)| node).collect();
             (nodes, SeriesSubjects::Agent(name.clone()))
         }
+        Subject::Schedule(_) | Subject::Cluster(_) => {
+            return Err(ErrorCode::bad_value("subject", subject.kind()).into());
+        }
     };
     let read = SeriesQuery { own, ..window.read(metrics.clone()) };
     let question = MetricQuestion::Series(which, read);

@@ -191,9 +191,6 @@ pub(super) struct AlertKey(AlertRule, Subject);
 impl Display for AlertKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self(rule, subject) = self;
-        match subject {
-            Subject::Node(node) => write!(f, "{}/{node}", rule.name()),
-            Subject::Agent(agent) => write!(f, "{}/{agent}", rule.name()),
-        }
+        write!(f, "{}/{subject}", rule.name())
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::{node::ProblemView, pairing::KeyMatch};
+use covey_core::{pairing::KeyMatch, problems::ProblemKind};
 use covey_net::CheckFailure;
 use covey_types::hlc::Clock;
 
@@ -112,13 +112,9 @@ pub(super) fn clocks(facts: &DoctorFacts<'_>) -> CheckView {
     let fix = "Let the system set its clock from the network, on Linux by `sudo timedatectl \
                set-ntp true`.";
     let dated = facts.views.status.problems.iter().filter_map(|problem| {
-        #[expect(clippy::wildcard_enum_match_arm, reason = "one kind of problem matters here")]
-        match problem {
-            ProblemView::ClockAhead { node, .. } => {
-                Some(format!("Events of {} are dated more than a minute ahead.", facts.name(*node)))
-            }
-            _ => None,
-        }
+        let node = problem.subject.node().filter(|_| problem.kind == ProblemKind::ClockAhead)?;
+        let name = facts.name(node);
+        Some(format!("Events of {name} are dated more than a minute ahead."))
     });
     let mut evidence: Vec<_> = dated.collect();
     let mut worst = if evidence.is_empty() { Verdict::Ok } else { Verdict::Fail };

@@ -4,8 +4,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use covey_core::{
     message::DiscoveryMethod,
-    node::{NodeState, NodeView, ProblemView, StatusView},
+    node::{NodeState, NodeView, StatusView},
     pairing::{KeyMatch, NearbyView, PairingView},
+    problems::{ProblemKind, ProblemView},
 };
 use covey_net::{
     CheckFailure, DuplicateIdentity, Evidence, InterfaceAddress, MulticastCheck, MulticastFailure,
@@ -422,7 +423,8 @@ fn clock_that_is_off_is_named_and_our_own_if_all_others_agree() {
 #[test]
 fn node_whose_events_are_dated_ahead_is_named() {
     let mut case = healthy();
-    let problem = ProblemView::ClockAhead { node: OTHER, name: "heron".to_owned() };
+    let subject = covey_types::alert::Subject::Node(OTHER);
+    let problem = ProblemView::new(ProblemKind::ClockAhead, subject, "Clock out of sync");
     case.views.status.problems.push(problem);
 
     case.only(CheckKind::Clock, Verdict::Fail);

@@ -24,10 +24,11 @@ use tokio::{
 };
 
 use super::{
-    DriverRequest, NodeParts, StopCause, adapters, faults,
+    DriverRequest, NodeParts, StopCause, adapters,
     inputs::{DriverInput, DriverInputs, InputSource},
     lease_tasks::LeaseTasks,
     names::NameLeaseFollower,
+    problems::ShellProblems,
     route_requests::{RouteRequests, is_useful, may_run},
     uplink::UplinkProbes,
     views::{ViewChange, ViewPublisher},
@@ -46,6 +47,7 @@ pub(super) struct Driver {
     pub(super) clock: Clock,
     pub(super) parts: NodeParts,
     pub(super) views: ViewPublisher,
+    problems: ShellProblems,
     /// Queue for results of short tasks.
     pub(super) results: mpsc::Sender<Input>,
     pub(super) replies: HashMap<Ticket, oneshot::Sender<Result<CommandOutcome, CommandError>>>,
@@ -96,6 +98,7 @@ impl Driver {
             clock,
             parts,
             views,
+            problems: ShellProblems::default(),
             results: found,
             replies: HashMap::new(),
             tickets: 0,
@@ -244,7 +247,9 @@ impl Driver {
             DriverInput::Net(Err(DuplicateIdentity { address, later: true, .. })) => {
                 return Some(StopCause::DuplicateIdentity { address });
             }
-            DriverInput::Net(Err(duplicate)) => self.views.set_duplicate_identity(duplicate),
+            DriverInput::Net(Err(duplicate)) => {
+                self.problems.set_duplicate_identity(duplicate.address);
+            }
             DriverInput::Net(Ok(input)) => {
                 self.note_connections(&input);
                 self.handle(input).await;
@@ -376,7 +381,7 @@ impl Driver {
         self.set_callers();
         let messages_per_s = self.views.count(self.parts.host.handled(), self.parts.rpc.counts());
         self.save_addresses().await;
-        self.report_disk_faults().await;
+        self.report_problems().await;
         self.report_networks().await;
         if let Some(load) = self.parts.monitor.load() {
             self.handle(Input::Sampled(MachineLoad { messages_per_s, ..load })).await;
@@ -389,10 +394,13 @@ impl Driver {
         self.handle(Input::Networks(covey_net::local_networks())).await;
     }
 
-    /// Reports disk faults to people and to the other members.
-    async fn report_disk_faults(&mut self) {
-        let faults = faults::of(&self.parts);
-        if let Some(disk) = self.views.set_disk_faults(faults) {
+    /// Reports the problems of the shell to the node, and faults of the disk to the other members.
+    async fn report_problems(&mut self) {
+        let before = self.problems.disk_state();
+        let Some(problems) = self.problems.poll(self.node.id(), &self.parts) else { return };
+        self.handle(Input::Problems(problems)).await;
+        let disk = self.problems.disk_state();
+        if disk != before {
             self.handle(Input::Disk(disk)).await;
         }
     }

@@ -2,18 +2,13 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_core::{
-    Node,
-    node::{ProblemView, StatusView},
-};
-use covey_net::DuplicateIdentity;
+use covey_core::{Node, node::StatusView};
 use covey_os::clock;
 use covey_raft::ConsensusHandle;
 use covey_state::{cluster_state::ClusterState, questions::OpenQuestionView};
-use covey_types::{event::EventRecord, hlc::Stamp, node_summary::DiskState};
+use covey_types::{event::EventRecord, hlc::Stamp};
 use tokio::{sync::watch, time::Instant};
 
-use super::faults;
 use crate::{
     handle::{TrafficView, Views},
     rpc::MessageCounts,
@@ -40,10 +35,6 @@ pub(super) struct ViewPublisher {
     traffic: Vec<TrafficView>,
     counts: (Instant, u64, MessageCounts),
     change: ViewChange,
-    /// Last detected duplicate identity, and the time of its detection.
-    duplicate: Option<(DuplicateIdentity, Instant)>,
-    /// Current disk faults.
-    disk_faults: Vec<ProblemView>,
     /// Source of the questions to people.
     consensus: ConsensusHandle,
     refreshed: Instant,
@@ -58,8 +49,6 @@ impl ViewPublisher {
     const INTERVAL: Duration = Duration::from_millis(50);
     /// Minimum time between two refreshes if only metrics changed.
     const MEASURES_INTERVAL: Duration = Duration::from_millis(500);
-    /// Time for which a duplicate identity is reported after its last detection.
-    const DUPLICATE_TTL: Duration = Duration::from_mins(1);
     /// Refreshes take at most one part in `SHARE` of the event loop's time.
     const SHARE: u32 = 10;
 
@@ -83,8 +72,6 @@ impl ViewPublisher {
             traffic: Vec::new(),
             counts: (Instant::now(), 0, MessageCounts::new()),
             change: ViewChange::Facts,
-            duplicate: None,
-            disk_faults: Vec::new(),
             consensus,
             refreshed: Instant::now(),
             cost: Duration::ZERO,
@@ -116,40 +103,10 @@ impl ViewPublisher {
         self.change = self.change.max(change);
     }
 
-    /// Records another machine with this node's identity; that machine has to stop.
-    pub(super) fn set_duplicate_identity(&mut self, duplicate: DuplicateIdentity) {
-        self.duplicate = Some((duplicate, Instant::now()));
-        self.changed(ViewChange::Facts);
-    }
-
-    /// Records the current disk faults. Returns the new disk state; `None` if unchanged.
-    pub(super) fn set_disk_faults(&mut self, faults: Vec<ProblemView>) -> Option<DiskState> {
-        if faults == self.disk_faults {
-            return None;
-        }
-        let before = faults::state(&self.disk_faults);
-        self.disk_faults = faults;
-        self.changed(ViewChange::Facts);
-        let state = faults::state(&self.disk_faults);
-        (state != before).then_some(state)
-    }
-
-    /// Returns the status of the node and its cluster, with faults and questions that only the shell
-    /// knows.
+    /// Returns the status of the node and its cluster, with the questions, which only the shell knows.
     fn status(&self, node: &Node) -> StatusView {
         let mut status = node.status();
         status.questions = self.open_questions(&status);
-        if !self.disk_faults.is_empty() {
-            // The disk faults cover this problem, and name the path.
-            status.problems.retain(|problem| !matches!(problem, ProblemView::ReadOnly { .. }));
-            status.problems.splice(0..0, self.disk_faults.iter().cloned());
-        }
-        let is_recent = |met: &&(DuplicateIdentity, Instant)| met.1.elapsed() < Self::DUPLICATE_TTL;
-        if let Some((duplicate, _)) = self.duplicate.as_ref().filter(is_recent) {
-            status
-                .problems
-                .insert(0, ProblemView::DuplicateIdentity { address: duplicate.address.clone() });
-        }
         status
     }
 

@@ -2,12 +2,10 @@
 
 use covey_core::{
     monitor::{AlertNotice, AlertView},
+    problems::{ProblemView, alert_title},
     records::AlertChange,
 };
-use covey_types::{
-    Wall,
-    alert::{AlertRule, Severity, Subject},
-};
+use covey_types::{Wall, alert::Severity};
 use serde_json::{Value, json};
 
 /// Notification about a change of an alert, or a test.
@@ -54,25 +52,26 @@ impl MessageLevel {
 }
 
 impl AlertMessage {
-    /// Describes a change of an alert whose subject has this name.
-    pub(super) fn new(notice: &AlertNotice, name: &str) -> Self {
-        // Names come from other nodes, and a line break would add a header to an email.
-        let name = &name.replace(char::is_control, " ");
+    /// Describes a change of an alert whose subject has this name; `problems` are the open ones.
+    pub(super) fn new(notice: &AlertNotice, name: &str, problems: &[ProblemView]) -> Self {
         let AlertView { rule, subject, severity, value, raised, cleared, .. } = &notice.alert;
-        let (problem, id) = (problem(*rule, name), id_of(notice));
-        let value = value.map(|value| rule.amount(value));
+        let (title, id) = (alert_title(*rule, name), id_of(notice));
+        let problem = problems.iter().find(|problem| problem.is_reported_by(&notice.alert));
         let (level, text) = match notice.change {
-            AlertChange::Cleared => (MessageLevel::Resolved, format!("Resolved: {problem}")),
+            AlertChange::Cleared => (MessageLevel::Resolved, format!("Resolved: {title}")),
             AlertChange::Raised => {
-                let amount = value.map(|value| format!(": {value}{}", unit(*rule)));
                 let level = match severity {
                     Severity::Critical => MessageLevel::Critical,
                     Severity::Warning => MessageLevel::Warning,
                 };
-                (level, format!("{problem}{}", amount.unwrap_or_default()))
+                let amount = value.map(|value| format!(": {}", rule.with_unit(value)));
+                let of_rule = || format!("{title}{}", amount.unwrap_or_default());
+                (level, problem.map_or_else(of_rule, |problem| problem.text.clone()))
             }
         };
-        let subject_kind = if subject.node().is_some() { "node" } else { "agent" };
+        // Names and reasons come from other nodes, and a line break would add a header to an email.
+        let [text, name] = [text.as_str(), name].map(|text| text.replace(char::is_control, " "));
+        let (subject_kind, value) = (subject.kind(), value.map(|value| rule.amount(value)));
         let details = json!({
             "id": id, "change": word(notice.change), "text": text, "rule": rule.name(),
             "severity": severity, "subject_kind": subject_kind, "subject": name, "value": value,
@@ -93,11 +92,7 @@ impl AlertMessage {
 /// within one run has one episode, and receivers drop a second message with the same id.
 pub(super) fn id_of(notice: &AlertNotice) -> String {
     let AlertView { rule, subject, raised, .. } = &notice.alert;
-    let subject = match subject {
-        Subject::Node(node) => format!("node/{node}"),
-        Subject::Agent(name) => format!("agent/{name}"),
-    };
-    format!("{}/{subject}/{}/{}", rule.name(), raised.0, word(notice.change))
+    format!("{}/{}/{subject}/{}/{}", rule.name(), subject.kind(), raised.0, word(notice.change))
 }
 
 fn word(change: AlertChange) -> &'static str {
@@ -107,38 +102,10 @@ fn word(change: AlertChange) -> &'static str {
     }
 }
 
-fn problem(rule: AlertRule, subject: &str) -> String {
-    let problem = match &rule {
-        AlertRule::NodeLost => return format!("{subject} is offline"),
-        AlertRule::NoQuorum => "No majority of voters",
-        AlertRule::Cpu => "High CPU",
-        AlertRule::Memory => "High memory",
-        AlertRule::Disk => "Disk almost full",
-        AlertRule::Errors => "Failing calls",
-        AlertRule::Restarts => "Crashes",
-        AlertRule::Mailbox => "Mailbox almost full",
-        AlertRule::ClockSkew => "Clock out of sync",
-        AlertRule::Own(name) => name.as_str(),
-    };
-    format!("{problem} on {subject}")
-}
-
-fn unit(rule: AlertRule) -> &'static str {
-    match rule {
-        AlertRule::Cpu
-        | AlertRule::Memory
-        | AlertRule::Disk
-        | AlertRule::Errors
-        | AlertRule::Mailbox => " %",
-        AlertRule::ClockSkew => " ms",
-        AlertRule::NoQuorum => " reachable",
-        AlertRule::NodeLost | AlertRule::Restarts | AlertRule::Own(_) => "",
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use covey_core::monitor::AlertState;
+    use covey_types::alert::{AlertRule, Subject};
 
     use super::*;
 
@@ -158,8 +125,8 @@ mod tests {
         };
         let notice = |change| AlertNotice { alert: alert.clone(), change, episode: 5 };
 
-        let raised = AlertMessage::new(&notice(AlertChange::Raised), "worker");
-        let cleared = AlertMessage::new(&notice(AlertChange::Cleared), "worker");
+        let raised = AlertMessage::new(&notice(AlertChange::Raised), "worker", &[]);
+        let cleared = AlertMessage::new(&notice(AlertChange::Cleared), "worker", &[]);
 
         assert_eq!(raised.text, "late on worker: 200.5");
         assert_eq!(raised.id, "late/agent/worker/7/raised");
@@ -173,7 +140,7 @@ mod tests {
         let again = AlertNotice { alert: again, ..notice(AlertChange::Raised) };
         assert_ne!(id_of(&again), raised.id, "the same episode is raised again");
         let forged =
-            AlertMessage::new(&notice(AlertChange::Raised), "worker\nBcc: ann@example.org");
+            AlertMessage::new(&notice(AlertChange::Raised), "worker\nBcc: ann@example.org", &[]);
         assert!(!forged.text.contains('\n'), "{}", forged.text);
     }
 }

@@ -57,7 +57,8 @@ pub(crate) async fn notify(
         let Ok(views) = requests.view_now().await else { return };
         let room = MAX_CONCURRENT.saturating_sub(running.len());
         for (id, notice) in due.into_iter().take(room) {
-            let message = AlertMessage::new(&notice, &name_of(&notice.alert.subject, &views));
+            let name = name_of(&notice.alert.subject, &views);
+            let message = AlertMessage::new(&notice, &name, &views.status.problems);
             let sending = send((notice, message), targets.clone(), inputs.clone());
             running.insert(id, tokio::spawn(sending));
         }
@@ -66,7 +67,8 @@ pub(crate) async fn notify(
 
 fn name_of(subject: &Subject, views: &Views) -> String {
     match subject {
-        Subject::Agent(name) => name.to_string(),
+        Subject::Agent(name) | Subject::Schedule(name) => name.to_string(),
+        Subject::Cluster(_) => views.status.cluster_name.clone(),
         Subject::Node(node) => {
             let view = views.nodes.iter().find(|view| view.id == *node);
             view.map_or_else(|| node.short(), |view| view.name.clone())

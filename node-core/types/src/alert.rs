@@ -1,12 +1,15 @@
 //! Alert rules, and the subjects of alerts.
 
+mod problem;
+
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+pub use self::problem::{ProblemKind, ProblemSeverity};
 use crate::{
-    ids::{Name, NodeId},
+    ids::{ClusterId, Name, NodeId},
     short_name::ShortName,
 };
 
@@ -45,10 +48,12 @@ pub enum AlertRule {
     ClockSkew,
     /// Rule of the setting `alerts.rules`.
     Own(ShortName),
+    /// Lasting problem of this kind.
+    Problem(ProblemKind),
 }
 
 impl AlertRule {
-    /// All rules, except for those of the setting `alerts.rules`.
+    /// All rules, except for those of problems and of the setting `alerts.rules`.
     pub const ALL: [Self; 9] = [
         Self::NodeLost,
         Self::NoQuorum,
@@ -81,10 +86,11 @@ impl AlertRule {
             Self::Mailbox => "mailbox",
             Self::ClockSkew => "clock_skew",
             Self::Own(name) => name.as_str(),
+            Self::Problem(kind) => kind.name(),
         }
     }
 
-    /// Returns the subject of the alerts; `None` if a setting defines the rule.
+    /// Returns the subject of the alerts; `None` if a setting or a problem defines the rule.
     #[must_use]
     pub fn of(self) -> Option<MetricSubject> {
         Some(match self {
@@ -95,7 +101,7 @@ impl AlertRule {
             | Self::Disk
             | Self::ClockSkew => MetricSubject::Node,
             Self::Errors | Self::Restarts | Self::Mailbox => MetricSubject::Agent,
-            Self::Own(_) => return None,
+            Self::Own(_) | Self::Problem(_) => return None,
         })
     }
 
@@ -113,12 +119,28 @@ impl AlertRule {
         value as f64 / f64::from(self.steps())
     }
 
+    /// Returns the value of an alert as text, with its unit.
+    #[must_use]
+    pub fn with_unit(self, value: i64) -> String {
+        let unit = match self {
+            Self::Cpu | Self::Memory | Self::Disk | Self::Errors | Self::Mailbox => " %",
+            Self::ClockSkew => " ms",
+            Self::NoQuorum => " reachable",
+            Self::NodeLost | Self::Restarts | Self::Own(_) | Self::Problem(_) => "",
+        };
+        format!("{}{unit}", self.amount(value))
+    }
+
     /// Returns the severity.
     #[must_use]
     pub fn severity(self) -> Severity {
         match self {
             Self::NodeLost | Self::NoQuorum | Self::Disk | Self::Restarts => Severity::Critical,
-            Self::Cpu
+            Self::Problem(kind) if kind.severity() == ProblemSeverity::Critical => {
+                Severity::Critical
+            }
+            Self::Problem(_)
+            | Self::Cpu
             | Self::Memory
             | Self::Errors
             | Self::Mailbox
@@ -132,7 +154,8 @@ impl std::str::FromStr for AlertRule {
     type Err = UnknownRule;
 
     fn from_str(name: &str) -> Result<Self, Self::Err> {
-        let found = Self::ALL.into_iter().find(|rule| rule.name() == name);
+        let of_problems = ProblemKind::ALL.iter().filter_map(|kind| kind.rule());
+        let found = Self::ALL.into_iter().chain(of_problems).find(|rule| rule.name() == name);
         let own = || name.parse().ok().map(Self::Own);
         found.or_else(own).ok_or_else(|| UnknownRule { name: name.to_owned() })
     }
@@ -145,7 +168,7 @@ pub struct UnknownRule {
     pub name: String,
 }
 
-/// Subject of a measurement or an alert.
+/// Subject of a measurement, an alert or a problem.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum Subject {
@@ -153,9 +176,34 @@ pub enum Subject {
     Node(NodeId),
     /// Agent.
     Agent(Name),
+    /// Schedule.
+    Schedule(Name),
+    /// Whole cluster.
+    Cluster(ClusterId),
+}
+
+impl std::fmt::Display for Subject {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Node(node) => node.fmt(f),
+            Self::Agent(name) | Self::Schedule(name) => name.fmt(f),
+            Self::Cluster(cluster) => cluster.fmt(f),
+        }
+    }
 }
 
 impl Subject {
+    /// Returns the name of the variant, as in JSON.
+    #[must_use]
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Node(_) => "node",
+            Self::Agent(_) => "agent",
+            Self::Schedule(_) => "schedule",
+            Self::Cluster(_) => "cluster",
+        }
+    }
+
     /// Returns the node, if the subject is a node.
     #[must_use]
     pub fn node(&self) -> Option<NodeId> {

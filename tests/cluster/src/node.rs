@@ -266,7 +266,9 @@ impl Node {
     pub fn does(&self, arguments: &[&str]) -> Value {
         let answer = self.cli(arguments);
         let line = arguments.join(" ");
-        assert_eq!(answer.code, Some(0), "{}: `covey {line}`: {answer:#?}", self.name);
+        // The status is printed also while a problem is open, such as a busy processor.
+        let code = answer.code.map(|code| if line == "status" && code == 5 { 0 } else { code });
+        assert_eq!(code, Some(0), "{}: `covey {line}`: {answer:#?}", self.name);
         answer.json
     }
 

@@ -1,6 +1,7 @@
 // The situations that the panel must show well.
 
 import { snapshot } from "./data.mjs";
+import * as problems from "./problems.mjs";
 import { World } from "./world.mjs";
 
 const stranger = {
@@ -117,9 +118,7 @@ export const SCENES = {
       waiting: ["keeps crashing: restart it manually"],
       last_exit: { reason: { kind: "exited", code: 1 }, tail: TAIL },
     });
-    world.problems = [
-      { kind: "agent_failed", name: "planner-3", node: world.nodes[0].id },
-    ];
+    world.problems = [problems.agentFailed("planner-3")];
     return world;
   },
   /** Agents with data: one has a conflict, one waits for its computer, and one was removed. */
@@ -153,7 +152,7 @@ export const SCENES = {
   },
   request() {
     const world = new World({ nodes: 2, agents: 5 });
-    world.problems = [{ kind: "one_admin" }];
+    world.problems = [problems.oneAdmin()];
     world.pairing.requests = [{ ...stranger, expires: Date.now() + 110_000 }];
     world.fact({
       kind: "join_requested",
@@ -238,10 +237,10 @@ export const SCENES = {
     world.settings.here([{ key: "log.level", value: "trace" }]);
     world.settings.queue([{ key: "invites.max_age", value: "2h" }]);
     world.problems = [
-      { kind: "node_down", node: third.id, name: third.name, since },
-      { kind: "agent_failed", name: "planner-3", node: world.nodes[1].id },
-      { kind: "agent_unplaced", name: "echo-9" },
-      { kind: "one_admin" },
+      problems.nodeDown(third, since),
+      problems.agentFailed("planner-3"),
+      problems.agentUnplaced("echo-9"),
+      problems.oneAdmin(),
     ];
     world.fact({ kind: "member_suspected", node: third.id });
     world.fact({ kind: "member_down", node: third.id, cause: "silent" });
@@ -269,20 +268,22 @@ export const SCENES = {
     world.nodes.forEach((node, i) => (node.disk = states[i]));
     const folder = "/home/ada/.local/share/covey/default";
     const store = `${folder}/covey.db`;
-    const group = `${folder}/group/${"7f31".repeat(16)}`;
-    const others = world.nodes
-      .filter((node) => !node.this)
-      .map(({ id, name, disk }) => ({
-        kind: "node_disk",
-        node: id,
-        name,
-        disk,
-      }));
-    world.problems = [
-      { kind: "disk_full", path: store, free_bytes: 12_288 },
-      { kind: "disk_full", path: group, free_bytes: 12_288 },
-      ...others,
-    ];
+    const free = "Free some space. Until then it rejects changes.";
+    world.problems = world.nodes.map((node) =>
+      node.this
+        ? problems.diskFault(
+            "disk_full",
+            node,
+            `Disk full: 12 KiB free for ${store}`,
+            free,
+          )
+        : problems.diskFault(
+            "node_disk",
+            node,
+            `Disk error on ${node.name}`,
+            "",
+          ),
+    );
     return world;
   },
   /** The database of this node is damaged, and what the cluster agrees on. */
@@ -292,17 +293,12 @@ export const SCENES = {
     const reason = "database disk image is malformed";
     world.nodes[0].disk = "damaged";
     world.problems = [
-      { kind: "store_damaged", path: `${folder}/covey.db`, reason },
-      {
-        kind: "group_damaged",
-        path: `${folder}/group/7f31`,
-        reason: "a sum does not match",
-      },
-      { kind: "disk_read_only", path: `${folder}/covey.db` },
-      {
-        kind: "group_filling",
-        path: `${folder}/group/7f31-damaged-1764320000000`,
-      },
+      problems.diskFault(
+        "store_damaged",
+        world.nodes[0],
+        `Damaged database ${folder}/covey.db: ${reason}`,
+        "Stop the node, set the database aside, and start the node.",
+      ),
     ];
     return world;
   },
@@ -425,8 +421,8 @@ export const SCENES = {
       }),
     );
     world.problems = [
-      { kind: "node_down", node: third.id, name: third.name, since },
-      { kind: "agent_unplaced", name: "renderer" },
+      problems.nodeDown(third, since),
+      problems.agentUnplaced("renderer"),
     ];
     world.fact(
       {

@@ -1,5 +1,6 @@
 // A made-up cluster for tests of the panel: enough of a node's behaviour to answer every command.
 
+import { highCpu } from "./problems.mjs";
 import { randomBytes } from "node:crypto";
 
 import { Agreed } from "./agreed.mjs";
@@ -411,7 +412,17 @@ export class World {
       messages_per_s: alive.reduce((sum, node) => sum + node.messages_per_s, 0),
       writable: true,
       witness: "router",
-      problems: this.problems,
+      problems: [
+        ...this.problems,
+        ...[...this.monitor.alerts.values()]
+          .filter(({ rule, cleared }) => rule === "cpu" && cleared === null)
+          .map((alert) =>
+            highCpu(
+              alert,
+              this.nodes.find(({ id }) => id === alert.subject.node)?.name,
+            ),
+          ),
+      ],
       frozen: this.frozen,
       network: this.network,
       away: this.nodes.some((node) => node.this && node.away),

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use covey_core::{
     Command,
-    node::{NodeState, ProblemView},
+    node::NodeState,
+    problems::{ProblemKind, ProblemView},
 };
 use covey_sim::{World, dice::Dice, invariant::Violation, network::Weather};
 use covey_types::event::EventKind;
@@ -36,7 +37,7 @@ fn leave_shows_as_left_everywhere_within_a_second_and_alarms_nobody() {
         expect(&sees(&world, leaver), left(&world))?;
         for (index, process) in world.live() {
             let problems = process.node.status().problems;
-            let alarm = |problem: &ProblemView| matches!(problem, ProblemView::NodeDown { .. });
+            let alarm = |problem: &ProblemView| problem.kind == ProblemKind::NodeDown;
             expect(&(index, &problems), !problems.iter().any(alarm))?;
         }
         check_no_node_down(&world)

@@ -8,6 +8,7 @@
   import { byLoad } from "$features/load/heat";
   import HeatMap from "$features/load/HeatMap.svelte";
   import HeatTable from "$features/load/HeatTable.svelte";
+  import { subjectName } from "$lib/format/alert";
   import { HEAT, METRICS, metricWords } from "$lib/format/metric";
   import { appearance } from "$lib/state/appearance.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -53,7 +54,7 @@
   const measured = $derived(load.series?.subject ?? subject);
   const title = $derived.by(() => {
     if (measured === null) return "";
-    return "agent" in measured ? measured.agent : nodeName(measured.node);
+    return subjectName(measured, nodeName);
   });
   /** Whether something was measured at all: others are no charts. */
   const charts = $derived(

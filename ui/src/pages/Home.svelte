@@ -12,15 +12,13 @@
   import RecentEvents from "$features/events/RecentEvents.svelte";
   import NodeList from "$features/nodes/NodeList.svelte";
   import Problems from "$features/problems/Problems.svelte";
-  import { haltCause } from "$lib/format/agent";
   import { foldEvents } from "$lib/format/fold";
   import { healthSentence } from "$lib/format/health";
-  import { problemWords } from "$lib/format/problem";
+  import { isNotice } from "$lib/format/problem";
   import { adminReason, operatorReason, perform } from "$lib/state/actions";
-  import { alerts } from "$lib/state/alerts.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { readRecovery, recoverGroup, restartAgent } from "$lib/state/commands";
+  import { readRecovery, recoverGroup, takeRemedy } from "$lib/state/commands";
   import { doctor, runDoctor } from "$lib/state/doctor.svelte";
   import { go, pageHref } from "$lib/state/route.svelte";
   import { followTrends, trendOf } from "$lib/state/trend.svelte";
@@ -41,7 +39,7 @@
   const lost = $derived(problems.find(({ kind }) => kind === "no_quorum"));
   /** Problems below the headline; a lost majority has a part of its own. */
   const others = $derived(problems.filter((problem) => problem !== lost));
-  const isWell = $derived(problems.length + alerts.besides.length === 0);
+  const isWell = $derived(problems.every(isNotice));
 
   const searching = $derived(cluster.alone && cluster.nearby.length === 0);
   const finding = $derived(
@@ -56,11 +54,6 @@
       clearTimeout(timer);
     };
   });
-
-  function causeOf(name: string): string {
-    const agent = cluster.agent(name);
-    return agent === undefined ? "" : haltCause(agent);
-  }
 </script>
 
 <div class="page">
@@ -70,15 +63,14 @@
 
   {#if cluster.status}
     {#if lost}
-      {@const { what, now: remedy } = problemWords(lost, now())}
       <section class="card" aria-labelledby="lost">
-        <h2 id="lost" class="what">{what}</h2>
-        <p>{remedy}</p>
+        <h2 id="lost" class="what">{lost.text}</h2>
+        <p>{lost.detail}</p>
         <Recover
           cluster={cluster.status.cluster_name}
           {nodeName}
           may={adminReason() === null}
-          basis={JSON.stringify(lost)}
+          basis={lost.text}
           onread={readRecovery}
           onrecover={recoverGroup}
         />
@@ -89,15 +81,7 @@
         <StatusMark tone={isWell ? "ok" : "warn"} word={isWell ? "Healthy" : "Problems"} bare />
         <span>{healthSentence(cluster.status, cluster.agents)}</span>
       </p>
-      <Problems
-        problems={others}
-        alerts={alerts.besides}
-        {nodeName}
-        {causeOf}
-        now={now()}
-        reason={operatorReason()}
-        onrestart={restartAgent}
-      />
+      <Problems problems={others} now={now()} reason={operatorReason()} onremedy={takeRemedy} />
     </section>
     <FoundModels />
 

@@ -5,11 +5,12 @@
   import Alerts from "$features/alerts/Alerts.svelte";
   import OwnRules from "$features/alerts/OwnRules.svelte";
   import Trace from "$features/traces/Trace.svelte";
+  import type { Subject } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
   import { alerts } from "$lib/state/alerts.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { agentHref, nodeHref, route, setQuery } from "$lib/state/route.svelte";
+  import { agentHref, nodeHref, pageHref, route, setQuery } from "$lib/state/route.svelte";
 
   import Charts from "./Charts.svelte";
   import Strategies from "./Strategies.svelte";
@@ -30,6 +31,12 @@
     agent: cluster.agents.map(({ id }) => id),
     node: cluster.nodes.map(({ id, name }) => (/\s/.test(name) ? id.slice(0, 8) : name)),
   });
+
+  function hrefOf(of: Subject): string {
+    if ("node" in of) return nodeHref(of.node);
+    if ("agent" in of) return agentHref(of.agent);
+    return "schedule" in of ? pageHref("load", { tab: "tasks" }) : pageHref("home");
+  }
 
   $effect(() => void alerts.look());
 </script>
@@ -57,7 +64,7 @@
           rules={alerts.rules}
           now={now()}
           nodeName={(id) => cluster.nodeName(id)}
-          hrefOf={(of) => ("node" in of ? nodeHref(of.node) : agentHref(of.agent))}
+          {hrefOf}
           reason={operatorReason()}
           deeds={{
             acknowledge: (alert) => void alerts.acknowledge(alert),

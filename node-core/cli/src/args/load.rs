@@ -104,14 +104,17 @@ pub(crate) enum AlertVerb {
 
 #[derive(Args, Debug)]
 pub(crate) struct AlertArgs {
-    /// Alert rule: `cpu`, `node_lost`, ..., or a name from the setting `alerts.rules`
+    /// Alert rule: `cpu`, `node_lost`, `schedule_failed`, ..., or a name from the setting
+    /// `alerts.rules`
     pub(crate) rule: AlertRule,
-    /// Name, id or id prefix of the node
-    #[arg(required_unless_present = "agent")]
+    /// Name, id or id prefix of the node; without a subject: the cluster
     pub(crate) node: Option<String>,
     /// Agent instead of a node
     #[arg(long, conflicts_with = "node")]
     pub(crate) agent: Option<Name>,
+    /// Schedule instead of a node
+    #[arg(long, conflicts_with_all = ["node", "agent"])]
+    pub(crate) schedule: Option<Name>,
 }
 
 #[cfg(test)]

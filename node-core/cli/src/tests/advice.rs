@@ -1,7 +1,7 @@
 //! Errors are readable, and their advice holds when followed.
 
 use clap::Parser as _;
-use covey_core::node::ProblemView;
+use covey_core::problems::Remedy;
 use covey_node::{
     StartOptions,
     driver::{self, StartError},
@@ -14,7 +14,7 @@ use super::{
         is_valid_command,
         node::store,
         out::{Out, failure},
-        run, words,
+        run,
     },
     Covey, Name, NodeId, Scratch, fs,
 };
@@ -71,22 +71,29 @@ async fn damaged_database_of_a_lone_node_is_replaced_as_the_error_says() {
 }
 
 #[test]
-fn commands_that_a_problem_names_are_taken() {
-    let (name, text) = (Name::new("a").unwrap(), String::new);
-    for problem in [
-        ProblemView::NoQuorum { have: 1, need: 2 },
-        ProblemView::StoreDamaged { path: text(), reason: text() },
-        ProblemView::GroupDamaged { path: text(), reason: text() },
-        ProblemView::AgentFailed { name: name.clone(), node: NodeId([1; 32]) },
-        ProblemView::AgentUnplaced { name },
-        ProblemView::OneAdmin,
-        ProblemView::UnknownNetwork { network: String::new() },
+fn remedy_is_a_valid_command_line_and_a_known_command() {
+    let name = Name::new("a").unwrap();
+    for remedy in [
+        Remedy::view_node(NodeId([1; 32]), "a b"),
+        Remedy::set_database_aside(),
+        Remedy::set_group_aside(),
+        Remedy::check_connection(),
+        Remedy::view_consensus(),
+        Remedy::view_recovery(),
+        Remedy::change_roles(),
+        Remedy::view_network(),
+        Remedy::view_alerts(),
+        Remedy::view_logs(&name),
+        Remedy::view_placement(&name),
+        Remedy::restart_agent(&name),
+        Remedy::view_runs(&name),
+        Remedy::run_schedule(&name),
+        Remedy::cancel_run(7),
     ] {
-        let text = words::problem(&problem);
-        let mut commands = text.split('`').skip(1).step_by(2).peekable();
-        assert!(commands.peek().is_some(), "{text}");
-        for command in commands {
-            assert!(is_valid_command(command.strip_prefix("covey ").unwrap()), "{command}");
-        }
+        assert!(is_valid_command(remedy.line.strip_prefix("covey ").unwrap()), "{remedy:?}");
+        let Some(action) = &remedy.action else { continue };
+        let command = &serde_json::json!(action)["command"];
+        let is_known = covey_node::control::COMMANDS.iter().any(|known| command == known.name);
+        assert!(is_known || command == "open", "{remedy:?}");
     }
 }

@@ -241,7 +241,8 @@ impl AlertMonitor {
             let said = inputs.gossip.record_of(node, &NodeRecordKey::Breaches);
             let Some(NodeRecord::Breaches(said)) = said else { continue };
             for breach in said.iter() {
-                let evidence = Evidence { episode: breach.since.0, value: Some(breach.value) };
+                let value = (breach.value != Breach::UNMEASURED).then_some(breach.value);
+                let evidence = Evidence { episode: breach.since.0, value };
                 let key = (breach.rule, breach.subject.clone());
                 let held = found.entry(key).or_insert(evidence);
                 // Two nodes may measure one agent while a partition heals: the earlier breach
@@ -315,8 +316,5 @@ fn silence_of<'a>(
 
 /// Returns the steward key of an alert.
 fn key(rule: AlertRule, subject: &Subject) -> String {
-    match subject {
-        Subject::Node(node) => format!("alert/{}/{node}", rule.name()),
-        Subject::Agent(name) => format!("alert/{}/{name}", rule.name()),
-    }
+    format!("alert/{}/{subject}", rule.name())
 }

@@ -29,7 +29,7 @@ impl AlertThresholds {
     pub fn of(rule: AlertRule, values: &Values) -> Option<Self> {
         let percent = |limit: u32| (limit > 0).then(|| f64::from(limit));
         let limit = match rule {
-            AlertRule::NodeLost | AlertRule::NoQuorum => None,
+            AlertRule::NodeLost | AlertRule::NoQuorum | AlertRule::Problem(_) => None,
             AlertRule::Cpu => percent(values.alert_cpu),
             AlertRule::Memory => percent(values.alert_memory),
             AlertRule::Disk => percent(values.alert_disk),
@@ -52,6 +52,12 @@ impl AlertThresholds {
             clear_after: values.alert_clear_after,
             inverted: false,
         })
+    }
+
+    /// Returns the thresholds of problems, whose value is 1 while they are open.
+    pub(crate) fn of_problems(values: &Values) -> Self {
+        let (raise_after, clear_after) = (values.alert_after, values.alert_clear_after);
+        Self { raise: 1.0, raise_after, clear: 1.0, clear_after, inverted: false }
     }
 
     /// Returns the thresholds of a user's rule, whose limit itself is not beyond the limit.
@@ -78,6 +84,8 @@ pub struct Watch {
 }
 
 impl Watch {
+    /// Watch of a value that has left its band.
+    pub(crate) const RAISED: Self = Self { raised: true, since: None, evaluated: None };
     /// Maximum time between two evaluations; after a longer pause, such as sleep of the machine,
     /// the duration restarts.
     const GAP: Duration = Duration::from_secs(10);

@@ -5,13 +5,14 @@
 //! portable computer is away from its arrival in another network until its return to a home: the
 //! lack of a network changes nothing.
 
-use covey_types::{agent::Port, ids::NodeId, network::NetworkId};
+use covey_types::{agent::Port, alert::Subject, ids::NodeId, network::NetworkId};
 
 use crate::{
-    node::{AgentView, NetworkView, Node, ProblemView},
+    node::{NetworkView, Node},
     outbox::{CommandError, Effect, StoreRecord},
+    problems::{ProblemKind, ProblemView, Remedy},
     records::{Profile, Whereabouts},
-    supervision::summary_of,
+    supervision::{desired_state, summary_of},
 };
 
 /// Location of a machine.
@@ -184,13 +185,17 @@ impl Node {
     }
 
     /// Returns the problem of a fixed computer whose agents are closed to an unknown network.
-    pub(super) fn network_problem(&self, agents: &[AgentView]) -> Option<ProblemView> {
-        let is_closed =
-            |agent: &AgentView| agent.node == Some(self.me) && Port::is_any_on_lan(&agent.ports);
+    pub(super) fn network_problem(&self) -> Option<ProblemView> {
         let network = self.network_view().filter(|network| !network.home && !self.is_away())?;
-        agents
-            .iter()
-            .any(is_closed)
-            .then_some(ProblemView::UnknownNetwork { network: network.name })
+        let hosted = self.gossip.agents_of(self.me);
+        let mut hosted = hosted.filter_map(|(name, _)| desired_state(&self.gossip, name));
+        hosted.find(|wanted| Port::is_any_on_lan(&wanted.spec.ports))?;
+        let text = "Unknown network: agents are closed to its devices";
+        let detail = format!(
+            "If {} is your home, for example with a new router, mark it as home.",
+            network.name
+        );
+        let problem = ProblemView::new(ProblemKind::UnknownNetwork, Subject::Node(self.me), text);
+        Some(problem.detail(detail).remedy(Remedy::view_network()))
     }
 }

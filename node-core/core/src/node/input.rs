@@ -22,6 +22,7 @@ use crate::{
     monitor::AlertNotice,
     node::Command,
     outbox::DialFailure,
+    problems::ProblemView,
     records::Breach,
     supervision::PaidPlacements,
 };
@@ -157,6 +158,8 @@ pub enum Input {
     Measured(Vec<Breach>),
     /// Notifications about an alert were sent, or given up.
     AlertNotified(AlertNotice),
+    /// All problems that only the shell knows; reported on change.
+    Problems(Vec<ProblemView>),
     /// State of the disk; reported on change.
     Disk(DiskState),
     /// Listening addresses of the fabric; repeated on change.

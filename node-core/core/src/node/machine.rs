@@ -32,6 +32,7 @@ use crate::{
     },
     outbox::{CommandError, CommandOutcome, Effect, HostReport, Outbox},
     pairing::Pairing,
+    problems::{ProblemView, ProblemWatch},
     records::{Profile, Whereabouts},
     registry::Registry,
     secrets::Secrets,
@@ -95,6 +96,9 @@ pub struct Node {
     pub(super) migration: Migration,
     pub(super) crdt: CrdtState,
     pub(super) monitor: AlertMonitor,
+    /// Problems that only the shell knows.
+    pub(super) shell_problems: Vec<ProblemView>,
+    pub(super) problem_watch: ProblemWatch,
     secrets: Secrets,
     pub(super) events: EventStore,
     pub(super) out: Outbox,
@@ -103,8 +107,6 @@ pub struct Node {
     pub(super) allowed: BTreeSet<NodeId>,
     /// Addresses that members reported in the lobby.
     pub(super) reported_addresses: BTreeMap<NodeId, Vec<String>>,
-    /// Start of the time without a reachable majority of the voters.
-    pub(super) quorum_lost: Option<Wall>,
     /// Rate limit of frequent events.
     pub(super) minute: EventBudget,
     /// Agents transferred from the previous cluster.
@@ -233,6 +235,7 @@ impl Node {
             Input::Sampled(load) => self.on_sample(load),
             Input::Measured(found) => self.on_measured(now, found),
             Input::AlertNotified(notice) => self.on_alert_notified(&notice),
+            Input::Problems(problems) => self.shell_problems = problems,
             Input::Disk(disk) => self.on_disk(disk),
             Input::Listening { addresses } => {
                 self.addresses = addresses;

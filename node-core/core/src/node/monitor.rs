@@ -14,19 +14,18 @@ use crate::{
 };
 
 impl Node {
-    /// Handles exceeded thresholds. Before this node has synchronized with the cluster, it neither
-    /// raises nor clears alerts.
+    /// Handles exceeded thresholds and lasting problems. Before this node has synchronized with the
+    /// cluster, it neither raises nor clears alerts.
     pub(super) fn on_measured(&mut self, now: Now, mut found: Vec<Breach>) {
         if self.supervision.is_settled() {
             found.retain(|breach| self.is_covered(breach));
-            let voters = self.supervision.voters();
-            self.quorum_lost = voters.is_lost().then(|| self.quorum_lost.unwrap_or(now.wall));
-            found.extend(self.quorum_lost.map(|since| Breach {
-                rule: AlertRule::NoQuorum,
-                subject: Subject::Node(self.me),
-                since,
-                value: voters.have.into(),
-            }));
+            let (voters, cluster) = (self.supervision.voters(), self.cluster());
+            found.extend(self.problem_watch.quorum(now, voters, cluster));
+            if self.problem_watch.is_due(now.at) {
+                let (problems, alerts) = (self.problems(), self.alerts(now.wall));
+                self.problem_watch.evaluate(now, &problems, &alerts, &self.settings);
+            }
+            found.extend(self.problem_watch.breaches());
             let inputs = tables!(self);
             self.monitor.on_measured(found, inputs, &mut self.out);
         }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use covey_state::{cluster_state::Voters, economics::hosting::PayingAgents};
+use covey_state::economics::hosting::PayingAgents;
 use covey_types::{
     agent::{
         AgentPhase, AgentSpec, DataSetId, DataStart, Intent, Program, Runtime, SnapshotFiles,
@@ -11,7 +11,7 @@ use covey_types::{
     certificate::{Certificate, Role},
     event::EventRecord,
     ids::{Name, NodeId},
-    node_summary::{DiskState, NodeSummary},
+    node_summary::NodeSummary,
 };
 
 use crate::{
@@ -25,16 +25,14 @@ use crate::{
     },
     node::{
         AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, Node,
-        NodeState, NodeView, PeerOpinionView, PlacementView, ProblemView, StatusView,
-        machine::tables,
+        NodeState, NodeView, PeerOpinionView, PlacementView, StatusView, machine::tables,
     },
     pairing::PairingView,
     records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     registry::{NamespaceView, Registry},
     supervision::{
-        DecisionInputs, DesiredState, FailoverTarget, HoldReason, Lineage, NodeRating, Tables,
-        TargetChoice, desired_state, freeze_of, intent_of, placement::PlacementCandidate, spec_of,
-        summary_of,
+        DecisionInputs, DesiredState, FailoverTarget, Lineage, NodeRating, Tables, desired_state,
+        freeze_of, intent_of, placement::PlacementCandidate, spec_of, summary_of,
     },
 };
 
@@ -176,7 +174,7 @@ impl Node {
             messages_per_s: alive.iter().map(|node| node.messages_per_s).sum(),
             writable: self.read_only.is_none(),
             witness: self.membership.witness(),
-            problems: self.problems(&nodes, &agents),
+            problems: self.problems_with(&nodes),
             frozen: freeze_of(&self.gossip).map(|(stamp, _)| FreezeView {
                 by: stamp.node,
                 since: stamp.wall.min(self.now.wall),
@@ -529,71 +527,12 @@ impl Node {
         self.migration.copy(name)
     }
 
-    fn problems(&self, nodes: &[NodeView], agents: &[AgentView]) -> Vec<ProblemView> {
-        let mut problems = Vec::new();
-        let voters @ Voters { have, need } = self.supervision.voters();
-        if voters.is_lost() {
-            problems.push(ProblemView::NoQuorum { have, need });
-        }
-        if let Some(reason) = &self.read_only {
-            problems.push(ProblemView::ReadOnly { reason: reason.clone() });
-        }
-        let candidates = self.supervision.candidates(self.tables());
-        let inputs = self.supervision.decision_inputs(self.tables(), &candidates);
-        for agent in agents {
-            let name = agent.id.clone();
-            match (agent.phase, agent.node) {
-                (Some(AgentPhase::Failed), Some(node)) => {
-                    problems.push(ProblemView::AgentFailed { name, node });
-                }
-                (Some(AgentPhase::Failed), None) => {
-                    problems.push(ProblemView::AgentUnplaced { name });
-                }
-                (None, _) if agent.should_run => {
-                    let choice = desired_state(&self.gossip, &name)
-                        .map(|wanted| inputs.choose(&wanted, false));
-                    let nowhere = TargetChoice::Nowhere(HoldReason::Nowhere);
-                    if choice == Some(nowhere) && !self.is_away() {
-                        problems.push(ProblemView::AgentUnplaced { name });
-                    }
-                }
-                _ => {}
-            }
-        }
-        let ailing = |node: &&NodeView| {
-            let present =
-                matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming);
-            present && !node.this && node.disk != DiskState::Healthy
-        };
-        for node in nodes.iter().filter(ailing) {
-            let NodeView { id, name, disk, .. } = node.clone();
-            problems.push(ProblemView::NodeDisk { node: id, name, disk });
-        }
-        let down = nodes.iter().filter(|node| node.state == NodeState::Down);
-        if self.membership.is_isolated(self.roster.iter().map(|(node, _)| node)) {
-            let since = down.map(|node| node.since).max().unwrap_or(self.now.wall);
-            problems.push(ProblemView::CutOff { since });
-        } else {
-            problems.extend(down.cloned().map(|NodeView { id, name, since, .. }| {
-                ProblemView::NodeDown { node: id, name, since }
-            }));
-        }
-        for node in nodes.iter().filter(|node| self.events.is_clock_ahead(node.id, self.now)) {
-            problems.push(ProblemView::ClockAhead { node: node.id, name: node.name.clone() });
-        }
-        problems.extend(self.network_problem(agents));
-        if nodes.len() > 1 && self.admins() == 1 {
-            problems.push(ProblemView::OneAdmin);
-        }
-        problems
-    }
-
     /// Returns the default role of the next member.
     pub(super) fn default_role(&self) -> Role {
         if self.admins() < 2 { Role::Admin } else { Role::Operator }
     }
 
-    fn admins(&self) -> usize {
+    pub(super) fn admins(&self) -> usize {
         self.roster.iter().filter(|(_, role)| *role == Role::Admin).count()
     }
 

@@ -2,6 +2,7 @@
 
 mod events;
 mod jobs;
+mod problems;
 mod rented;
 mod secrets;
 mod settings;
@@ -30,9 +31,10 @@ use crate::{
     event_store::Retention,
     message::SeqRange,
     monitor::AlertState,
-    node::{Command, Input, Machine, Node, ProblemView, Restore, StoredState},
+    node::{Command, Input, Machine, Node, Restore, StoredState},
     outbox::{CommandError, CommandOutcome, Effect, StoreRecord},
     pairing::PairingSettings,
+    problems::ProblemKind,
 };
 
 #[test]
@@ -242,8 +244,7 @@ fn lost_majority_is_the_first_problem_and_an_alert_until_it_is_back() {
     node.input(Input::Voters(Voters { have: 0, need: 1 }));
     node.measure();
 
-    let lost = ProblemView::NoQuorum { have: 0, need: 1 };
-    assert_eq!(node.node.status().problems.first(), Some(&lost));
+    assert_eq!(node.node.problems()[0].kind, ProblemKind::NoQuorum);
     assert_eq!(node.alerts(), [(AlertRule::NoQuorum, AlertState::Active)]);
 
     node.input(Input::Voters(Voters { have: 1, need: 1 }));

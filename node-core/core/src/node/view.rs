@@ -16,7 +16,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::migration::SchedulingView;
+use crate::{migration::SchedulingView, problems::ProblemView};
 
 /// Status of this node and its cluster, in one row.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -43,7 +43,7 @@ pub struct StatusView {
     pub writable: bool,
     /// Means by which this node tells the loss of a member from the loss of its own network.
     pub witness: Witness,
-    /// Problems, most severe first.
+    /// Open problems and notices, most severe first.
     pub problems: Vec<ProblemView>,
     /// Freeze of placement: agents stay on their nodes; `None` if placement is not frozen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -78,49 +78,6 @@ pub struct FreezeView {
     /// Node of the user.
     pub by: NodeId,
     pub since: Wall,
-}
-
-/// Problem that needs the attention of a user.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(rename_all = "snake_case", tag = "kind")]
-pub enum ProblemView {
-    /// No majority of the voters is reachable: operations that need consensus are refused.
-    NoQuorum { have: u32, need: u32 },
-    /// The store accepts no writes.
-    ReadOnly { reason: String },
-    /// The disk of a store is full; writes resume automatically once space is free.
-    DiskFull { path: String, free_bytes: u64 },
-    /// The disk of a store is read-only; writes resume automatically once they are possible.
-    DiskReadOnly { path: String },
-    /// The disk of a store fails; writes resume automatically once it works.
-    DiskFailing { path: String, reason: String },
-    /// The database is damaged: nothing is written until it is quarantined and the node restarted.
-    StoreDamaged { path: String, reason: String },
-    /// The local store of the Raft group was damaged and quarantined; other members restore it.
-    GroupFilling { path: String },
-    /// The local store of the Raft group is damaged, and no other member holds its contents.
-    GroupDamaged { path: String, reason: String },
-    /// The local store of the Raft group is unusable.
-    GroupUnusable { path: String, reason: String },
-    /// A member reports a fault of its disk.
-    NodeDisk { node: NodeId, name: String, disk: DiskState },
-    /// Duplicate identity: another machine runs with the identity of this node, and was told to
-    /// stop.
-    DuplicateIdentity { address: String },
-    /// This node reaches no other member, so it makes no statement about their state.
-    CutOff { since: Wall },
-    /// A member is down.
-    NodeDown { node: NodeId, name: String, since: Wall },
-    /// The clock of a member is wrong.
-    ClockAhead { node: NodeId, name: String },
-    /// An agent exceeded its restart limit.
-    AgentFailed { name: Name, node: NodeId },
-    /// No node can run an agent.
-    AgentUnplaced { name: Name },
-    /// This computer is in a network that is no home, so its agents are closed to the devices there.
-    UnknownNetwork { network: String },
-    /// The cluster has a single admin: after its loss no node can be admitted.
-    OneAdmin,
 }
 
 /// Member as seen by this node.

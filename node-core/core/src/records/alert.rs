@@ -19,6 +19,11 @@ pub struct Breach {
     pub value: i64,
 }
 
+impl Breach {
+    /// Value of a breach that stems from a problem, and not from a measurement.
+    pub const UNMEASURED: i64 = i64::MIN;
+}
+
 /// Latest alert of a rule and a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alert {

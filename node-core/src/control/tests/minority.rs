@@ -1,6 +1,6 @@
 //! A node whose cluster lost its majority.
 
-use covey_core::node::ProblemView;
+use covey_core::problems::{ProblemKind, ProblemView};
 use serde_json::json;
 
 use super::{Site, builtin, eventually, join, refused, until};
@@ -37,7 +37,7 @@ async fn exclusive_agent_is_started_only_if_a_majority_answers() {
 #[tokio::test]
 async fn without_a_majority_only_stale_reads_are_answered() {
     let (_site, control) = cut_off().await;
-    let lacks = |problem: &ProblemView| matches!(problem, ProblemView::NoQuorum { .. });
+    let lacks = |problem: &ProblemView| problem.kind == ProblemKind::NoQuorum;
     until(&control, |views| views.status.problems.iter().any(lacks)).await;
     let read = async |stale: bool| {
         let asked = json!({ "counter": "hits", "stale": stale });

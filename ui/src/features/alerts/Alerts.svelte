@@ -10,6 +10,7 @@
     ruleWords,
     SEVERITIES,
     subjectKey,
+    subjectName,
   } from "$lib/format/alert";
   import { count } from "$lib/format/number";
   import { ago, moment, span } from "$lib/format/time";
@@ -36,7 +37,7 @@
   const HOUR = 3_600_000;
   /** Alerts that are over, at most. */
   const SHOWN = 8;
-  const nameOf = (subject: Subject) => ("node" in subject ? nodeName(subject.node) : subject.agent);
+  const nameOf = (subject: Subject) => subjectName(subject, nodeName);
 </script>
 
 {#if active.length === 0}

@@ -1,69 +1,84 @@
-<!-- @component Problems, the worst first: each with its cause, and its remedy as a button. -->
+<!-- @component The node's list of problems, the worst first, each with its remedies as buttons. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
+  import CommandLine from "$design/CommandLine.svelte";
+  import Confirm from "$design/Confirm.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import type { AlertView, ProblemView } from "$lib/ipc/bindings";
-  import { alertProblems } from "$lib/format/alert";
-  import { problemLines, type ProblemWords, type Remedy } from "$lib/format/problem";
-  import { go } from "$lib/state/route.svelte";
+  import type { ProblemKind, ProblemView, Remedy, RemedyAction } from "$lib/ipc/bindings";
+  import { count } from "$lib/format/number";
+  import { folded, isNotice, remedyLabel } from "$lib/format/problem";
+  import { ago, moment } from "$lib/format/time";
 
   type Props = {
     problems: readonly ProblemView[];
-    /** Active alerts that no problem covers. */
-    alerts: readonly AlertView[];
-    nodeName: (id: string) => string;
-    /** Returns the reason why an agent does not run; an empty text if unknown. */
-    causeOf: (agent: string) => string;
     now: number;
-    /** Reason why this node may restart no agent. */
+    /** Reason why this node may change nothing. */
     reason: string | null;
-    onrestart: (agent: string) => unknown;
+    onremedy: (label: string, action: RemedyAction) => unknown;
   };
-  const { problems, alerts, nodeName, causeOf, now, reason, onrestart }: Props = $props();
+  const { problems, now, reason, onremedy }: Props = $props();
 
-  const listed = $derived(
-    [...problemLines(problems, now), ...alertProblems(alerts, nodeName)].toSorted(
-      (a, b) => Number(b.tone === "bad") - Number(a.tone === "bad"),
-    ),
-  );
+  const MARKS = {
+    critical: { tone: "bad", word: "Critical" },
+    warning: { tone: "warn", word: "Warning" },
+    notice: { tone: "idle", word: "Notice" },
+  } as const satisfies Record<ProblemView["severity"], object>;
 
-  const detailOf = ({ to, now: remedy }: ProblemWords): string =>
-    (to && "agent" in to && causeOf(to.agent)) || remedy;
-
-  function open(to: Remedy) {
-    if ("node" in to) go({ page: "computers", id: to.node });
-    else if ("agent" in to)
-      go({ page: "agents", id: to.agent, query: to.tab ? { tab: to.tab } : {} });
-    else go({ page: to.page, query: to.query });
-  }
+  let unfolded = $state.raw<ProblemKind[]>([]);
 </script>
 
+{#snippet button(remedy: Remedy)}
+  {@const { action, line, warning } = remedy}
+  {@const label = remedyLabel(remedy, now)}
+  {#if action === null}
+    <CommandLine {line} />
+  {:else if warning !== null}
+    <Confirm
+      deed={remedy.label}
+      sentence={warning}
+      keep="Not now"
+      {reason}
+      {line}
+      onconfirm={() => onremedy(remedy.label, action)}>{label}</Confirm
+    >
+  {:else}
+    <Button
+      small
+      reason={action.command === "open" ? null : reason}
+      onclick={() => onremedy(remedy.label, action)}>{label}</Button
+    >
+  {/if}
+{/snippet}
+
 <ul>
-  {#each listed as problem (problem.key)}
-    {@const { tone, what, to, restart } = problem}
-    {@const detail = detailOf(problem)}
-    <li>
-      <span class="mark">
-        <StatusMark {tone} word={tone === "bad" ? "Critical" : "Warning"} bare />
-      </span>
-      <p>
-        <strong class="what">{what}</strong>
-        {#if detail !== ""}<span class="quiet">{detail}</span>{/if}
-      </p>
-      {#if to}<Button small onclick={() => open(to)}>{to.word}</Button>{/if}
-      {#if restart !== undefined}
-        <Button small {reason} aria-label="Restart {restart}" onclick={() => onrestart(restart)}
-          >Restart</Button
-        >
-      {/if}
-    </li>
+  {#each folded(problems, unfolded) as { key, kind, shown, more } (key)}
+    {#each shown as problem (JSON.stringify([problem.subject, problem.text]))}
+      <li>
+        <span class="mark"><StatusMark {...MARKS[problem.severity]} bare /></span>
+        <p>
+          <strong class={isNotice(problem) ? "notice" : "what"}>{problem.text}</strong>
+          {#if problem.since !== null}
+            <time class="quiet" title={moment(problem.since)}>{ago(problem.since, now)}</time>
+          {/if}
+          {#if problem.detail !== ""}<span class="quiet detail">{problem.detail}</span>{/if}
+        </p>
+        {#each problem.remedies as remedy (remedy.line)}{@render button(remedy)}{/each}
+      </li>
+    {/each}
+    {#if more > 0}
+      <li>
+        <Button small onclick={() => (unfolded = [...unfolded, kind])}>
+          Show {count(more)} more like these
+        </Button>
+      </li>
+    {/if}
   {/each}
 </ul>
 
 <style>
   ul {
     display: grid;
-    gap: var(--space-1);
+    gap: var(--space-2);
   }
 
   li {
@@ -89,7 +104,16 @@
     font-weight: var(--weight-medium);
   }
 
+  .notice {
+    margin-right: var(--space-1);
+    font-weight: inherit;
+  }
+
   .quiet {
     font-size: var(--text-small);
+  }
+
+  .detail {
+    display: block;
   }
 </style>

@@ -11,7 +11,6 @@ import type {
 
 import { memory } from "./number";
 import { span } from "./time";
-import { shortened } from "./words";
 
 export type Tone = "ok" | "active" | "warn" | "bad" | "moving" | "idle";
 
@@ -169,20 +168,6 @@ export function exitSentence(reason: ExitReason): string {
 export function exitCause(reason: ExitReason): string {
   const sentence = reason.kind === "cannot_run" ? reason.error : exitSentence(reason);
   return sentence.replace(/; .*/s, "");
-}
-
-/** Reason why an agent does not run: its last exit and the last line of its output, or the condition
- * for its start. Empty if neither is known. */
-export function haltCause({
-  phase,
-  last_exit,
-  waiting,
-}: Pick<AgentView, "phase" | "last_exit" | "waiting">): string {
-  const hasEnded = phase === "failed" || phase === "backing_off";
-  if (!hasEnded || last_exit === null) return waiting.join("; ");
-  const cause = exitCause(last_exit.reason);
-  const line = last_exit.tail.findLast((line) => line.trim() !== "");
-  return line === undefined ? cause : `${cause}: ${shortened(line.trim())}`;
 }
 
 export const POLICIES = {

@@ -1,21 +1,12 @@
 // Alerts in words.
 
-import type {
-  AlertRule,
-  AlertRuleRow,
-  AlertSeverity,
-  AlertView,
-  EventKind,
-  ProblemView,
-  Subject,
-} from "$lib/ipc/bindings";
+import type { AlertRule, AlertRuleRow, AlertSeverity, EventKind, Subject } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
 import { measure } from "./metric";
 import { count, counted } from "./number";
-import type { ProblemWords } from "./problem";
 import { moment, span } from "./time";
-import { grouped, several } from "./words";
+import { several } from "./words";
 
 type Part = string | { node: string } | { agent: string };
 type FactOf<K extends EventKind["kind"]> = Extract<EventKind, { kind: K }>;
@@ -44,95 +35,38 @@ const RULES = {
 /** Users name their own rules, whose values are in thousandths. */
 export function ruleWords(rule: AlertRule): Words {
   if (typeof rule === "string") return RULES[rule];
+  if ("problem" in rule) {
+    const name = rule.problem.replaceAll("_", " ");
+    return { name: name.charAt(0).toUpperCase() + name.slice(1), value: () => "" };
+  }
   return { name: rule.own, value: (value) => measure("count", value / 1_000) };
 }
 
 /** A text that tells rules apart. */
 export const ruleKey = (rule: AlertRule): string =>
-  typeof rule === "string" ? rule : `own/${rule.own}`;
+  typeof rule === "string" ? rule : "own" in rule ? `own/${rule.own}` : rule.problem;
 
 export const SEVERITIES = {
   warning: { word: "Warning", tone: "warn" },
   critical: { word: "Critical", tone: "bad" },
 } as const satisfies Record<AlertSeverity, { word: string; tone: Tone }>;
 
-export function subjectKey(subject: Subject): string {
-  return "node" in subject ? `node/${subject.node}` : `agent/${subject.agent}`;
+export const subjectKey = (subject: Subject): string => Object.entries(subject).flat().join("/");
+
+/** A subject as a piece of a sentence. */
+function partOf(subject: Subject): Part {
+  if ("cluster" in subject) return "the cluster";
+  return "schedule" in subject ? subject.schedule : subject;
+}
+
+export function subjectName(subject: Subject, nodeName: (id: string) => string): string {
+  const part = partOf(subject);
+  if (typeof part === "string") return part;
+  return "node" in part ? nodeName(part.node) : part.agent;
 }
 
 export function alertValue(rule: AlertRule, value: number | null): string {
   return value === null ? "" : ruleWords(rule).value(value);
-}
-
-/** Of `alerts`, those that no problem tells of already, by its cause or its consequence. A computer that
- * is cut off knows nothing of the others. */
-export function beside(
-  problems: readonly ProblemView[],
-  alerts: readonly AlertView[],
-): readonly AlertView[] {
-  const told = new Set(
-    problems.map((problem) => {
-      switch (problem.kind) {
-        case "node_down":
-          return `node_lost node/${problem.node}`;
-        // Every node that is left raises its own.
-        case "no_quorum":
-          return "no_quorum";
-        case "node_disk":
-          return `disk node/${problem.node}`;
-        case "agent_failed":
-          return `restarts agent/${problem.name}`;
-        default:
-          return null;
-      }
-    }),
-  );
-  const cutOff = problems.some(({ kind }) => kind === "cut_off");
-  return alerts.filter(
-    ({ rule, subject }) =>
-      !told.has(ruleKey(rule)) &&
-      !told.has(`${ruleKey(rule)} ${subjectKey(subject)}`) &&
-      !(cutOff && rule === "node_lost"),
-  );
-}
-
-/** Alerts of a rule as a sentence: `High CPU on attic and studio`, `studio is offline`. */
-function told<P>(rule: AlertRule, subjects: readonly P[], noun: string): (string | P)[] {
-  const all = several(subjects, noun);
-  if (rule !== "node_lost") return [`${ruleWords(rule).name} on `, ...all];
-  return [...all, subjects.length === 1 ? " is offline" : " are offline"];
-}
-
-const nounOf = (subject: Subject): string => ("node" in subject ? "node" : "agent");
-
-/** Alerts of one rule as a problem; the page Load has more about each. */
-export function alertProblem(
-  alerts: readonly [AlertView, ...AlertView[]],
-  nodeName: (id: string) => string,
-): ProblemWords {
-  const [{ rule, subject, value }] = alerts;
-  const single = alerts.length === 1;
-  const names = alerts.map(({ subject }) =>
-    "node" in subject ? nodeName(subject.node) : subject.agent,
-  );
-  const much = single ? alertValue(rule, value) : "";
-  return {
-    tone: alerts.some(({ severity }) => severity === "critical") ? "bad" : "warn",
-    what: told(rule, names, nounOf(subject)).join("") + (much === "" ? "" : `: ${much}`),
-    now: "",
-    to: { word: single ? "View alert" : "View alerts", page: "load", query: {} },
-  };
-}
-
-/** Alerts among the problems, with a line for each rule. */
-export function alertProblems(
-  alerts: readonly AlertView[],
-  nodeName: (id: string) => string,
-): (ProblemWords & { key: string })[] {
-  return [...grouped(alerts, ({ rule }) => ruleKey(rule))].map(([key, alike]) => ({
-    key,
-    ...alertProblem(alike, nodeName),
-  }));
 }
 
 /** What is watched for, in a sentence. */
@@ -150,9 +84,14 @@ export function ruleSentence(row: AlertRuleRow): string {
 
 type Subjects = readonly [Subject, ...Subject[]];
 
-/** Sentence about alerts of one rule that were raised together. */
-export const alertsRaised = (rule: AlertRule, subjects: Subjects): Part[] =>
-  told<Part>(rule, subjects, nounOf(subjects[0]));
+/** Sentence about alerts of one rule that were raised together: `High CPU on attic and studio`. */
+export function alertsRaised(rule: AlertRule, subjects: Subjects): Part[] {
+  const all = several(subjects.map(partOf), Object.keys(subjects[0]).join());
+  if (rule === "node_lost") return [...all, subjects.length === 1 ? " is offline" : " are offline"];
+  const { name } = ruleWords(rule);
+  if ("cluster" in subjects[0]) return [name];
+  return [typeof rule === "object" && "problem" in rule ? `${name}: ` : `${name} on `, ...all];
+}
 
 /** Sentence about alerts of one rule that were resolved together. */
 export const alertsCleared = (rule: AlertRule, subjects: Subjects): Part[] => [
@@ -176,7 +115,7 @@ export function alertRaised({ rule, subject, value }: FactOf<"alert_raised">): P
 
 export const alertCleared = (fact: FactOf<"alert_cleared">): Part[] =>
   fact.rule === "node_lost"
-    ? [fact.subject, " is online"]
+    ? [partOf(fact.subject), " is online"]
     : alertsCleared(fact.rule, [fact.subject]);
 
 export function alertMuted(fact: FactOf<"alert_muted">): Part[] {

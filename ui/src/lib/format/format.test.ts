@@ -2,11 +2,11 @@ import { expect, test } from "vitest";
 
 import type { EventKind, ExitReason, Port } from "$lib/ipc/bindings";
 
-import { addressOf, exitSentence, haltCause, lanAddressOf, standing } from "./agent";
+import { addressOf, exitSentence, lanAddressOf, standing } from "./agent";
 import { FACT_KINDS, factGroup, factTone, factWord, mentions, sentence } from "./fact";
 import { codeDigits, fingerprint, nameFault } from "./id";
 import { bytes, counted, memory, took } from "./number";
-import { problemLines, problemWords } from "./problem";
+import { folded } from "./problem";
 import { about, ago, countdown, period, span } from "./time";
 
 test("spans name their greatest unit, and two below ten minutes", () => {
@@ -122,17 +122,6 @@ test("end of an agent is told with its reason and what follows, without a remedy
   ]);
 });
 
-test("agent that does not run states the last line of its output, or its condition", () => {
-  const reason = { kind: "exited", code: 3 } as const;
-  const last_exit = { reason, tail: ["starting", "disk is missing", ""], handling: false };
-  const waiting = ["waits for its dependency db"];
-
-  expect(haltCause({ phase: "failed", last_exit, waiting })).toBe(
-    "exited with code 3: disk is missing",
-  );
-  expect(haltCause({ phase: null, last_exit, waiting })).toBe("waits for its dependency db");
-});
-
 test("every kind of fact has a sentence", () => {
   expect(FACT_KINDS).toHaveLength(82);
 });
@@ -151,27 +140,13 @@ test.each(["agent_cloned", "constructor"])("fact %s of a newer node is told plai
   expect(mentions({ ...event, fact })).toEqual({ nodes: ["n1"], agents: [] });
 });
 
-test("lost majority says how many voters are left", () => {
-  const what = (have: number, need: number) =>
-    problemWords({ kind: "no_quorum", have, need }, 0).what;
+test("many problems of a kind are folded, and hide no other kind", () => {
+  const crashing = { kind: "agent_restarting", severity: "critical" } as const;
+  const failed = { kind: "schedule_failed", severity: "warning" } as const;
+  const problems = [...Array.from({ length: 9 }, () => crashing), failed];
+  const counts = (unfolded: (typeof crashing.kind)[]) =>
+    folded(problems, unfolded).map(({ shown, more }) => `${shown.length}+${more}`);
 
-  expect(what(0, 1)).toBe("No majority: no voter is reachable");
-  expect(what(1, 2)).toBe("No majority: 1 of 2 needed voters reachable");
-});
-
-test("problem says what, and what to do now", () => {
-  const words = problemWords({ kind: "node_down", node: "n", name: "lynx", since: 0 }, 9_000);
-
-  expect(words.what).toBe("No connection to lynx for 9 s");
-  expect(words.to).toEqual({ word: "View lynx", node: "n" });
-});
-
-test("lost computers are one line, which names a few", () => {
-  const lost = ["lynx", "otter", "heron", "seal"].map(
-    (name) => ({ kind: "node_down", node: name, name, since: 0 }) as const,
-  );
-  const told = (many: number) => problemLines(lost.slice(0, many), 0).map(({ what }) => what);
-
-  expect(told(2)).toEqual(["No connection to lynx and otter"]);
-  expect(told(4)).toEqual(["No connection to 4 computers"]);
+  expect(counts([])).toEqual(["3+6", "1+0"]);
+  expect(counts([crashing.kind])).toEqual(["9+0", "1+0"]);
 });

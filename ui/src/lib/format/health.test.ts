@@ -23,7 +23,7 @@ test("headline counts what is healthy, and leaves out agents that were stopped",
 });
 
 test("headline of a computer that is cut off states nothing about others", () => {
-  const cutOff = { ...of(1, 3), problems: [{ kind: "cut_off", since: 0 } as const] };
+  const cutOff = { ...of(1, 3), problems: [{ kind: "cut_off" } as const] };
 
   expect(healthSentence(cutOff, [running])).toBe("Only this computer is reachable");
 });

@@ -1,6 +1,6 @@
 // Health of the cluster in one sentence.
 
-import type { AgentView, StatusView } from "$lib/ipc/bindings";
+import type { AgentView, ProblemView, StatusView } from "$lib/ipc/bindings";
 
 import { standing, type Standing } from "./agent";
 import { count } from "./number";
@@ -9,7 +9,9 @@ import { count } from "./number";
 const AILING: readonly Standing[] = ["failed", "backing_off", "unplaced"];
 
 export function healthSentence(
-  status: Pick<StatusView, "nodes_alive" | "nodes_known" | "problems">,
+  status: Pick<StatusView, "nodes_alive" | "nodes_known"> & {
+    problems: readonly Pick<ProblemView, "kind">[];
+  },
   agents: readonly Pick<AgentView, "phase" | "should_run">[],
 ): string {
   // A computer that is cut off knows nothing of the others.

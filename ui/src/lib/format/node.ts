@@ -27,38 +27,33 @@ export const NODE_STATES = {
 
 /** How the disk of a node is: in a word, as a sentence, and what to do. */
 export const DISK_STATES = {
-  healthy: { word: "Healthy", tone: "ok", what: "disk healthy", now: "" },
+  healthy: { word: "Healthy", tone: "ok", now: "" },
   filling: {
     word: "Restoring",
     tone: "moving",
-    what: "restoring a damaged store",
     now: "Other nodes send the data. This takes about a minute.",
   },
   full: {
     word: "Disk full",
     tone: "bad",
-    what: "disk full",
     now: "Free some space there. Until then it rejects changes.",
   },
   read_only: {
     word: "Read-only",
     tone: "bad",
-    what: "disk is read-only",
     now: "Remount the disk as writable. Until then the node rejects changes.",
   },
   failing: {
     word: "Disk error",
     tone: "bad",
-    what: "disk error",
     now: "Open the panel on that computer for the cause.",
   },
   damaged: {
     word: "Damaged",
     tone: "bad",
-    what: "damaged store",
     now: "Open the panel on that computer for the cause and the remedy.",
   },
-} as const satisfies Record<DiskState, { word: string; tone: Tone; what: string; now: string }>;
+} as const satisfies Record<DiskState, { word: string; tone: Tone; now: string }>;
 
 /** Whether a node takes agents, for one that does not; a drain comes before what it stems from. */
 export function schedulingWords({ leaving, drain }: SchedulingView): { word: string; tone: Tone } {

@@ -2,9 +2,6 @@
 
 import type { AlertRuleRow, AlertView, Subject } from "$lib/ipc/bindings";
 
-import { beside } from "$lib/format/alert";
-
-import { cluster } from "./cluster.svelte";
 import { ask, deed, type Result } from "./commands";
 import { settings } from "./settings.svelte";
 import { Topic } from "./topic.svelte";
@@ -30,8 +27,6 @@ class Alerts {
   readonly raised = $derived(
     this.active.filter(({ state, muted }) => state === "active" && muted === null),
   );
-  /** Those of them that are no problem of the cluster's status already. */
-  readonly besides = $derived(beside(cluster.status?.problems ?? [], this.raised));
 
   get loaded(): boolean {
     return topic.loaded;

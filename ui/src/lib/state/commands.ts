@@ -6,6 +6,7 @@ import {
   COMMANDS,
   type LockKey,
   type ProgramPolicy,
+  type RemedyAction,
   type ReplicationScope,
   type Role,
 } from "$lib/ipc/bindings";
@@ -15,10 +16,12 @@ import { faultSentence } from "$lib/format/fault";
 import { ROLES } from "$lib/format/node";
 import { changeFor } from "$lib/format/setting";
 
+import { parseRoute } from "./address";
 import { appearance } from "./appearance.svelte";
 import { awayQuestion } from "./away.svelte";
 import { cluster, copiesOf } from "./cluster.svelte";
 import { notify } from "./notices.svelte";
+import { go } from "./route.svelte";
 
 export type Result<T> = { ok: true; value: T } | { ok: false; fault: CommandFault; text: string };
 
@@ -92,6 +95,12 @@ export async function deed<Name extends CommandName>(
 /** Shows a refusal in a notice. */
 export function tellRefusal({ text, fault }: { text: string; fault: CommandFault }): void {
   notify("bad", text, undefined, fault.code);
+}
+
+/** Takes the remedy of a problem: opens its place, or sends its command. */
+export async function takeRemedy(label: string, action: RemedyAction): Promise<void> {
+  if (action.command === "open") go(parseRoute(action.arguments.place));
+  else await deed(`${label}: requested`, action.command, action.arguments);
 }
 
 export const stopAgent = (name: string): Promise<boolean> =>

@@ -25,6 +25,7 @@ use crate::{
     node::{Node, Restore, joining::ImportedAgents},
     outbox::{Outbox, StoreRecord},
     pairing::Pairing,
+    problems::ProblemWatch,
     records::{Profile, SharedKey, SharedValue},
     registry::Registry,
     secrets::Secrets,
@@ -49,6 +50,7 @@ impl Node {
         let roster = Roster::new(&profile.certificate, gossip.shared(), now.wall);
         let alone = roster.iter().all(|(node, _)| node == me);
         let seed = out.seed();
+        let events = (stored.event_extents, stored.events);
         let mut node = Self {
             me,
             key: restore.key,
@@ -75,18 +77,14 @@ impl Node {
             crdt: CrdtState::new(me, stored.writes_since, stored.locals),
             monitor: AlertMonitor::new(me),
             secrets: Secrets::new(me),
-            events: EventStore::new(
-                now,
-                me,
-                (stored.event_extents, stored.events),
-                restore.retention,
-            )
-            .with_next_number(now, stored.events_from),
+            events: EventStore::new(now, me, events, restore.retention)
+                .with_next_number(now, stored.events_from),
             out,
             now,
             allowed: BTreeSet::new(),
             reported_addresses: BTreeMap::new(),
-            quorum_lost: None,
+            shell_problems: Vec::new(),
+            problem_watch: ProblemWatch::default(),
             minute: EventBudget::default(),
             imported: ImportedAgents::new(),
             read_only: None,

@@ -1,0 +1,153 @@
+//! List of problems, derived from the state of the node.
+
+mod agents;
+
+use covey_state::cluster_state::Voters;
+use covey_types::{
+    alert::{AlertRule, Subject},
+    node_summary::DiskState,
+};
+
+use crate::{
+    monitor::AlertView,
+    node::{Node, NodeState, NodeView},
+    problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy},
+    supervision::desired_state,
+};
+
+impl Node {
+    /// Returns the open problems and notices, the most severe first.
+    #[must_use]
+    pub fn problems(&self) -> Vec<ProblemView> {
+        self.problems_with(&self.nodes())
+    }
+
+    /// Returns the open problems and notices, given the views of the members.
+    pub(super) fn problems_with(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
+        let mut problems = self.shell_problems.clone();
+        // The shell names the path and the fault, a moment later.
+        if let Some(reason) = self.read_only.as_ref().filter(|_| self.disk == DiskState::Healthy) {
+            let text = format!("This node cannot write to its disk: {reason}");
+            let problem = ProblemView::new(ProblemKind::DiskFailing, Subject::Node(self.me), text);
+            problems.push(problem.remedy(Remedy::view_node(self.me, "this computer")));
+        }
+        problems.extend(self.quorum_problem());
+        problems.extend(self.member_problems(nodes));
+        problems.extend(self.network_problem());
+        problems.extend(self.agent_problems());
+        self.add_alerts(&mut problems, nodes);
+        problems.sort_by_key(|problem| (problem.severity, problem.kind));
+        problems
+    }
+
+    fn quorum_problem(&self) -> Option<ProblemView> {
+        let Voters { have, need } = Some(self.supervision.voters()).filter(|it| it.is_lost())?;
+        let text = match have {
+            0 => "No majority: no voter is reachable".to_owned(),
+            _ => format!("No majority: {have} of {need} needed voters reachable"),
+        };
+        let problem =
+            ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(self.cluster()), text).detail(
+                "Locks, settings and tasks are refused. Start the lost computers, or recover \
+                 without them.",
+            );
+        Some(problem.remedy(Remedy::view_recovery()))
+    }
+
+    fn member_problems(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
+        let mut problems: Vec<ProblemView> = nodes.iter().filter_map(remote_disk).collect();
+        let down = nodes.iter().filter(|node| node.state == NodeState::Down);
+        if self.membership.is_isolated(self.roster.iter().map(|(node, _)| node)) {
+            let since = down.map(|node| node.since).max().unwrap_or(self.now.wall);
+            let text = "This computer is cut off: no connection to any other";
+            let problem = ProblemView::new(ProblemKind::CutOff, Subject::Node(self.me), text)
+                .detail("Check its cable or Wi-Fi. The data of other computers is outdated.")
+                .since(since)
+                .remedy(Remedy::check_connection());
+            // No alert can leave this computer, and its user is to know.
+            problems.push(ProblemView { alerted: Some(since), ..problem });
+        } else {
+            problems.extend(down.map(|node| {
+                of_member(ProblemKind::NodeDown, node, format!("No connection to {}", node.name))
+                    .detail("Start Covey there, or check its power and network.")
+                    .since(node.since)
+            }));
+        }
+        problems.extend(nodes.iter().filter(|node| self.events.is_clock_ahead(node.id, self.now)).map(
+            |node| {
+                let text = format!("Clock out of sync on {}", node.name);
+                of_member(ProblemKind::ClockAhead, node, text)
+                    .detail("Enable network time there. Until then its events and schedules may have the wrong time.")
+            },
+        ));
+        if nodes.len() > 1 && self.admins() == 1 {
+            let cluster = Subject::Cluster(self.cluster());
+            let problem = ProblemView::new(ProblemKind::OneAdmin, cluster, "Only one admin")
+                .detail("Without it, no computer can join. Give another member the role Admin.");
+            problems.push(problem.remedy(Remedy::change_roles()));
+        }
+        problems
+    }
+
+    /// Adds the active alerts about thresholds that no problem covers, and marks the problems that
+    /// are due for a notification.
+    fn add_alerts(&self, problems: &mut Vec<ProblemView>, nodes: &[NodeView]) {
+        for alert in self.alerts(self.now.wall).iter().filter(|alert| alert.cleared.is_none()) {
+            if !problems.iter().any(|problem| problem.is_reported_by(alert)) {
+                problems.extend(self.threshold_problem(alert, nodes));
+            }
+            for problem in problems.iter_mut().filter(|problem| problem.is_reported_by(alert)) {
+                let is_due = alert.muted.is_none() && !problem.is_notice();
+                problem.alerted = is_due.then_some(alert.raised);
+            }
+        }
+    }
+
+    /// Returns the problem of an alert about a threshold. Alerts without a measurement stem from
+    /// problems, and outlast them.
+    fn threshold_problem(&self, alert: &AlertView, nodes: &[NodeView]) -> Option<ProblemView> {
+        if alert.value.is_none() || alert.rule == AlertRule::NoQuorum {
+            return None;
+        }
+        let name = match &alert.subject {
+            Subject::Node(id) => nodes.iter().find(|node| node.id == *id)?.name.as_str(),
+            Subject::Agent(name) => {
+                desired_state(&self.gossip, name).filter(|wanted| wanted.intent.run)?;
+                name.as_str()
+            }
+            Subject::Schedule(_) | Subject::Cluster(_) => return None,
+        };
+        Some(ProblemView::of_threshold(alert, name))
+    }
+}
+
+fn of_member(kind: ProblemKind, node: &NodeView, text: String) -> ProblemView {
+    ProblemView::new(kind, Subject::Node(node.id), text)
+        .remedy(Remedy::view_node(node.id, &node.name))
+}
+
+/// Returns the fault that a present member reports of its disk.
+fn remote_disk(node: &NodeView) -> Option<ProblemView> {
+    let is_present =
+        matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming);
+    if node.this || !is_present {
+        return None;
+    }
+    let look_there = "The status of that computer has the cause and the remedy.";
+    let (fault, detail) = match node.disk {
+        DiskState::Healthy => return None,
+        DiskState::Filling => ("Restoring a damaged store", "Other nodes send the data."),
+        DiskState::Full => ("Disk full", "Free some space there. Until then it rejects changes."),
+        DiskState::ReadOnly => {
+            ("Read-only disk", "Remount the disk as writable. Until then it rejects changes.")
+        }
+        DiskState::Failing => ("Disk error", look_there),
+        DiskState::Damaged => ("Damaged store", look_there),
+    };
+    let mut problem =
+        of_member(ProblemKind::NodeDisk, node, format!("{fault} on {}", node.name)).detail(detail);
+    if node.disk == DiskState::Filling {
+        problem.severity = ProblemSeverity::Warning;
+    }
+    Some(problem)
+}

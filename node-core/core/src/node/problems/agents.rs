@@ -1,0 +1,110 @@
+//! Problems of agents that should run.
+
+use std::time::Duration;
+
+use covey_types::{
+    agent::{AgentExit, AgentPhase, AgentStatus, ExitReason},
+    alert::Subject,
+    event::Excerpt,
+    ids::Name,
+    time::Wall,
+};
+
+use crate::{
+    node::Node,
+    problems::{ProblemKind, ProblemView, Remedy},
+    records::SharedValue,
+    supervision::{DecisionInputs, DesiredState, HoldReason, desired_state},
+};
+
+/// Exits within the window of the restart rule that make a crash loop: as many as raise the alert
+/// `restarts` by default.
+const CRASH_LOOP: usize = 3;
+/// Running time after which a restarted agent has recovered: the default window of the restart rule.
+const RECOVERY: Duration = Duration::from_mins(1);
+/// Time after an exit in which a young instance counts as its restart, and not as a move: longer
+/// than any backoff.
+const EXIT_MEMORY: Duration = Duration::from_mins(15);
+
+impl Node {
+    /// Returns the problems of the agents that should run.
+    pub(super) fn agent_problems(&self) -> Vec<ProblemView> {
+        let candidates = self.supervision.candidates(self.tables());
+        let inputs = self.supervision.decision_inputs(self.tables(), &candidates);
+        let specs = self.gossip.shared().iter().filter_map(|(_, value)| {
+            if let SharedValue::Spec(spec) = value { Some(spec) } else { None }
+        });
+        specs
+            .flat_map(|spec| spec.instances())
+            .filter_map(|name| desired_state(&self.gossip, &name))
+            .filter(|wanted| wanted.intent.run)
+            .filter_map(|wanted| match inputs.holder(&wanted.name) {
+                Some((_, status)) => crashing(&wanted.name, status, self.now.wall),
+                // The agents that this computer left at home may run there.
+                None if self.is_away() => None,
+                None => unplaced(&wanted, inputs),
+            })
+            .collect()
+    }
+}
+
+/// Returns the problem of an agent that failed, or has not recovered from its exits.
+fn crashing(name: &Name, status: &AgentStatus, now: Wall) -> Option<ProblemView> {
+    let age = |then: Wall| Duration::from_millis(now.0.saturating_sub(then.0));
+    let has_exited = status.ends.last().is_some_and(|end| age(*end) < EXIT_MEMORY);
+    let is_unstable = match status.phase {
+        AgentPhase::BackingOff => true,
+        AgentPhase::Starting => has_exited,
+        AgentPhase::Running => has_exited && age(status.since) < RECOVERY,
+        AgentPhase::Migrating
+        | AgentPhase::Arriving
+        | AgentPhase::Stopping
+        | AgentPhase::Finished
+        | AgentPhase::Failed => false,
+    };
+    let exit = status.last_exit.as_ref();
+    let is_unhealthy = exit.is_some_and(|exit| matches!(exit.reason, ExitReason::Unhealthy { .. }));
+    let (kind, text) = if status.phase == AgentPhase::Failed {
+        (ProblemKind::AgentFailed, format!("{name} keeps crashing"))
+    } else if is_unstable && is_unhealthy {
+        (ProblemKind::AgentUnhealthy, format!("{name} fails its health check"))
+    } else if is_unstable && status.ends.len() >= CRASH_LOOP {
+        (ProblemKind::AgentRestarting, format!("{name} keeps crashing"))
+    } else {
+        return None;
+    };
+    let problem = ProblemView::new(kind, Subject::Agent(name.clone()), text)
+        .detail(exit.map(cause).unwrap_or_default());
+    Some(problem.remedy(Remedy::view_logs(name)).remedy(Remedy::restart_agent(name)))
+}
+
+/// Returns the reason of an exit, with the last line of output.
+fn cause(exit: &AgentExit) -> String {
+    match exit.tail.iter().map(|line| line.trim()).rfind(|line| !line.is_empty()) {
+        Some(line) => format!("{}: {}", exit.reason, Excerpt::of(line).as_str()),
+        None => exit.reason.to_string(),
+    }
+}
+
+/// Returns the problem of an agent without a node, unless the agent starts without a person.
+fn unplaced(wanted: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> Option<ProblemView> {
+    let is_lasting = |hold: &&HoldReason| {
+        matches!(
+            hold,
+            HoldReason::Nowhere
+                | HoldReason::NoPin
+                | HoldReason::PinAway(_)
+                | HoldReason::Unknown(_)
+                | HoldReason::Frozen(_)
+                | HoldReason::Minority(_)
+        )
+    };
+    let detail = match inputs.failure(wanted) {
+        Some((_, exit)) => exit.reason.to_string(),
+        None => inputs.sentence(inputs.waiting_reasons(wanted, true).iter().find(is_lasting)?),
+    };
+    let name = &wanted.name;
+    let text = format!("No node can run {name}");
+    let problem = ProblemView::new(ProblemKind::AgentUnplaced, Subject::Agent(name.clone()), text);
+    Some(problem.detail(detail).remedy(Remedy::view_placement(name)))
+}

@@ -1,0 +1,91 @@
+//! Problems of agents, and their alerts.
+
+use super::*;
+use crate::records::Breach;
+
+#[test]
+fn crash_loop_is_a_problem_until_the_agent_has_recovered() {
+    let mut node = with_agent();
+    for _ in 0..2 {
+        node.report_crash("a");
+        node.run_for_ms(1_000);
+    }
+    assert_eq!(kinds(&node), [], "two crashes are no loop");
+
+    node.report_crash("a");
+    node.run_for_ms(1_000);
+    node.report_started("a");
+
+    assert_eq!(kinds(&node), [ProblemKind::AgentRestarting]);
+    assert_eq!(node.node.problems()[0].detail, "exited with code 1");
+    wait(&mut node, 61);
+    assert_eq!(kinds(&node), []);
+}
+
+#[test]
+fn failed_health_check_is_a_problem_and_then_an_alert() {
+    let mut node = with_agent();
+    node.report_started("a");
+
+    let (port, error) = ("http".to_owned(), "no answer".to_owned());
+    node.report_exit("a", ExitReason::Unhealthy { port, error });
+
+    assert_eq!(kinds(&node), [ProblemKind::AgentUnhealthy]);
+    assert_eq!(node.node.problems()[0].alerted, None);
+    wait(&mut node, 40);
+    assert_eq!(node.alerts(), [(AlertRule::Restarts, AlertState::Active)]);
+    assert!(node.node.problems()[0].alerted.is_some());
+}
+
+#[test]
+fn agent_whose_dependency_does_not_exist_is_unplaced() {
+    let mut node = Alone::start();
+    let mut spec = echo("a");
+    spec.placement.near = vec![Name::new("db").unwrap()];
+
+    start(&mut node, spec);
+
+    assert_eq!(kinds(&node), [ProblemKind::AgentUnplaced]);
+}
+
+#[test]
+fn alert_about_a_threshold_is_a_problem_until_it_is_acknowledged() {
+    let mut node = Alone::start();
+    let (rule, subject) = (AlertRule::Cpu, covey_types::alert::Subject::Node(node.node.id()));
+    let breach = Breach { rule, subject: subject.clone(), since: Wall(1), value: 93 };
+    for _ in 0..2 {
+        node.input(Input::Measured(vec![breach.clone()]));
+    }
+    let problem = node.node.problems().remove(0);
+    assert!(problem.text.starts_with("High CPU on ") && problem.text.ends_with(": 93 %"));
+    assert!(!problem.is_notice());
+
+    let command = crate::monitor::AlertCommand::Acknowledge;
+    let (actor, command) = (node.node.id(), Command::Alert { rule, subject, command });
+    node.input(Input::Command { ticket: Ticket(901), actor, command });
+
+    assert!(node.node.problems()[0].is_notice());
+}
+
+fn with_agent() -> Alone {
+    let mut node = Alone::start();
+    start(&mut node, echo("a"));
+    node
+}
+
+fn start(node: &mut Alone, spec: AgentSpec) {
+    let command = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
+    node.input(Input::Command { ticket: Ticket(900), actor: node.node.id(), command });
+    node.sync();
+}
+
+fn wait(node: &mut Alone, seconds: u32) {
+    for _ in 0..seconds {
+        node.run_for_ms(1_000);
+        node.measure();
+    }
+}
+
+fn kinds(node: &Alone) -> Vec<ProblemKind> {
+    node.node.problems().iter().map(|problem| problem.kind).collect()
+}

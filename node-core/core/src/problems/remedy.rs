@@ -1,0 +1,151 @@
+//! Remedies of problems: each is a command line and a button.
+
+use covey_types::{
+    ids::{Name, NodeId},
+    time::Wall,
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+/// Step against a problem.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct Remedy {
+    /// Label of the button.
+    pub label: String,
+    /// Command line with the same effect.
+    pub line: String,
+    /// Effect of the button; `None` for a step that the panel cannot take.
+    pub action: Option<RemedyAction>,
+    /// Loss that a person confirms before the action; `None` for a harmless action.
+    pub warning: Option<String>,
+    /// Time of the snapshot that the action uses; clients add it to the label.
+    pub snapshot_taken: Option<Wall>,
+}
+
+/// Place of the panel, or command of the control interface with its arguments.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(tag = "command", content = "arguments")]
+pub enum RemedyAction {
+    /// Opens a place of the panel, given as the fragment of its address.
+    #[serde(rename = "open")]
+    Open { place: String },
+    /// Restarts an agent.
+    #[serde(rename = "agent.restart")]
+    RestartAgent { name: Name },
+    /// Starts a run of a schedule.
+    #[serde(rename = "schedule.run")]
+    RunSchedule { name: Name },
+    /// Cancels tasks.
+    #[serde(rename = "task.cancel")]
+    CancelTasks { tasks: Vec<u64> },
+}
+
+impl Remedy {
+    /// Creates a remedy for the command line alone; `line` follows `covey`.
+    fn command(label: impl Into<String>, line: &str) -> Self {
+        let (label, line) = (label.into(), format!("covey {line}"));
+        Self { label, line, action: None, warning: None, snapshot_taken: None }
+    }
+
+    fn button(label: impl Into<String>, line: &str, action: RemedyAction) -> Self {
+        Self { action: Some(action), ..Self::command(label, line) }
+    }
+
+    fn open(label: impl Into<String>, line: &str, place: &str) -> Self {
+        Self::button(label, line, RemedyAction::Open { place: format!("#/{place}") })
+    }
+
+    /// Shows a member.
+    #[must_use]
+    pub fn view_node(node: NodeId, name: &str) -> Self {
+        Self::open(format!("View {name}"), "node ls", &format!("computers/{node}"))
+    }
+
+    /// Quarantines the damaged database of a stopped node.
+    #[must_use]
+    pub fn set_database_aside() -> Self {
+        Self::command("Set the database aside", "node store set-aside")
+    }
+
+    /// Quarantines the damaged store of the Raft group.
+    #[must_use]
+    pub fn set_group_aside() -> Self {
+        Self::command("Continue without it", "coordination set-aside --yes")
+    }
+
+    /// Runs the doctor.
+    #[must_use]
+    pub fn check_connection() -> Self {
+        Self::open("Check connection", "doctor", "computers?do=check")
+    }
+
+    /// Shows the Raft group.
+    #[must_use]
+    pub fn view_consensus() -> Self {
+        Self::open("View consensus", "coordination", "settings?tab=developer")
+    }
+
+    /// Shows the effects of a forced recovery.
+    #[must_use]
+    pub fn view_recovery() -> Self {
+        Self::open("View recovery", "coordination recovery", "settings?tab=developer")
+    }
+
+    /// Leads to the roles of the members.
+    #[must_use]
+    pub fn change_roles() -> Self {
+        Self::open("Change roles", "node role NODE admin", "computers?view=membership")
+    }
+
+    /// Leads to the switch that marks this network as a home.
+    #[must_use]
+    pub fn view_network() -> Self {
+        Self::open("Mark as home", "node home", "computers?view=membership&do=portable")
+    }
+
+    /// Shows the alerts.
+    #[must_use]
+    pub fn view_alerts() -> Self {
+        Self::open("View alert", "load alert", "load")
+    }
+
+    /// Shows the log of an agent.
+    #[must_use]
+    pub fn view_logs(agent: &Name) -> Self {
+        Self::open("View logs", &format!("logs {agent}"), &format!("agents/{agent}?tab=logs"))
+    }
+
+    /// Explains the placement of an agent.
+    #[must_use]
+    pub fn view_placement(agent: &Name) -> Self {
+        Self::open("View placement", &format!("agent why {agent}"), &format!("agents/{agent}"))
+    }
+
+    /// Restarts an agent.
+    #[must_use]
+    pub fn restart_agent(agent: &Name) -> Self {
+        let action = RemedyAction::RestartAgent { name: agent.clone() };
+        Self::button("Restart", &format!("agent restart {agent}"), action)
+    }
+
+    /// Shows the runs of a schedule.
+    #[must_use]
+    pub fn view_runs(schedule: &Name) -> Self {
+        Self::open("View runs", &format!("job schedule show {schedule}"), "load?tab=tasks")
+    }
+
+    /// Starts a run of a schedule.
+    #[must_use]
+    pub fn run_schedule(schedule: &Name) -> Self {
+        let action = RemedyAction::RunSchedule { name: schedule.clone() };
+        Self::button("Run now", &format!("job schedule run {schedule}"), action)
+    }
+
+    /// Cancels the task of a run.
+    #[must_use]
+    pub fn cancel_run(task: u64) -> Self {
+        let action = RemedyAction::CancelTasks { tasks: vec![task] };
+        let warning = Some("Ends the run; its work may be half done.".to_owned());
+        Self { warning, ..Self::button("Cancel run", &format!("task cancel {task}"), action) }
+    }
+}

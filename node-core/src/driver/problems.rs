@@ -1,0 +1,65 @@
+//! Problems that only the shell knows: of the disk, the identity and the Raft group.
+
+mod disk;
+mod leader;
+mod schedules;
+
+use std::time::Duration;
+
+use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_state::cluster_state::ClusterState;
+use covey_types::{NodeId, alert::Subject, node_summary::DiskState};
+use tokio::time::Instant;
+
+use self::leader::LeaderWatch;
+use super::NodeParts;
+
+/// Finds the problems of the shell, once a second.
+#[derive(Debug, Default)]
+pub(super) struct ShellProblems {
+    /// Address of a second machine with this node's identity, and the time of its last detection.
+    duplicate: Option<(String, Instant)>,
+    leader: LeaderWatch,
+    /// Problems that the node knows.
+    reported: Vec<ProblemView>,
+}
+
+impl ShellProblems {
+    /// Time for which a duplicate identity is reported after its last detection.
+    const DUPLICATE_TTL: Duration = Duration::from_mins(1);
+
+    /// Records a second machine with this node's identity; that machine has to stop.
+    pub(super) fn set_duplicate_identity(&mut self, address: String) {
+        self.duplicate = Some((address, Instant::now()));
+    }
+
+    /// Returns the problems; `None` if they are those of the last call.
+    pub(super) fn poll(&mut self, me: NodeId, parts: &NodeParts) -> Option<Vec<ProblemView>> {
+        let mut found = disk::problems(me, parts);
+        self.duplicate.take_if(|(_, at)| at.elapsed() >= Self::DUPLICATE_TTL);
+        found.extend(self.duplicate.iter().map(|(address, _)| {
+            let text = format!("Duplicate identity at {address}");
+            ProblemView::new(ProblemKind::DuplicateIdentity, Subject::Node(me), text)
+                .detail("Its data folder is a copy of this one. Start that node with a new one.")
+                .remedy(Remedy::check_connection())
+        }));
+        if let Some(group) = parts.consensus.group() {
+            found.extend(self.leader.problem(Instant::now(), &group.view()));
+            let of_schedules = |agreed: &ClusterState| {
+                let all = agreed.schedules().iter();
+                found.extend(all.filter_map(|(name, it)| schedules::problem(name, &it.runs)));
+            };
+            group.read_local(of_schedules);
+        }
+        if found == self.reported {
+            return None;
+        }
+        self.reported.clone_from(&found);
+        Some(found)
+    }
+
+    /// Returns the worst fault of the disk, which the members see.
+    pub(super) fn disk_state(&self) -> DiskState {
+        self.reported.iter().map(|problem| disk::state(problem.kind)).max().unwrap_or_default()
+    }
+}

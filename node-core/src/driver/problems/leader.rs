@@ -1,0 +1,95 @@
+//! Lack of a lasting Raft leader while a majority is reachable.
+
+use std::time::Duration;
+
+use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_raft::{GroupView, RaftRole};
+use covey_types::alert::Subject;
+use tokio::time::Instant;
+
+/// Follows the terms of the Raft group.
+#[derive(Debug, Default)]
+pub(super) struct LeaderWatch {
+    /// Term that has a leader, and the time at which that leader was first seen.
+    led: Option<(u64, Instant)>,
+    /// Start of the time without a lasting leader.
+    unled: Option<Instant>,
+}
+
+impl LeaderWatch {
+    /// Time in office that makes a leader lasting: twice the timeout of a proposal.
+    const LASTING: Duration = Duration::from_secs(10);
+    /// Time without a lasting leader that is a problem: dozens of elections.
+    const PATIENCE: Duration = Duration::from_secs(30);
+
+    /// Records the present state of the group, and returns the problem, if any.
+    pub(super) fn problem(&mut self, now: Instant, group: &GroupView) -> Option<ProblemView> {
+        self.led = group
+            .leader
+            .map(|_| self.led.filter(|(term, _)| *term == group.term).unwrap_or((group.term, now)));
+        let is_lasting = self.led.is_some_and(|(_, since)| now - since >= Self::LASTING);
+        // A lost majority and a stopped store are problems of their own.
+        let could_elect = group.role != RaftRole::Outside
+            && group.stopped.is_none()
+            && group.voters_reachable >= group.voters_needed;
+        self.unled = (could_elect && !is_lasting).then(|| self.unled.unwrap_or(now));
+        self.unled.filter(|since| now - *since >= Self::PATIENCE)?;
+        let text = "No Raft leader: the voters are reachable, but elect none that lasts";
+        let problem =
+            ProblemView::new(ProblemKind::NoLeader, Subject::Cluster(group.cluster), text).detail(
+                "Locks, settings, jobs and schedules wait. Look for an overloaded computer, a slow \
+                 disk or a poor link.",
+            );
+        Some(problem.remedy(Remedy::view_consensus()).remedy(Remedy::check_connection()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{ClusterId, NodeId};
+
+    use super::*;
+
+    #[test]
+    fn leaders_that_do_not_last_are_a_problem_until_one_does() {
+        let open = seconds_open(|second| GroupView { term: second.min(60) / 2, ..led() });
+
+        assert_eq!(open, (30..70).collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn one_election_and_a_lost_majority_are_not_this_problem() {
+        let election = |second| match second {
+            ..40 => led(),
+            40..45 => GroupView { leader: None, term: 2, ..led() },
+            _ => GroupView { term: 2, ..led() },
+        };
+        let minority = |_| GroupView { leader: None, voters_reachable: 1, ..led() };
+
+        assert_eq!((seconds_open(election), seconds_open(minority)), (vec![], vec![]));
+    }
+
+    /// Returns the seconds of a hundred in which the problem is open.
+    fn seconds_open(group_at: impl Fn(u64) -> GroupView) -> Vec<u64> {
+        let (mut watch, start) = (LeaderWatch::default(), Instant::now());
+        let is_open = |second: &u64| {
+            watch.problem(start + Duration::from_secs(*second), &group_at(*second)).is_some()
+        };
+        (0..100).filter(is_open).collect()
+    }
+
+    fn led() -> GroupView {
+        GroupView {
+            cluster: ClusterId([1; 32]),
+            role: RaftRole::Voter,
+            leader: Some(NodeId([2; 32])),
+            term: 1,
+            applied: 0,
+            last: 0,
+            voters_reachable: 3,
+            voters_needed: 2,
+            members: Vec::new(),
+            stopped: None,
+        }
+    }
+}

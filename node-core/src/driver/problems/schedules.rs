@@ -1,0 +1,100 @@
+//! Schedules whose last run failed, hangs or was missed.
+
+use std::collections::VecDeque;
+
+use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_state::schedules::{RunState, ScheduledRun};
+use covey_types::{Name, alert::Subject};
+
+/// Planned times that a run may outlast: a frequent schedule overlaps now and then.
+const TOLERATED_OVERLAPS: u32 = 2;
+/// Duration from which a run hangs if it outlasts a single planned time, in milliseconds.
+const LONG_RUN_MS: u64 = 3_600_000;
+
+/// Returns the problem of a schedule with these runs, oldest first.
+pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<ProblemView> {
+    let problem = |kind, text: String, run: &ScheduledRun| {
+        ProblemView::new(kind, Subject::Schedule(name.clone()), text)
+            .since(run.planned)
+            .remedy(Remedy::view_runs(name))
+    };
+    if let Some(run) = hung(runs) {
+        let mut hung = problem(ProblemKind::ScheduleHung, format!("Schedule {name} hangs"), run)
+            .detail("Its run does not end, so later runs do not start.");
+        hung.remedies.extend(run.task.map(Remedy::cancel_run));
+        return Some(hung);
+    }
+    let is_open = runs.iter().any(|run| run.state == RunState::Running);
+    let is_concluded = |run: &&ScheduledRun| {
+        matches!(run.state, RunState::Done | RunState::Failed | RunState::Missed)
+    };
+    let last = runs.iter().rfind(is_concluded)?;
+    let problem = if last.state == RunState::Failed {
+        let reason = last.reason.as_ref().map(|reason| format!(": {}", reason.as_str()));
+        let text = format!("Schedule {name} failed{}", reason.unwrap_or_default());
+        problem(ProblemKind::ScheduleFailed, text, last)
+    } else if last.state == RunState::Missed && !is_open {
+        problem(ProblemKind::ScheduleMissed, format!("Schedule {name} missed its run"), last)
+            .detail("No computer could start it at the planned time.")
+    } else {
+        return None;
+    };
+    Some(if is_open { problem } else { problem.remedy(Remedy::run_schedule(name)) })
+}
+
+/// Returns the open run if it has outlasted too many planned times.
+fn hung(runs: &VecDeque<ScheduledRun>) -> Option<&ScheduledRun> {
+    let mut later = runs.iter().skip_while(|run| run.state != RunState::Running);
+    let open = later.next()?;
+    let overlaps: u32 = later.map(|run| run.count).fold(0, u32::saturating_add);
+    let outlasted_ms = runs.back()?.planned.0.saturating_sub(open.planned.0);
+    (overlaps > TOLERATED_OVERLAPS || outlasted_ms >= LONG_RUN_MS).then_some(open)
+}
+
+#[cfg(test)]
+mod tests {
+    use RunState::{Done, Failed, Missed, Running, Skipped};
+    use covey_types::Wall;
+
+    use super::*;
+
+    const MINUTE_MS: u64 = 60_000;
+    const DAY_MS: u64 = 86_400_000;
+
+    #[test]
+    fn failure_is_a_problem_until_a_run_succeeds() {
+        assert_eq!(kind(DAY_MS, &[Done, Failed]), Some(ProblemKind::ScheduleFailed));
+        assert_eq!(kind(DAY_MS, &[Failed, Running]), Some(ProblemKind::ScheduleFailed));
+        assert_eq!(kind(DAY_MS, &[Failed, Skipped]), Some(ProblemKind::ScheduleFailed));
+        assert_eq!(kind(DAY_MS, &[Failed, Done]), None);
+        assert_eq!(kind(DAY_MS, &[]), None);
+    }
+
+    #[test]
+    fn missed_time_is_a_problem_until_a_run_starts() {
+        assert_eq!(kind(DAY_MS, &[Done, Missed]), Some(ProblemKind::ScheduleMissed));
+        assert_eq!(kind(DAY_MS, &[Done, Missed, Running]), None);
+    }
+
+    #[test]
+    fn run_hangs_after_one_night_or_three_short_periods() {
+        let hung = Some(ProblemKind::ScheduleHung);
+        assert_eq!(kind(DAY_MS, &[Running]), None);
+        assert_eq!(kind(DAY_MS, &[Running, Skipped]), hung);
+        assert_eq!(kind(MINUTE_MS, &[Running, Skipped, Skipped]), None);
+        assert_eq!(kind(MINUTE_MS, &[Running, Skipped, Skipped, Skipped]), hung);
+    }
+
+    /// Returns the kind of problem after runs in these states, one in each period.
+    fn kind(period_ms: u64, states: &[RunState]) -> Option<ProblemKind> {
+        let run = |(number, state): (u64, &RunState)| ScheduledRun {
+            planned: Wall(number * period_ms),
+            count: 1,
+            state: *state,
+            task: Some(number),
+            reason: None,
+        };
+        let runs = (1..).zip(states).map(run).collect();
+        problem(&"backup".parse().unwrap(), &runs).map(|problem| problem.kind)
+    }
+}

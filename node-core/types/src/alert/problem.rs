@@ -1,0 +1,148 @@
+//! Kinds of problems, and their alert rules.
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::AlertRule;
+
+/// Severity of a problem, the most severe first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ProblemSeverity {
+    /// Data, an agent or a node is affected.
+    Critical,
+    /// Needs attention before the condition becomes worse.
+    Warning,
+    /// Quiet notice: listed, but never counted or notified.
+    Notice,
+}
+
+macro_rules! kinds {
+    ($($(#[doc = $doc:literal])+ $kind:ident $name:literal $severity:ident;)*) => {
+        /// Kind of a problem.
+        #[derive(
+            Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, TS,
+        )]
+        #[serde(rename_all = "snake_case")]
+        pub enum ProblemKind {
+            $($(#[doc = $doc])+ $kind,)*
+        }
+
+        impl ProblemKind {
+            /// All kinds.
+            pub const ALL: &[Self] = &[$(Self::$kind),*];
+
+            /// Returns the name, as in JSON.
+            #[must_use]
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Self::$kind => $name,)*
+                }
+            }
+
+            /// Returns the usual severity; a problem of any kind may be a notice instead.
+            #[must_use]
+            pub fn severity(self) -> ProblemSeverity {
+                match self {
+                    $(Self::$kind => ProblemSeverity::$severity,)*
+                }
+            }
+        }
+    };
+}
+
+// A new kind goes to the end: alerts encode the position.
+kinds! {
+    /// A second machine runs with the identity of this node.
+    DuplicateIdentity "duplicate_identity" Critical;
+    /// The disk of a store is full.
+    DiskFull "disk_full" Critical;
+    /// The disk of a store is read-only.
+    DiskReadOnly "disk_read_only" Critical;
+    /// The disk of a store fails.
+    DiskFailing "disk_failing" Critical;
+    /// The database is damaged.
+    StoreDamaged "store_damaged" Critical;
+    /// The store of the Raft group is damaged, and no member holds its contents.
+    GroupDamaged "group_damaged" Critical;
+    /// The store of the Raft group is unusable.
+    GroupUnusable "group_unusable" Critical;
+    /// Members refill the store of the Raft group after damage.
+    GroupFilling "group_filling" Warning;
+    /// No majority of the voters is reachable.
+    NoQuorum "no_quorum" Critical;
+    /// The voters are reachable, but elect no lasting leader.
+    NoLeader "no_leader" Critical;
+    /// This node reaches no member, so it makes no statement about their state.
+    CutOff "cut_off" Critical;
+    /// A member is down.
+    NodeDown "node_down" Critical;
+    /// A member reports a fault of its disk.
+    NodeDisk "node_disk" Critical;
+    /// The clock of a member is more than a minute ahead.
+    ClockAhead "clock_ahead" Warning;
+    /// An agent exceeded its restart limit.
+    AgentFailed "agent_failed" Critical;
+    /// An agent restarts again and again.
+    AgentRestarting "agent_restarting" Critical;
+    /// An agent failed its health check.
+    AgentUnhealthy "agent_unhealthy" Critical;
+    /// No node can run an agent.
+    AgentUnplaced "agent_unplaced" Warning;
+    /// The last run of a schedule failed.
+    ScheduleFailed "schedule_failed" Warning;
+    /// A run of a schedule does not end, and keeps later runs from starting.
+    ScheduleHung "schedule_hung" Warning;
+    /// The last planned time of a schedule passed without a run.
+    ScheduleMissed "schedule_missed" Warning;
+    /// A metric is beyond the threshold of an alert rule.
+    Threshold "threshold" Warning;
+    /// The cluster has a single admin.
+    OneAdmin "one_admin" Notice;
+    /// An agent with data waits for its computer or for a person.
+    DataWaiting "data_waiting" Critical;
+    /// Snapshots of an agent's data fail.
+    SnapshotFailing "snapshot_failing" Critical;
+    /// No second computer has a current snapshot of an agent's data.
+    DataUnprotected "data_unprotected" Warning;
+    /// Two versions of an agent's data exist, and neither descends from the other.
+    DataConflict "data_conflict" Warning;
+    /// A program with data was killed at its stop timeout.
+    KilledAtStop "killed_at_stop" Warning;
+    /// This computer is in a network that is no home, so its agents are closed to the devices there.
+    UnknownNetwork "unknown_network" Warning;
+}
+
+impl ProblemKind {
+    /// Returns the rule whose alert reports this kind. Kinds with one cause share a rule, so that a
+    /// person is notified once. `None` for kinds without an alert of their own.
+    #[must_use]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "a new kind has a rule of its name")]
+    pub fn rule(self) -> Option<AlertRule> {
+        match self {
+            Self::NoQuorum => Some(AlertRule::NoQuorum),
+            Self::NodeDown => Some(AlertRule::NodeLost),
+            Self::ClockAhead => Some(AlertRule::ClockSkew),
+            Self::AgentFailed | Self::AgentRestarting | Self::AgentUnhealthy => {
+                Some(AlertRule::Restarts)
+            }
+            // The remaining members report the loss of a node, and a member the fault of its disk.
+            Self::CutOff | Self::NodeDisk | Self::Threshold => None,
+            _ => Some(AlertRule::Problem(self)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kind_has_one_name_in_json_and_as_a_rule() {
+        for kind in ProblemKind::ALL {
+            assert_eq!(serde_json::json!(kind), kind.name());
+            let Some(rule) = kind.rule() else { continue };
+            assert_eq!(rule.name().parse(), Ok(rule));
+        }
+    }
+}
