@@ -49,6 +49,7 @@ mod name;
 mod node;
 mod pairing;
 mod person;
+mod precondition;
 mod requests;
 mod rows;
 mod schedule;

@@ -98,6 +98,8 @@ mod people;
 #[cfg(test)]
 mod portable;
 #[cfg(test)]
+mod problems;
+#[cfg(test)]
 mod rebuild;
 #[cfg(test)]
 mod restart;

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use covey_core::Command;
+use covey_core::{
+    Command,
+    problems::{Operation, ProblemKind},
+};
 use covey_sim::{World, invariant::Violation, workload};
 use covey_types::{
     Name,
@@ -38,6 +41,66 @@ fn agent_waits_for_the_nodes_with_its_folder_for_every_seed() {
             return Ok(());
         }
         Err(Violation::new("waits for its folder", format!("{found:?}")))
+    });
+}
+
+/// After a power failure, the holder stays off.
+#[test]
+fn waiting_agent_is_a_problem_and_protects_its_holder_for_every_seed() {
+    each_seed("data::waiting_agent_is", 0..10, |seed| {
+        let (mut world, agent) = writing(seed, PartitionClass::default());
+        world.run_for(Duration::from_secs(5));
+        let holder = place(&world, &agent);
+        let (asked, retire) = ((holder + 1) % 3, Operation::Retire(world.id(holder)));
+        let state = |world: &World| {
+            let node = world.node(asked).unwrap();
+            let wait = node.problems().into_iter().find(|it| it.kind == ProblemKind::DataWaiting);
+            let offers_snapshot = wait.map(|wait| wait.remedies[0].snapshot_taken.is_some());
+            (offers_snapshot, node.data_at_stake(&retire).len())
+        };
+        let before = state(&world);
+
+        (0..3).for_each(|index| world.power_off(index));
+        (0..3).filter(|index| *index != holder).for_each(|index| world.boot(index));
+        world.run_for(Duration::from_secs(60));
+        let waiting = state(&world);
+        world.boot_all();
+        settle(&mut world, Duration::from_secs(60))?;
+        world.run_for(SOON);
+
+        let found = [before, waiting, state(&world)];
+        if found == [(None, 0), (Some(true), 1), (None, 0)] {
+            return Ok(());
+        }
+        Err(Violation::new("waiting is a problem", format!("{found:?}")))
+    });
+}
+
+/// The computers of a stopped agent are removed one after the other.
+#[test]
+fn last_computer_with_a_stopped_agent_is_protected_for_every_seed() {
+    each_seed("data::last_computer", 0..10, |seed| {
+        let (mut world, agent) = writing(seed, PartitionClass::default());
+        drop(world.ask(0, Command::StopAgent { name: agent }));
+        world.run_for(SOON);
+        let retire = Operation::Retire(world.id(0));
+
+        for index in [1, 2] {
+            let node = world.id(index);
+            drop(world.ask(0, Command::Revoke { node }));
+            world.power_off(index);
+            world.run_for(Duration::from_secs(60));
+        }
+
+        let node = world.node(0).unwrap();
+        let mut problems = node.problems();
+        problems.retain(|problem| problem.kind == ProblemKind::DataUnprotected);
+        let is_notice = matches!(&problems[..], [problem] if problem.is_notice());
+        let at_stake = [retire, Operation::Stop].map(|it| node.data_at_stake(&it).len());
+        if is_notice && at_stake == [1, 0] {
+            return Ok(());
+        }
+        Err(Violation::new("last computer", format!("{problems:?} {at_stake:?}")))
     });
 }
 

@@ -3,9 +3,7 @@
 use std::time::Duration;
 
 use covey_core::{
-    Command, CommandError, CommandOutcome, Input,
-    migration::HandOverReason,
-    node::NodeState,
+    Command, CommandError, CommandOutcome, Input, migration::HandOverReason, node::NodeState,
     problems::ProblemKind,
 };
 use covey_sim::{World, workload};
@@ -161,7 +159,9 @@ fn desktop_in_an_unknown_network_reports_its_closed_agents() {
     let has_problem = |world: &World| {
         let problems = world.node(DESKTOP).unwrap().status().problems;
         let name = network(NEW_ROUTER).to_string();
-        problems.iter().any(|it| it.kind == ProblemKind::UnknownNetwork && it.detail.contains(&name))
+        problems
+            .iter()
+            .any(|it| it.kind == ProblemKind::UnknownNetwork && it.detail.contains(&name))
     };
 
     connect(&mut world, DESKTOP, NEW_ROUTER);

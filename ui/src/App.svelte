@@ -3,6 +3,7 @@
   import type { Component } from "svelte";
 
   import AwayDialog from "$features/frame/AwayDialog.svelte";
+  import ForceDialog from "$features/frame/ForceDialog.svelte";
   import LinkBanner from "$features/frame/LinkBanner.svelte";
   import Notices from "$features/frame/Notices.svelte";
   import Rail from "$features/frame/Rail.svelte";
@@ -19,6 +20,7 @@
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { isPlain, KeyReader, pressed } from "$lib/state/keys";
+  import { forcing } from "$lib/state/force.svelte";
   import { link, retryLink } from "$lib/state/link.svelte";
   import { modes } from "$lib/state/modes";
   import { placeName } from "$lib/state/pins.svelte";
@@ -61,6 +63,7 @@
       } as const
     )[link().kind],
   );
+  const forced = $derived(forcing());
   const problems = $derived(cluster.status?.problems.filter((it) => !isNotice(it)).length ?? 0);
   const nodes = $derived(cluster.nodes.length);
   const agents = $derived(cluster.agents.length);
@@ -168,6 +171,8 @@
 </div>
 
 <Notices />
+
+{#if forced}<ForceDialog forcing={forced} />{/if}
 
 <Sheets />
 

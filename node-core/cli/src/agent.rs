@@ -11,8 +11,8 @@ use std::{
 
 use covey_core::node::{AgentView, CandidateView, PlacementView};
 use covey_node::control::{
-    AgentLogs, ExplainAgent, GetAgentLease, ListAgents, ListNodes, MoveAgent, PreviewAgent,
-    RemoveAgent, RestartAgent, ResumeAgent, StartAgent, StopAgent, Topic,
+    AgentLogs, ExplainAgent, GetAgentLease, ListAgents, ListNodes, PreviewAgent, RemoveAgent,
+    RestartAgent, ResumeAgent, StartAgent, StopAgent, Topic,
 };
 use covey_os::clock;
 use covey_raft::AgentLeaseView;
@@ -25,7 +25,7 @@ use super::{
     CliError, CliResult,
     args::{AgentVerb, LogsArgs, StartArgs},
     client::{ANSWER_TIMEOUT, Client, TopicTable},
-    data, find, mcp, node,
+    data, find, mcp, moves, node,
     out::{Out, table},
     spec, wait,
     words::{self, NodeNameTable},
@@ -55,10 +55,10 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResul
             let text = format!("resuming {name}");
             client.change(out, &ResumeAgent { name }, &text).await
         }
-        AgentVerb::Move { name, node, anywhere: _ } => relocate(client, out, name, node).await,
-        AgentVerb::Rm { name } => {
+        AgentVerb::Move(args) => moves::relocate(client, out, args).await,
+        AgentVerb::Rm { name, force } => {
             let text = format!("removed {name}");
-            client.change(out, &RemoveAgent { name }, &text).await
+            client.change(out, &RemoveAgent { name, force }, &text).await
         }
         AgentVerb::Call(args) => message::call(client, out, args).await,
         AgentVerb::Broadcast(args) => message::broadcast(client, out, args).await,
@@ -314,18 +314,6 @@ pub(super) fn describe_exit(name: &Name, state: &str, end: Option<&AgentExit>) -
 
 pub(super) async fn stop(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     client.change(out, &StopAgent { name: name.clone() }, &format!("stopping {name}")).await
-}
-
-async fn relocate(client: &Client, out: &Out, name: Name, node: Option<String>) -> CliResult<()> {
-    let to = match &node {
-        Some(text) => Some(member(client, text).await?),
-        None => None,
-    };
-    let text = match node {
-        Some(node) => format!("moving {name} to {node}"),
-        None => format!("{name} runs on any eligible node"),
-    };
-    client.change(out, &MoveAgent { name, to }, &text).await
 }
 
 /// Prints the log of an agent, or follows it.

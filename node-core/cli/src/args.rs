@@ -28,8 +28,8 @@ mod setting;
 mod task;
 mod workflow;
 pub(super) use agent::{
-    AgentVerb, BroadcastArgs, CallArgs, GroupVerb, GuardVerb, LogsArgs, NameVerb, NamespaceVerb,
-    StartArgs, TermArgs, TopicVerb,
+    AgentVerb, BroadcastArgs, CallArgs, GroupVerb, GuardVerb, LogsArgs, MoveArgs, NameVerb,
+    NamespaceVerb, StartArgs, TermArgs, TopicVerb,
 };
 pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb, credits};
 pub(super) use coordination::{
@@ -43,7 +43,7 @@ pub(super) use job::{JobArgs, JobVerb, MapArgs, RunArgs};
 pub(super) use load::{AlertArgs, AlertVerb, LoadVerb, WindowArgs, export_format};
 pub(super) use mcp::{McpArgs, OfferArgs};
 pub(super) use node::{
-    AskArgs, JoinArgs, NodeArgs, NodeVerb, PortableChoice, RebalanceVerb, StoreVerb,
+    AskArgs, DrainArgs, JoinArgs, NodeArgs, NodeVerb, PortableChoice, RebalanceVerb, StoreVerb,
 };
 pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
 pub(super) use secret::SecretVerb;

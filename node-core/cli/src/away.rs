@@ -6,7 +6,7 @@ use covey_types::Name;
 
 use super::{
     CliError, CliResult,
-    args::{AgentVerb, Verb},
+    args::{AgentVerb, MoveArgs, Verb},
     client::Client,
     out::Out,
 };
@@ -23,7 +23,7 @@ pub(super) fn changed_agent(verb: &Verb) -> Option<&Name> {
         verb:
             AgentVerb::Restart { name, .. }
             | AgentVerb::Resume { name, .. }
-            | AgentVerb::Move { name, .. }
+            | AgentVerb::Move(MoveArgs { name, .. })
             | AgentVerb::Rm { name, .. },
     } = verb
     else {

@@ -20,6 +20,7 @@ mod import;
 mod job;
 mod load;
 mod mcp;
+mod moves;
 mod node;
 mod open;
 mod out;

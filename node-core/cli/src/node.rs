@@ -21,7 +21,7 @@ use super::{
     CliError, CliResult,
     args::{NodeArgs, NodeSelector, NodeVerb, PortableChoice},
     client::{self, Client},
-    find,
+    find, moves,
     out::{Out, table},
     pairing,
     words::{self, NodeNameTable},
@@ -48,9 +48,9 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: NodeArgs) -> CliR
         NodeVerb::Refuse { node } => pairing::refuse(&place.client()?, out, &node).await,
         NodeVerb::Invite { role, ttl } => pairing::invite(&place.client()?, out, role, ttl).await,
         NodeVerb::Uninvite { id } => pairing::uninvite(&place.client()?, out, id).await,
-        NodeVerb::Leave => pairing::leave(&place.client()?, out).await,
+        NodeVerb::Leave { force } => pairing::leave(&place.client()?, out, force).await,
         NodeVerb::Role { node, role: new } => role(&place.client()?, out, &node, new).await,
-        NodeVerb::Revoke { node } => revoke(&place.client()?, out, &node).await,
+        NodeVerb::Revoke { node, force } => revoke(&place.client()?, out, &node, force).await,
         NodeVerb::Allow { programs } => allow(&place.client()?, out, programs).await,
         NodeVerb::Portable { choice } => portable(&place.client()?, out, choice).await,
         NodeVerb::Home { forget } => home(&place.client()?, out, SetHome { home: !forget }).await,
@@ -60,9 +60,7 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: NodeArgs) -> CliR
         NodeVerb::Uncordon { node } => {
             scheduling::cordon(&place.client()?, out, &node, false).await
         }
-        NodeVerb::Drain { node, deadline } => {
-            scheduling::drain(&place.client()?, out, &node, deadline).await
-        }
+        NodeVerb::Drain(args) => moves::drain(&place.client()?, out, args).await,
         NodeVerb::Wake { node } => wake(&place.client()?, out, &node).await,
         NodeVerb::Freeze => scheduling::freeze(&place.client()?, out, true).await,
         NodeVerb::Unfreeze => scheduling::freeze(&place.client()?, out, false).await,
@@ -72,7 +70,7 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: NodeArgs) -> CliR
         NodeVerb::WhatIf { node } => what_if(&place.client()?, out, &node).await,
         NodeVerb::Rebalance { verb } => scheduling::rebalance(&place.client()?, out, verb).await,
         NodeVerb::Store { verb } => store::run(&place.options()?, out, &verb).await,
-        NodeVerb::Stop => stop(&place.client()?, out, &place.data_folder()?).await,
+        NodeVerb::Stop { force } => stop(&place.client()?, out, &place.data_folder()?, force).await,
         NodeVerb::Api { command, arguments } => {
             api(&place.client()?, out, (&command, &arguments)).await
         }
@@ -236,12 +234,12 @@ async fn home(client: &Client, out: &Out, request: SetHome) -> CliResult<()> {
     client.change(out, &request, text).await
 }
 
-async fn revoke(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+async fn revoke(client: &Client, out: &Out, text: &str, force: bool) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
     let node = find::node(text, &named(&nodes))?;
     let text = format!("removed {text} ({}) from the cluster", node.short());
     // A running node hands its agents over first.
-    client.request_within(&RevokeMember { node }, client::LONGEST_TIMEOUT).await?;
+    client.request_within(&RevokeMember { node, force }, client::LONGEST_TIMEOUT).await?;
     out.done(&text);
     Ok(())
 }
@@ -261,11 +259,11 @@ async fn wake(client: &Client, out: &Out, text: &str) -> CliResult<()> {
 }
 
 /// Stops the node and waits for its exit.
-async fn stop(client: &Client, out: &Out, data: &Path) -> CliResult<()> {
+async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
     // A node in any state can be stopped.
     let agents = client.request(&covey_node::control::ListAgents {}).await.unwrap_or_default();
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
-    client.request(&StopNode {}).await?;
+    client.request(&StopNode { force }).await?;
     let gone = async {
         let mut told = false;
         for look in 1_u32.. {

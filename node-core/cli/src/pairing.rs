@@ -244,10 +244,10 @@ fn join_request_state(
     })
 }
 
-pub(super) async fn leave(client: &Client, out: &Out) -> CliResult<()> {
+pub(super) async fn leave(client: &Client, out: &Out, force: bool) -> CliResult<()> {
     warn(client, out).await?;
     // The node hands its agents over first.
-    client.request_within(&LeaveCluster {}, crate::client::LONGEST_TIMEOUT).await?;
+    client.request_within(&LeaveCluster { force }, crate::client::LONGEST_TIMEOUT).await?;
     out.done("left the cluster");
     Ok(())
 }

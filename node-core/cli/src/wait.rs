@@ -13,7 +13,7 @@ use super::{
 };
 
 /// Delay before the first progress message, so that quick operations stay silent.
-const SILENCE: Duration = Duration::from_secs(1);
+pub(super) const SILENCE: Duration = Duration::from_secs(1);
 
 /// Waits until `check` breaks with a result on the rows of `topic`. `check` continues with a
 /// description of the missing condition, which is printed as progress.

@@ -13,10 +13,12 @@
 //! Thresholds, stewards and notifications: `monitor`.
 
 mod remedy;
+mod stake;
 mod view;
 mod watch;
 
 pub use covey_types::alert::{ProblemKind, ProblemSeverity};
 pub use remedy::{Remedy, RemedyAction};
+pub use stake::{DataAtStake, Operation};
 pub use view::{ProblemView, alert_title};
 pub use watch::ProblemWatch;

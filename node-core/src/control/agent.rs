@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use covey_core::{
     Command,
     node::{AgentView, PlacementView},
+    problems::Operation,
 };
 use covey_raft::{AgentLeaseView, Freshness, ProposeError};
 use covey_state::economics::{Economics, EconomicsCommand, hosting};
@@ -21,6 +22,7 @@ use ts_rs::TS;
 use super::{
     ApiError, ApiResult, Control, ErrorCode,
     core::{up_to, wait_time},
+    precondition,
     requests::requests_with,
 };
 use crate::{
@@ -73,8 +75,6 @@ requests_with! {
     RestartAgent
     /// Starts a stopped agent again, with its state.
     ResumeAgent
-    /// Stops an agent and deletes its specification.
-    RemoveAgent
     /// Explains the placement of an agent.
     ExplainAgent
     /// Reads the specification of an agent; replicas share one.
@@ -87,6 +87,17 @@ requests_with! {
     GetAgentState
 }
 
+/// Stops an agent and deletes its specification.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct RemoveAgent {
+    pub name: Name,
+    /// `true` goes on although data would be lost or stranded; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub force: bool,
+}
+
 /// Moves an agent to another node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
@@ -94,6 +105,10 @@ pub struct MoveAgent {
     pub name: Name,
     /// Preferred node while the node is up; `None` lets the cluster choose.
     pub to: Option<NodeId>,
+    /// `true` goes on although data would be lost or stranded; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub force: bool,
 }
 
 /// Reads the newest log lines of an agent, from every node that ran the agent.
@@ -199,6 +214,7 @@ pub(super) async fn resume(control: &Control, request: ResumeAgent) -> ApiResult
 /// Removes an agent after its account is closed in favour of its owner: a later agent of the same
 /// name gets no credits.
 pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult<()> {
+    precondition::check(control, Operation::Remove(request.name.clone()), request.force).await?;
     let views = control.view_now().await?;
     let of = |agent: &&AgentView| *agent.replica_of.as_ref().unwrap_or(&agent.id) == request.name;
     for agent in views.agents.iter().filter(of) {
@@ -225,6 +241,9 @@ async fn has_stake(control: &Control, agent: &Name) -> ApiResult<bool> {
 }
 
 pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult<()> {
+    if request.to.is_some() {
+        precondition::check(control, Operation::Move(request.name.clone()), request.force).await?;
+    }
     control.done(Command::MoveAgent { name: request.name, to: request.to }).await
 }
 

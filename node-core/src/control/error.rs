@@ -242,6 +242,11 @@ pub enum ErrorCode {
     QuestionRejected { reason: Box<QuestionError> },
     /// A workflow command was rejected.
     WorkflowRejected { reason: Box<WorkflowError> },
+    /// The command would lose or strand data, and was not forced.
+    DataAtRisk {
+        /// Endangered data, as sentences.
+        risks: Vec<String>,
+    },
     /// No wake-up signal was sent.
     WakeRejected { reason: WakeError },
     /// A command about the data of an agent failed.

@@ -389,6 +389,7 @@ fn status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::HandOverIncomplete { .. }
         | ErrorCode::NoNetwork
         | ErrorCode::SharedNetwork
+        | ErrorCode::DataAtRisk { .. }
         | ErrorCode::PlacementFrozen => StatusCode::CONFLICT,
         ErrorCode::Busy { .. }
         | ErrorCode::TooManyWaiters { .. }

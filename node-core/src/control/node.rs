@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use covey_core::{
     Command,
     node::{AgentView, FailoverTargetView, NodeView},
+    problems::Operation,
 };
 use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, StopNode, departure};
+use super::{ApiResult, Control, ErrorCode, departure, precondition};
 use crate::{
     monitor::{MetricAnswer, MetricQuestion},
     wake::WakeTarget,
@@ -21,6 +22,20 @@ use crate::{
 #[serde(deny_unknown_fields)]
 pub struct RevokeMember {
     pub node: NodeId,
+    /// `true` goes on although data would be lost or stranded; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub force: bool,
+}
+
+/// Stops this node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct StopNode {
+    /// `true` goes on although data would be lost or stranded; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub force: bool,
 }
 
 /// Changes the role of a member.
@@ -125,7 +140,8 @@ pub struct WakeNode {
 }
 
 pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResult<()> {
-    departure::drain(control, request.node).await?;
+    precondition::check(control, Operation::Retire(request.node), request.force).await?;
+    precondition::handed_over(departure::drain(control, request.node).await, request.force)?;
     control.done(Command::Revoke { node: request.node }).await
 }
 
@@ -153,7 +169,8 @@ pub(super) async fn home(control: &Control, request: SetHome) -> ApiResult<()> {
     control.done(Command::SetHome { home: request.home }).await
 }
 
-pub(super) async fn stop(control: &Control, _: StopNode) -> ApiResult<()> {
+pub(super) async fn stop(control: &Control, request: StopNode) -> ApiResult<()> {
+    precondition::check(control, Operation::Stop, request.force).await?;
     control.request_stop();
     Ok(())
 }

@@ -2,17 +2,27 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, CommandOutcome};
+use covey_core::{Command, CommandOutcome, problems::Operation};
 use covey_os::clock;
 use covey_types::{NodeId, Wall, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{
-    ApiResult, ConfirmCode, Control, ErrorCode, InviteLink, LeaveCluster, Withdraw,
-    core::unexpected, departure, invite::typed,
+    ApiResult, ConfirmCode, Control, ErrorCode, InviteLink, Withdraw, core::unexpected, departure,
+    invite::typed, precondition,
 };
 use crate::Views;
+
+/// Leaves the cluster permanently: this node then forms a new cluster alone.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct LeaveCluster {
+    /// `true` goes on although data would be lost or stranded; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub force: bool,
+}
 
 /// Requests admission to the cluster of a nearby node. An admin of a cluster with other members
 /// offers a lone node the membership instead.
@@ -114,8 +124,9 @@ pub(super) async fn confirm(control: &Control, _: ConfirmCode) -> ApiResult<()> 
     control.done(Command::Confirm).await
 }
 
-pub(super) async fn leave(control: &Control, _: LeaveCluster) -> ApiResult<()> {
-    departure::hand_over_own(control).await?;
+pub(super) async fn leave(control: &Control, request: LeaveCluster) -> ApiResult<()> {
+    precondition::check(control, Operation::Leave, request.force).await?;
+    precondition::handed_over(departure::hand_over_own(control).await, request.force)?;
     departure::transfer_vote(control).await;
     control.done(Command::LeaveCluster).await
 }

@@ -71,14 +71,10 @@ requests_with! {
     ListLinks
     /// Lists the models of the cluster, and the model servers that this computer could share.
     ListModels
-    /// Stops this node.
-    StopNode
     /// Withdraws the join request of this node.
     Withdraw
     /// Confirms that both nodes show the same code, in answer to an offer of the membership.
     ConfirmCode
-    /// Leaves the cluster permanently: this node then forms a new cluster alone.
-    LeaveCluster
     /// Lists schedules with their latest runs.
     ListSchedules
     /// Plans the migrations that would balance the cluster.

@@ -5,13 +5,14 @@ use std::time::Duration;
 use covey_core::{
     Command, Node,
     migration::{PlanView, Rebalance, RebalancePreview},
+    problems::Operation,
     records::PlannedMove,
 };
 use covey_types::NodeId;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, GetRebalance, PreviewRebalance};
+use super::{ApiResult, Control, GetRebalance, PreviewRebalance, precondition};
 
 /// Cordons or uncordons a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -32,6 +33,10 @@ pub struct DrainNode {
     /// are then stopped, and started elsewhere.
     #[ts(optional)]
     pub deadline_ms: Option<u64>,
+    /// `true` goes on although data would be lost or stranded; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub force: bool,
 }
 
 /// Starts planned migrations; replaces an earlier plan.
@@ -78,6 +83,7 @@ pub(super) async fn cordon(control: &Control, request: CordonNode) -> ApiResult<
 }
 
 pub(super) async fn drain(control: &Control, request: DrainNode) -> ApiResult<()> {
+    precondition::check(control, Operation::Retire(request.node), request.force).await?;
     let deadline = request
         .deadline_ms
         .map_or_else(|| control.node.settings().values().drain_deadline, Duration::from_millis);

@@ -239,7 +239,9 @@ export const SCENES = {
     world.problems = [
       problems.nodeDown(third, since),
       problems.agentFailed("planner-3"),
+      problems.dataWaiting("notes", third.name, world.self.name, since - 8_000),
       problems.agentUnplaced("echo-9"),
+      problems.scheduleFailed("backup", since - 7_200_000),
       problems.oneAdmin(),
     ];
     world.fact({ kind: "member_suspected", node: third.id });

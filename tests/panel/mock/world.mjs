@@ -1099,6 +1099,14 @@ export class World {
         this.changed();
         return null;
       case "member.revoke":
+        if (this.risks !== undefined && !args.force) {
+          throw new Refused(
+            { code: "data_at_risk", risks: this.risks },
+            "Nothing was done: data would be lost or stranded.",
+            `${this.risks.join(". ")}.`,
+            "Mend the cause first, or accept the risk with --force.",
+          );
+        }
         told({ kind: "member_revoked", node: args.node });
         this.nodes = this.nodes.filter((node) => node.id !== args.node);
         this.changed();

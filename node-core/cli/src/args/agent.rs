@@ -47,21 +47,15 @@ pub(crate) enum AgentVerb {
         /// Name of the agent
         name: Name,
     },
-    /// Move an agent to a node, or have it placed again
-    Move {
-        /// Name of the agent
-        name: Name,
-        /// Name, id or id prefix of the node
-        #[arg(required_unless_present = "anywhere")]
-        node: Option<String>,
-        /// Let the placement strategy choose the node
-        #[arg(long, conflicts_with = "node")]
-        anywhere: bool,
-    },
+    /// Move an agent to a node, and wait until it runs there; or have it placed again
+    Move(MoveArgs),
     /// Stop an agent and delete its specification
     Rm {
         /// Name of the agent
         name: Name,
+        /// Go on although data would be lost or stranded
+        #[arg(long)]
+        force: bool,
     },
     /// Send an agent a message and print its answer
     Call(CallArgs),
@@ -248,4 +242,22 @@ pub(crate) struct LogsArgs {
     /// Print only lines that contain this text, regardless of case
     #[arg(long, value_name = "TEXT")]
     pub(crate) search: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct MoveArgs {
+    /// Name of the agent
+    pub(crate) name: Name,
+    /// Name, id or id prefix of the node
+    #[arg(required_unless_present = "anywhere")]
+    pub(crate) node: Option<String>,
+    /// Let the placement strategy choose the node
+    #[arg(long, conflicts_with_all = ["node", "force", "wait"])]
+    pub(crate) anywhere: bool,
+    /// Try although the agent's snapshots fail, or it waits for its data
+    #[arg(long)]
+    pub(crate) force: bool,
+    /// Time to wait until the agent runs there; 0s: do not wait
+    #[arg(long, value_name = "SPAN", default_value = "10m", value_parser = parse_span)]
+    pub(crate) wait: Duration,
 }

@@ -92,6 +92,21 @@ pub(crate) struct JoinArgs {
     pub(crate) wait: bool,
 }
 
+#[derive(Debug, Args)]
+pub(crate) struct DrainArgs {
+    /// Name, id or id prefix of the node
+    pub(crate) node: String,
+    /// Time for the hand-offs; default: setting `drains.deadline`
+    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    pub(crate) deadline: Option<Duration>,
+    /// Go on although only this node has some data
+    #[arg(long)]
+    pub(crate) force: bool,
+    /// Time to wait until the agents run elsewhere; 0s: do not wait; default: the deadline plus 2m
+    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    pub(crate) wait: Option<Duration>,
+}
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum NodeVerb {
     /// List the members of the cluster
@@ -125,7 +140,11 @@ pub(crate) enum NodeVerb {
     },
     /// Leave the cluster for good and become a cluster of one; `covey join --plan` shows what the
     /// node keeps
-    Leave,
+    Leave {
+        /// Go on although data would be lost or stranded
+        #[arg(long)]
+        force: bool,
+    },
     /// Change the role of a member
     Role {
         /// Name, id or id prefix of the member
@@ -138,6 +157,9 @@ pub(crate) enum NodeVerb {
     Revoke {
         /// Name, id or id prefix of the node
         node: String,
+        /// Go on although data would be lost or stranded
+        #[arg(long)]
+        force: bool,
     },
     /// Set whose programs this node runs
     Allow {
@@ -182,13 +204,7 @@ pub(crate) enum NodeVerb {
         node: String,
     },
     /// Drain a node: move its agents away, and stop the remaining ones at the deadline
-    Drain {
-        /// Name, id or id prefix of the node
-        node: String,
-        /// Time for the hand-offs; default: setting `drains.deadline`
-        #[arg(long, value_name = "SPAN", value_parser = parse_span)]
-        deadline: Option<Duration>,
-    },
+    Drain(DrainArgs),
     /// Send a wake-up signal to a computer that sleeps or is off
     Wake {
         /// Name, id or id prefix of the node
@@ -225,7 +241,11 @@ pub(crate) enum NodeVerb {
         verb: StoreVerb,
     },
     /// Stop the node; its agents move to other nodes
-    Stop,
+    Stop {
+        /// Go on although data would be lost or stranded
+        #[arg(long)]
+        force: bool,
+    },
     /// Execute a command of the control interface by its name, and print the reply as JSON
     #[command(after_help = "Examples:\n  covey node api node.list\n  \
         covey node api name.lookup '{\"name\": \"adder\"}'")]

@@ -7,8 +7,8 @@ use covey_core::{
     records::PlannedMove,
 };
 use covey_node::control::{
-    CordonNode, DrainNode, FreezePlacement, GetRebalance, PreviewRebalance, RebalanceStep,
-    StartRebalance, SteerRebalance,
+    CordonNode, FreezePlacement, GetRebalance, PreviewRebalance, RebalanceStep, StartRebalance,
+    SteerRebalance,
 };
 use covey_types::event::PlanPhase;
 
@@ -39,17 +39,6 @@ pub(super) async fn freeze(client: &Client, out: &Out, on: bool) -> CliResult<()
         "placement resumed"
     };
     client.change(out, &FreezePlacement { on }, text).await
-}
-
-pub(super) async fn drain(
-    client: &Client,
-    out: &Out,
-    text: &str,
-    deadline: Option<Duration>,
-) -> CliResult<()> {
-    let node = agent::member(client, text).await?;
-    let text = format!("draining {text}; `covey node ls` shows the progress");
-    client.change(out, &DrainNode { node, deadline_ms: deadline.map(words::millis) }, &text).await
 }
 
 pub(super) async fn rebalance(client: &Client, out: &Out, verb: RebalanceVerb) -> CliResult<()> {

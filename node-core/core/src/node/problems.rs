@@ -1,6 +1,7 @@
 //! List of problems, derived from the state of the node.
 
 mod agents;
+mod data;
 
 use covey_state::cluster_state::Voters;
 use covey_types::{
@@ -35,6 +36,7 @@ impl Node {
         problems.extend(self.member_problems(nodes));
         problems.extend(self.network_problem());
         problems.extend(self.agent_problems());
+        problems.extend(self.data_problems(nodes));
         self.add_alerts(&mut problems, nodes);
         problems.sort_by_key(|problem| (problem.severity, problem.kind));
         problems

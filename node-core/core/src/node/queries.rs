@@ -28,6 +28,7 @@ use crate::{
         NodeState, NodeView, PeerOpinionView, PlacementView, StatusView, machine::tables,
     },
     pairing::PairingView,
+    problems::{DataAtStake, Operation},
     records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     registry::{NamespaceView, Registry},
     supervision::{
@@ -491,8 +492,8 @@ impl Node {
         }
     }
 
-    /// Returns the fail-over targets of a node's agents, ordered by name; `None` if the node is no
-    /// member.
+    /// Returns the fail-over targets of a node's agents, ordered by name; an agent whose data only that
+    /// node has, stopped or not, has no target. `None` if the node is no member.
     #[must_use]
     pub fn failover_targets(&self, node: NodeId) -> Option<Vec<FailoverTargetView>> {
         self.roster.role(node)?;
@@ -503,7 +504,14 @@ impl Node {
             to: refuge.to,
             waiting: refuge.holds.iter().map(|hold| inputs.sentence(hold)).collect(),
         };
-        Some(inputs.failover_targets(node).into_iter().map(view).collect())
+        let mut targets: Vec<_> = inputs.failover_targets(node).into_iter().map(view).collect();
+        for DataAtStake { agent, text, .. } in self.data_at_stake(&Operation::Retire(node)) {
+            targets.retain(|target| target.agent != agent);
+            let waiting = vec![format!("Data at risk. {text}")];
+            targets.push(FailoverTargetView { agent, to: None, waiting });
+        }
+        targets.sort_by(|one, other| one.agent.cmp(&other.agent));
+        Some(targets)
     }
 
     /// Plans the moves that would balance the cluster.

@@ -35,6 +35,9 @@ pub enum RemedyAction {
     /// Starts a run of a schedule.
     #[serde(rename = "schedule.run")]
     RunSchedule { name: Name },
+    /// Starts a waiting agent without the changes that its absent node may have.
+    #[serde(rename = "data.accept_loss")]
+    AcceptLoss { name: Name },
     /// Cancels tasks.
     #[serde(rename = "task.cancel")]
     CancelTasks { tasks: Vec<u64> },
@@ -126,6 +129,50 @@ impl Remedy {
     pub fn restart_agent(agent: &Name) -> Self {
         let action = RemedyAction::RestartAgent { name: agent.clone() };
         Self::button("Restart", &format!("agent restart {agent}"), action)
+    }
+
+    /// Shows the snapshots of an agent.
+    #[must_use]
+    pub fn view_snapshots(agent: &Name) -> Self {
+        Self::open(
+            "View snapshots",
+            &format!("data ls {agent}"),
+            &format!("agents/{agent}?tab=data"),
+        )
+    }
+
+    /// Shows the conflicts of an agent's data, where a person decides them.
+    #[must_use]
+    pub fn view_conflicts(agent: &Name) -> Self {
+        Self { label: "Compare versions".to_owned(), ..Self::view_snapshots(agent) }
+    }
+
+    /// Starts an agent that waits for `holder`, on `target` if that is known, and from the snapshot
+    /// `taken`; `None` stands for an empty folder.
+    #[must_use]
+    pub fn accept_loss(
+        agent: &Name,
+        holder: &str,
+        target: Option<&str>,
+        taken: Option<Wall>,
+    ) -> Self {
+        let place = target.map(|target| format!(" on {target}")).unwrap_or_default();
+        let (label, lacks) = match taken {
+            Some(_) => (format!("Start{place}"), "the changes after the snapshot"),
+            None => (format!("Start{place} with an empty folder"), "its data"),
+        };
+        let warning = Some(format!(
+            "{agent} starts without {lacks}. If {holder} returns, its version is kept as a conflict."
+        ));
+        let action = RemedyAction::AcceptLoss { name: agent.clone() };
+        let remedy = Self::button(label, &format!("data accept-loss {agent}"), action);
+        Self { warning, snapshot_taken: taken, ..remedy }
+    }
+
+    /// Leads to the ways to add a computer.
+    #[must_use]
+    pub fn connect_computer() -> Self {
+        Self::open("Connect a computer", "node invite", "computers?do=join")
     }
 
     /// Shows the runs of a schedule.

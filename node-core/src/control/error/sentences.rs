@@ -261,6 +261,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             sentence(reason),
             "Check the address, that Covey runs there, and that a firewall lets it through.",
         ),
+        ErrorCode::DataAtRisk { risks } => (
+            "Nothing was done: data would be lost or stranded.",
+            format!("{}.", risks.join(". ")),
+            "Mend the cause first, or accept the risk with --force.",
+        ),
         ErrorCode::WakeRejected { reason } => {
             ("No wake-up signal was sent.", sentence(reason), advice::wake(*reason))
         }

@@ -20,6 +20,7 @@ import { parseRoute } from "./address";
 import { appearance } from "./appearance.svelte";
 import { awayQuestion } from "./away.svelte";
 import { cluster, copiesOf } from "./cluster.svelte";
+import { askToForce } from "./force.svelte";
 import { notify } from "./notices.svelte";
 import { go } from "./route.svelte";
 
@@ -86,7 +87,12 @@ export async function deed<Name extends CommandName>(
   args: Args<Name>,
   undo?: () => unknown,
 ): Promise<boolean> {
-  const result = await ask(name, args);
+  let result = await ask(name, args);
+  if (!result.ok && result.fault.code === "data_at_risk") {
+    const title = COMMANDS.find((entry) => entry.name === name)?.title ?? name;
+    if (!(await askToForce(title, result.fault))) return false;
+    result = await ask(name, { ...args, force: true });
+  }
   if (result.ok) notify("ok", done, undo);
   else if (result.fault.code !== "cancelled") tellRefusal(result);
   return result.ok;

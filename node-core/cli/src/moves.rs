@@ -1,0 +1,205 @@
+//! Implements `covey agent move` and `covey node drain`, which wait for their results.
+
+use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
+
+use covey_core::node::{AgentView, NodeState, NodeView};
+use covey_node::control::{DrainNode, EventQuery, FollowEvents, ListAgents, ListNodes, MoveAgent};
+use covey_os::clock;
+use covey_types::{Name, NodeId, agent::AgentPhase, event::EventKind};
+use tokio::time::{Instant, sleep};
+
+use super::{
+    CliError, CliResult, agent,
+    args::{DrainArgs, MoveArgs},
+    client::{self, Client},
+    out::Out,
+    wait, words,
+};
+
+/// Interval between two looks at the cluster.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Time for which a drain may fail to move an agent: it tries again every two seconds.
+const DRAIN_PATIENCE: Duration = Duration::from_secs(10);
+/// Time after the deadline of a drain in which the stopped agents start elsewhere.
+const DRAIN_MARGIN: Duration = Duration::from_mins(2);
+
+/// State of the cluster during a move.
+#[derive(Debug, Default)]
+struct Progress {
+    agents: Vec<AgentView>,
+    nodes: Vec<NodeView>,
+    /// Reasons of the hand-overs that failed since the request.
+    failures: BTreeMap<Name, String>,
+}
+
+/// Result, or a description of the missing condition.
+type Verdict = ControlFlow<Result<(), String>, String>;
+
+/// Moves an agent, and waits until the agent runs on its new node.
+pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliResult<()> {
+    let MoveArgs { name, node, anywhere: _, force, wait } = args;
+    let Some(node) = node else {
+        let text = format!("{name} runs on any eligible node");
+        return client.change(out, &MoveAgent { name, to: None, force }, &text).await;
+    };
+    let to = agent::member(client, &node).await?;
+    let position = newest_position(client).await?;
+    client.request(&MoveAgent { name: name.clone(), to: Some(to), force }).await?;
+    if wait.is_zero() {
+        out.done(&format!("moving {name} to {node}"));
+        return Ok(());
+    }
+    follow(client, out, position, wait, |progress| progress.arrival(&name, to)).await?;
+    out.done(&format!("{name} is on {node}"));
+    Ok(())
+}
+
+/// Drains a node, and waits until its agents run elsewhere.
+pub(super) async fn drain(client: &Client, out: &Out, args: DrainArgs) -> CliResult<()> {
+    let DrainArgs { node: text, deadline, force, wait } = args;
+    let node = agent::member(client, &text).await?;
+    let mut hosted = client.request(&ListAgents {}).await?;
+    hosted.retain(|agent| agent.node == Some(node) && agent.phase == Some(AgentPhase::Running));
+    let hosted: Vec<Name> = hosted.into_iter().map(|agent| agent.id).collect();
+    let position = newest_position(client).await?;
+    let request = DrainNode { node, deadline_ms: deadline.map(words::millis), force };
+    client.request_within(&request, client::LONGEST_TIMEOUT).await?;
+    if wait.is_some_and(|wait| wait.is_zero()) {
+        out.done(&format!("draining {text}; `covey node ls` shows the progress"));
+        return Ok(());
+    }
+    let nodes = client.request(&ListNodes {}).await?;
+    let drain = nodes.into_iter().find(|it| it.id == node).and_then(|it| it.scheduling?.drain);
+    let left_ms = drain.map_or(0, |drain| drain.deadline.0.saturating_sub(clock::wall().0));
+    let limit = wait.unwrap_or(Duration::from_millis(left_ms) + DRAIN_MARGIN);
+    let mut failing = BTreeMap::new();
+    let check = |progress: &Progress| {
+        let now = Instant::now();
+        for (name, reason) in progress.stuck_on(node) {
+            if now - *failing.entry(name.clone()).or_insert(now) >= DRAIN_PATIENCE {
+                return ControlFlow::Break(Err(format!(
+                    "{name} is still on {text}: {reason}; the drain continues until its deadline, \
+                     unless `covey node uncordon` ends it"
+                )));
+            }
+        }
+        progress.evacuation(node, &hosted)
+    };
+    follow(client, out, position, limit, check).await?;
+    out.done(&format!("drained {text}"));
+    Ok(())
+}
+
+async fn newest_position(client: &Client) -> CliResult<String> {
+    let request = FollowEvents { position: FollowEvents::NEWEST.into(), limit: None, wait_ms: 0 };
+    Ok(client.request(&request).await?.position)
+}
+
+/// Waits until `check` breaks; failed hand-overs count from the events after `position`.
+async fn follow(
+    client: &Client,
+    out: &Out,
+    mut position: String,
+    limit: Duration,
+    mut check: impl FnMut(&Progress) -> Verdict,
+) -> CliResult<()> {
+    let (start, mut progress, mut said) = (Instant::now(), Progress::default(), String::new());
+    loop {
+        let request = FollowEvents { position, limit: Some(EventQuery::MAX_LIMIT), wait_ms: 0 };
+        let followed = client.request(&request).await?;
+        position = followed.position;
+        for event in &followed.events {
+            if let EventKind::HandOverFailed { name, reason, .. } = event.fact.known() {
+                progress.failures.insert(name.clone(), reason.clone());
+            }
+        }
+        progress.agents = client.request(&ListAgents {}).await?;
+        progress.nodes = client.request(&ListNodes {}).await?;
+        let waits_for = match check(&progress) {
+            ControlFlow::Break(result) => return result.map_err(CliError::Failed),
+            ControlFlow::Continue(text) => text,
+        };
+        if start.elapsed() >= limit {
+            return Err(CliError::TimedOut(format!("timed out: {waits_for}")));
+        }
+        if start.elapsed() >= wait::SILENCE && said != waits_for {
+            out.note(&format!("waiting: {waits_for} ..."));
+            said = waits_for;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+impl Progress {
+    /// Judges the move of an agent, or of all its replicas, to `to`.
+    fn arrival(&self, name: &Name, to: NodeId) -> Verdict {
+        let Some(target) = self.nodes.iter().find(|node| node.id == to) else {
+            return ControlFlow::Break(Err("the node is no member any more".to_owned()));
+        };
+        let is_meant =
+            |agent: &&AgentView| agent.id == *name || agent.replica_of.as_ref() == Some(name);
+        let mut agents = self.agents.iter().filter(is_meant).filter(|agent| agent.should_run);
+        let Some(agent) = agents.find(|agent| agent.node != Some(to) || !has_started(agent)) else {
+            return ControlFlow::Break(Ok(()));
+        };
+        let (name, node) = (&agent.id, &target.name);
+        let has_ended = matches!(agent.phase, Some(AgentPhase::Failed | AgentPhase::BackingOff));
+        ControlFlow::Break(Err(if let Some(reason) = self.failures.get(name) {
+            format!("{name} did not move to {node}: {reason}")
+        } else if matches!(target.state, NodeState::Down | NodeState::Left | NodeState::Sleeping) {
+            let state = words::node_state(target.state);
+            format!("{name} did not move: {node} is {state}; the preference for {node} stays")
+        } else if has_ended && agent.node.is_none_or(|node| node == to) {
+            agent::describe_exit(name, words::agent_state(agent), agent.last_exit.as_ref())
+        } else {
+            return ControlFlow::Continue(state_of(agent));
+        }))
+    }
+
+    /// Returns the agents on `node` whose hand-over has failed, with the reasons.
+    fn stuck_on(&self, node: NodeId) -> impl Iterator<Item = (&Name, &String)> {
+        let view = self.nodes.iter().find(|view| view.id == node);
+        let drain = view.and_then(|view| view.scheduling.as_ref()?.drain.as_ref());
+        let failed = drain.into_iter().flat_map(|drain| &drain.failed);
+        failed.map(|it| (&it.name, &it.reason)).chain(&self.failures).filter(move |(name, _)| {
+            let is_stuck =
+                |it: &AgentView| it.node.is_none_or(|at| at == node) && it.moving_to.is_none();
+            self.agents
+                .iter()
+                .any(|agent| agent.id == **name && agent.should_run && is_stuck(agent))
+        })
+    }
+
+    /// Judges the drain of `node`, which ran the agents `hosted`.
+    fn evacuation(&self, node: NodeId, hosted: &[Name]) -> Verdict {
+        let view = self.nodes.iter().find(|view| view.id == node);
+        if view.and_then(|view| view.scheduling.as_ref()?.drain.as_ref()).is_none() {
+            return ControlFlow::Break(Err("the drain was ended".to_owned()));
+        }
+        let is_pending = |agent: &&AgentView| {
+            let has_to_start = hosted.contains(&agent.id) && agent.should_run;
+            agent.node == Some(node) || has_to_start && !has_started(agent)
+        };
+        match self.agents.iter().find(is_pending) {
+            None => ControlFlow::Break(Ok(())),
+            Some(agent) if agent.phase == Some(AgentPhase::Failed) && agent.node != Some(node) => {
+                let text = agent::describe_exit(&agent.id, "failed", agent.last_exit.as_ref());
+                ControlFlow::Break(Err(text))
+            }
+            Some(agent) => ControlFlow::Continue(state_of(agent)),
+        }
+    }
+}
+
+fn has_started(agent: &AgentView) -> bool {
+    matches!(agent.phase, Some(AgentPhase::Running | AgentPhase::Finished))
+}
+
+fn state_of(agent: &AgentView) -> String {
+    let name = &agent.id;
+    match agent.phase {
+        None => format!("{name} has no node yet: {}", agent.waiting.join("; ")),
+        Some(AgentPhase::Running) => format!("{name} is still on its old node"),
+        Some(phase) => format!("{name} is {}", words::phase_label(phase)),
+    }
+}

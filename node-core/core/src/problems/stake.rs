@@ -1,0 +1,28 @@
+//! Operations that consult the problems first, and the data that they would lose or strand.
+
+use covey_types::ids::{Name, NodeId};
+
+/// Operation that may lose or strand data.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Operation {
+    /// Move of an agent to another node.
+    Move(Name),
+    /// Removal of an agent.
+    Remove(Name),
+    /// Drain or removal of a member, whose disk may be wiped next.
+    Retire(NodeId),
+    /// Departure of this node from its cluster.
+    Leave,
+    /// Stop of this node.
+    Stop,
+}
+
+/// Data of an agent that an operation would lose or strand.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DataAtStake {
+    pub agent: Name,
+    /// Sentence that names the data and the cause, without a full stop.
+    pub text: String,
+    /// `false` if a copy that is under way may end the danger.
+    pub is_lasting: bool,
+}

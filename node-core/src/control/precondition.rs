@@ -1,0 +1,44 @@
+//! Refusal of commands that would lose or strand data.
+
+use std::time::Duration;
+
+use covey_core::problems::Operation;
+use tokio::time::{Instant, sleep};
+
+use super::{ApiResult, Control, ErrorCode};
+
+/// Time for a copy that is under way: a snapshot follows a change within ten seconds.
+const COPY_TIMEOUT: Duration = Duration::from_secs(10);
+/// Interval between two checks.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Returns once the operation endangers no data, or at once if a person forces the operation.
+pub(super) async fn check(control: &Control, operation: Operation, force: bool) -> ApiResult<()> {
+    if force {
+        return Ok(());
+    }
+    let deadline = Instant::now() + COPY_TIMEOUT;
+    loop {
+        let operation = operation.clone();
+        let at_stake = control.node.read(move |node| node.data_at_stake(&operation)).await?;
+        if at_stake.is_empty() {
+            return Ok(());
+        }
+        if at_stake.iter().any(|data| data.is_lasting) || Instant::now() >= deadline {
+            let risks = at_stake.into_iter().map(|data| data.text).collect();
+            return Err(ErrorCode::DataAtRisk { risks }.into());
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Returns the result of the hand-over before a departure; a forced departure goes on after an
+/// incomplete one.
+pub(super) fn handed_over(result: ApiResult<()>, force: bool) -> ApiResult<()> {
+    match result {
+        Err(error) if force && matches!(error.cause, ErrorCode::HandOverIncomplete { .. }) => {
+            Ok(())
+        }
+        result => result,
+    }
+}
