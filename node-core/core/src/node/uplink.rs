@@ -19,15 +19,15 @@ impl Node {
         self.membership.loss(self.now, node)
     }
 
-    /// Returns `true` if an absent member has had its time to return, and this node was neither cut
-    /// off nor away from home in that time.
+    /// Returns `true` if an absent member has had its time to return, and this node was not cut off
+    /// in that time.
     #[must_use]
     pub fn has_stayed_away(&self, node: NodeId) -> bool {
         let since = self.membership.reachable_since(self.now, node);
         let is_late =
             since.is_some_and(|since| self.now.at.since(since) >= Membership::RETURN_TIME);
         self.loss(node).is_some()
-            && !self.is_away()
+           
             && (is_late || self.membership.is_refusing(self.now, node))
     }
 
