@@ -62,10 +62,10 @@ fn commands_of_the_readme_lead_to_agents_that_survive_the_loss_of_the_first_comp
     eventually("the page opens from the second", Duration::from_secs(5), || {
         opens(&second, &url, &second)
     });
-    eventually("the lost majority is the first problem", PATIENCE, || {
+    eventually("the second continues without a majority", PATIENCE, || {
         let status = second.does(&["status"]);
-        let first = &status["problems"][0]["kind"];
-        if first == "no_quorum" { Ok(()) } else { Err(status.to_string()) }
+        let continues = status["problems"].to_string().contains("Jobs and schedules continue");
+        if continues { Ok(()) } else { Err(status.to_string()) }
     });
     second.does(&["coordination", "recover", "--yes"]);
     eventually("the second decides alone", PATIENCE, || {

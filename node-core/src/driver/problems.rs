@@ -3,6 +3,7 @@
 mod disk;
 mod leader;
 mod schedules;
+mod survivor;
 
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use covey_state::cluster_state::ClusterState;
 use covey_types::{NodeId, alert::Subject, node_summary::DiskState};
 use tokio::time::Instant;
 
-use self::leader::LeaderWatch;
+use self::{leader::LeaderWatch, survivor::SurvivorWatch};
 use super::NodeParts;
 
 /// Finds the problems of the shell, once a second.
@@ -20,6 +21,7 @@ pub(super) struct ShellProblems {
     /// Address of a second machine with this node's identity, and the time of its last detection.
     duplicate: Option<(String, Instant)>,
     leader: LeaderWatch,
+    survivor: SurvivorWatch,
     /// Problems that the node knows.
     reported: Vec<ProblemView>,
 }
@@ -45,11 +47,13 @@ impl ShellProblems {
         }));
         if let Some(group) = parts.consensus.group() {
             found.extend(self.leader.problem(Instant::now(), &group.view()));
+            let is_alone = group.has_overlay() && group.voters().is_lost();
+            found.extend(self.survivor.problem(Instant::now(), is_alone.then(|| group.cluster())));
             let of_schedules = |agreed: &ClusterState| {
                 let all = agreed.schedules().iter();
                 found.extend(all.filter_map(|(name, it)| schedules::problem(name, &it.runs)));
             };
-            group.read_local(of_schedules);
+            group.read_tasks(of_schedules);
         }
         if found == self.reported {
             return None;

@@ -36,8 +36,8 @@
   const nodeName = (id: string) => cluster.nodeName(id);
   const recent = $derived(foldEvents(cluster.recent, RECENT));
   const problems = $derived(cluster.status?.problems ?? []);
-  const lost = $derived(problems.find(({ kind }) => kind === "no_quorum"));
-  /** Problems below the headline; a lost majority has a part of its own. */
+  const lost = $derived(problems.find((it) => it.kind === "no_quorum" && !isNotice(it)));
+  /** Problems below the headline; a lost majority that calls for recovery has its own part. */
   const others = $derived(problems.filter((problem) => problem !== lost));
   const isWell = $derived(problems.every(isNotice));
 
@@ -62,6 +62,13 @@
   <Questions />
 
   {#if cluster.status}
+    <section class="card" aria-label="Health">
+      <p class="headline">
+        <StatusMark tone={isWell ? "ok" : "warn"} word={isWell ? "Healthy" : "Problems"} bare />
+        <span>{healthSentence(cluster.status, cluster.agents)}</span>
+      </p>
+      <Problems problems={others} now={now()} reason={operatorReason()} onremedy={takeRemedy} />
+    </section>
     {#if lost}
       <section class="card" aria-labelledby="lost">
         <h2 id="lost" class="what">{lost.text}</h2>
@@ -76,13 +83,6 @@
         />
       </section>
     {/if}
-    <section class="card" aria-label="Health">
-      <p class="headline">
-        <StatusMark tone={isWell ? "ok" : "warn"} word={isWell ? "Healthy" : "Problems"} bare />
-        <span>{healthSentence(cluster.status, cluster.agents)}</span>
-      </p>
-      <Problems problems={others} now={now()} reason={operatorReason()} onremedy={takeRemedy} />
-    </section>
     <FoundModels />
 
     <div class="columns">

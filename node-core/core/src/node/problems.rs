@@ -32,7 +32,7 @@ impl Node {
             let problem = ProblemView::new(ProblemKind::DiskFailing, Subject::Node(self.me), text);
             problems.push(problem.remedy(Remedy::view_node(self.me, "this computer")));
         }
-        problems.extend(self.quorum_problem());
+        problems.extend(self.quorum_problem(nodes));
         problems.extend(self.member_problems(nodes));
         problems.extend(self.network_problem());
         problems.extend(self.agent_problems());
@@ -42,7 +42,17 @@ impl Node {
         problems
     }
 
-    fn quorum_problem(&self) -> Option<ProblemView> {
+    fn quorum_problem(&self, nodes: &[NodeView]) -> Option<ProblemView> {
+        /// Time in which the survivor of two sees the loss, and the shell reports that it continues.
+        const SURVIVOR_MS: u64 = 5_000;
+        let is_just_lost = |node: &NodeView| {
+            self.loss(node.id).is_some() && self.now.wall.0.abs_diff(node.since.0) < SURVIVOR_MS
+        };
+        if self.shell_problems.iter().any(|problem| problem.kind == ProblemKind::NoQuorum)
+            || nodes.len() == 2 && nodes.iter().filter(|node| !node.this).any(is_just_lost)
+        {
+            return None;
+        }
         let Voters { have, need } = Some(self.supervision.voters()).filter(|it| it.is_lost())?;
         let text = match have {
             0 => "No majority: no voter is reachable".to_owned(),

@@ -26,9 +26,7 @@ impl Node {
         let since = self.membership.reachable_since(self.now, node);
         let is_late =
             since.is_some_and(|since| self.now.at.since(since) >= Membership::RETURN_TIME);
-        self.loss(node).is_some()
-           
-            && (is_late || self.membership.is_refusing(self.now, node))
+        self.loss(node).is_some() && (is_late || self.membership.is_refusing(self.now, node))
     }
 
     /// Handles the result of a probe. A router that is a member falls silent with that member, so the

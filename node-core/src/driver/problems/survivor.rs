@@ -1,0 +1,61 @@
+//! Lack of a majority on the survivor of two computers, which continues alone.
+
+use std::time::Duration;
+
+use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_types::{
+    ClusterId,
+    alert::{ProblemSeverity, Subject},
+};
+use tokio::time::Instant;
+
+/// Measures the time for which this node has continued alone.
+#[derive(Debug, Default)]
+pub(super) struct SurvivorWatch {
+    since: Option<Instant>,
+}
+
+impl SurvivorWatch {
+    /// Absence after which a recovery is offered: an update or a power cut ends sooner.
+    const PATIENCE: Duration = Duration::from_hours(1);
+
+    /// Records the cluster in which this node continues alone, and returns the problem, if any.
+    pub(super) fn problem(
+        &mut self,
+        now: Instant,
+        alone: Option<ClusterId>,
+    ) -> Option<ProblemView> {
+        self.since = alone.map(|_| self.since.unwrap_or(now));
+        let text = "Jobs and schedules continue on this computer";
+        let problem = ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(alone?), text);
+        let waiting =
+            "Locks, exclusive agents, payments, sessions and settings wait for the other computer.";
+        if now - self.since? < Self::PATIENCE {
+            return Some(problem.detail(waiting).quiet());
+        }
+        let problem = problem
+            .detail(format!("{waiting} If it is lost for good, recover without it."))
+            .remedy(Remedy::view_recovery());
+        Some(ProblemView { severity: ProblemSeverity::Warning, ..problem })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn recovery_is_offered_only_when_the_computer_stays_away() {
+        let (mut watch, start) = (SurvivorWatch::default(), Instant::now());
+        let alone = Some(ClusterId([1; 32]));
+
+        let seen =
+            [(0, alone), (59, alone), (60, alone), (61, None), (62, alone)].map(|(at, alone)| {
+                let problem = watch.problem(start + Duration::from_mins(at), alone)?;
+                Some((problem.is_notice(), problem.remedies.len()))
+            });
+
+        let (calm, offered) = (Some((true, 0)), Some((false, 1)));
+        assert_eq!(seen, [calm, calm, offered, None, calm]);
+    }
+}
