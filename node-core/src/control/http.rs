@@ -367,6 +367,7 @@ fn status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::NotRunning { .. }
         | ErrorCode::CannotPlace { .. }
         | ErrorCode::WakeRejected { .. }
+        | ErrorCode::DataRejected { .. }
         | ErrorCode::TooManyNames { .. }
         | ErrorCode::TooManySecrets { .. }
         | ErrorCode::RevisionConflict { .. }

@@ -157,7 +157,7 @@ const NEVER: Stamp = Stamp { wall: Wall(0), counter: 0, node: covey_types::NodeI
 /// Shared keys that a command writes.
 fn written_by(command: &Command) -> Vec<SharedKey> {
     match command {
-        Command::StartAgent { spec, .. } => {
+        Command::StartAgent { spec, .. } | Command::CreateAgent { spec, .. } => {
             vec![SharedKey::Spec(spec.name.clone()), SharedKey::Intent(spec.name.clone())]
         }
         Command::StopAgent { name }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use covey_types::{
-    agent::{AgentSpec, ProgramPolicy},
+    agent::ProgramPolicy,
     certificate::{Certificate, Revocation, Role},
     event::{AppEvent, EventClass, EventKind},
     ids::{Name, NodeId, Ticket},
