@@ -21,7 +21,7 @@ use crate::page::FileOwner;
 
 /// Maximum number of files that are synced one by one, at some milliseconds each. A sync of the volume costs
 /// less for more, but also waits for the writes of other programs.
-const MAX_SINGLE_SYNCS: usize = 32;
+pub(crate) const MAX_SINGLE_SYNCS: usize = 32;
 
 /// State of a file, folder or link.
 #[derive(Clone, Copy, Debug)]

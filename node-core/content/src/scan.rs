@@ -91,8 +91,7 @@ impl ContentStore {
     ///
     /// `exclude` has glob patterns of paths relative to the folder, such as `cache/**`. Without `last`, all
     /// files are read. With a tree that the folder has equalled, a file is read only if its size, access
-    /// rights or times have changed since this store last read or wrote the folder. Writes to mapped memory
-    /// change the times only after the system has written the memory back.
+    /// rights or times have changed since this store last read or wrote the folder.
     ///
     /// # Errors
     ///
@@ -123,6 +122,8 @@ impl ContentStore {
     ) -> Result<FrozenFolder, ContentError> {
         let _guard = self.guard();
         let mut scan = Scan::new(self, folder, Some(agent), exclude, last)?;
+        // No file gets a new stamp, which would take a sync while the program stands still.
+        scan.started = Wall(0);
         scan.held = scan.hold_changes()?;
         let state = match scan.held {
             Some(_) => FrozenState::Held(Box::new(scan)),
@@ -211,6 +212,9 @@ impl Scan {
 
     /// Reads the changed files, and stores the tree.
     pub(crate) fn finish(mut self) -> Result<StoredFolder, ContentError> {
+        if self.data.is_some() {
+            self.sync_changes()?;
+        }
         let (store, earlier) = (self.store.clone(), Arc::clone(&self.earlier));
         let (found, class) = (mem::take(&mut self.found), self.class());
         let mut tree = TreeBuilder::new(&store, class);
@@ -248,6 +252,27 @@ impl Scan {
             store.remember(FolderRecord { folder: self.identity, is_written: false, leaves });
         }
         Ok(stored)
+    }
+
+    /// Syncs the files that get a new stamp: a write to mapped memory changes the times of a file only if its
+    /// page was on the disk.
+    fn sync_changes(&self) -> io::Result<()> {
+        let gets_stamp = |file: &&Found| {
+            file.stat.kind == StatKind::File
+                && file.is_older_than(self.started)
+                && !self.earlier.is_current(file)
+        };
+        let files = self.found.iter().filter(gets_stamp);
+        if files.clone().nth(disk::MAX_SINGLE_SYNCS).is_some() {
+            return disk::sync_volume(&self.folder);
+        }
+        for file in files {
+            // The scan reports a file that cannot be opened.
+            if let Ok(file) = disk::open_file(&self.folder.join(file.path.to_path())) {
+                file.sync_data()?;
+            }
+        }
+        Ok(())
     }
 
     fn class(&self) -> Class {

@@ -244,6 +244,45 @@ fn large_file_is_not_read_again_after_its_neighbour_was_touched() {
     assert_eq!(again, touched);
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn write_to_mapped_memory_is_in_the_next_snapshot() {
+    use std::{
+        io::Read as _,
+        process::{Command, Stdio},
+    };
+
+    const PROGRAM: &str = "import mmap, sys
+file = open(sys.argv[1], 'r+b')
+memory = mmap.mmap(file.fileno(), 0)
+memory[0] = 1
+print(flush=True)
+sys.stdin.read()
+memory[0] = 2";
+    const TMPFS: u32 = 0x0102_1994;
+    let ((_folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    let path = source.path().join("db");
+    write(&source, "db", bytes(1, 8_192));
+    let is_in_memory = i128::from(rustix::fs::statfs(&path).unwrap().f_type) == i128::from(TMPFS);
+    let mut python = Command::new("python3");
+    python.args(["-c", PROGRAM]).arg(&path).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let Some(Ok(mut program)) = (!is_in_memory).then(|| python.spawn()) else {
+        return println!(
+            "not checked: mapped memory takes Python, and a temporary folder on a disk"
+        );
+    };
+    program.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    set_modified(&path, 1);
+    let mut scan = Scan::new(&store, source.path(), Some(&agent()), &[], None).unwrap();
+    scan.started = Wall(scan.started.0 + 60_000);
+    let first = scan.finish().unwrap();
+    assert!(program.wait().unwrap().success());
+
+    let second = store.put_data(&agent(), source.path(), &[], Some(first.content)).unwrap();
+
+    assert_ne!(second.digest, first.digest);
+}
+
 /// The temporary folder has reflinks only on some machines.
 #[test]
 fn frozen_folder_has_the_files_of_its_instant() {
