@@ -142,8 +142,17 @@ fn snapshot_of_a_stopped_agent_is_repaired_after_a_start() {
         fs::write(chunk, vec![0; bytes.len()]).unwrap();
     }
 
+    home.kill();
     standby.start();
+    let has_problem = || standby.cli(&["status"]).json.to_string().contains("snapshot_damaged");
+    eventually("the damage is a problem", 2 * PATIENCE, || {
+        has_problem().then_some(()).ok_or_else(String::new)
+    });
+    home.start();
 
+    eventually("the problem ends", 2 * PATIENCE, || {
+        (!has_problem()).then_some(()).ok_or_else(String::new)
+    });
     eventually("all chunks are intact", 2 * PATIENCE, || {
         let is_damaged =
             |(chunk, bytes): &(&PathBuf, &Vec<u8>)| fs::read(chunk).ok().as_ref() != Some(*bytes);

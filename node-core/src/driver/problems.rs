@@ -3,6 +3,7 @@
 mod disk;
 mod leader;
 mod schedules;
+mod snapshots;
 mod survivor;
 
 use std::time::Duration;
@@ -38,6 +39,7 @@ impl ShellProblems {
     /// Returns the problems; `None` if they are those of the last call.
     pub(super) fn poll(&mut self, me: NodeId, parts: &NodeParts) -> Option<Vec<ProblemView>> {
         let mut found = disk::problems(me, parts);
+        found.extend(snapshots::problems(&parts.content.damaged()));
         self.duplicate.take_if(|(_, at)| at.elapsed() >= Self::DUPLICATE_TTL);
         found.extend(self.duplicate.iter().map(|(address, _)| {
             let text = format!("Duplicate identity at {address}");

@@ -111,6 +111,8 @@ kinds! {
     KilledAtStop "killed_at_stop" Warning;
     /// This computer is in a network that is no home, so its agents are closed to the devices there.
     UnknownNetwork "unknown_network" Warning;
+    /// The disk of this node has damaged a snapshot, and no reachable member can repair it.
+    SnapshotDamaged "snapshot_damaged" Warning;
 }
 
 impl ProblemKind {

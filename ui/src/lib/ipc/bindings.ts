@@ -12,6 +12,15 @@ export type Accept = { node: string,
 role?: Role, };
 
 /**
+ * Starts a waiting agent from the best reachable snapshot, without later changes.
+ */
+export type AcceptDataLoss = { 
+/**
+ * Name of the agent.
+ */
+name: string, };
+
+/**
  * Buys the lot at the current price.
  */
 export type AcceptPrice = { auction: number, 
@@ -425,7 +434,7 @@ until: number | null, };
 /**
  * Alert rule; its thresholds are settings.
  */
-export type AlertRule = "node_lost" | "no_quorum" | "cpu" | "memory" | "disk" | "errors" | "restarts" | "mailbox" | "clock_skew" | { "own": string };
+export type AlertRule = "node_lost" | "no_quorum" | "cpu" | "memory" | "disk" | "errors" | "restarts" | "mailbox" | "clock_skew" | { "own": string } | { "problem": ProblemKind };
 
 /**
  * Alert rule.
@@ -621,7 +630,11 @@ name: string | null, } | { "code": "unknown_call", handle: string, } | { "code":
 /**
  * Maximum number of secrets.
  */
-max: number, } | { "code": "no_answer" } | { "code": "stopping" } | { "code": "schedule_rejected", reason: ScheduleError, } | { "code": "question_rejected", reason: QuestionError, } | { "code": "workflow_rejected", reason: WorkflowError, } | { "code": "wake_rejected", reason: WakeError, });
+max: number, } | { "code": "no_answer" } | { "code": "stopping" } | { "code": "schedule_rejected", reason: ScheduleError, } | { "code": "question_rejected", reason: QuestionError, } | { "code": "workflow_rejected", reason: WorkflowError, } | { "code": "data_at_risk", 
+/**
+ * Endangered data, as sentences.
+ */
+risks: Array<string>, } | { "code": "wake_rejected", reason: WakeError, } | { "code": "data_rejected", reason: BackupError, });
 
 /**
  * Application event.
@@ -1039,6 +1052,15 @@ reason: string | null, };
  * Audits the ledger: recomputes every balance and reports discrepancies.
  */
 export type AuditLedger = Record<symbol, never>;
+
+/**
+ * Reason why a command about data failed. The data of the agent is unchanged.
+ */
+export type BackupError = { "kind": "selector", text: string, } | { "kind": "no_snapshot", name: string, } | { "kind": "ambiguous_id", name: string, digits: string, } | { "kind": "no_file", path: string, 
+/**
+ * Latest snapshot with the path.
+ */
+latest: string | null, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "unsaved", name: string, reason: string, } | { "kind": "stale_export", name: string, reason: string, } | { "kind": "folder", folder: string, reason: string, } | { "kind": "changed_export", folder: string, };
 
 /**
  * Distribution of tasks.
@@ -1827,6 +1849,31 @@ max_loss_s: number,
 unattended: boolean, };
 
 /**
+ * Snapshots of the data folder of an agent.
+ */
+export type DataHistory = { name: string, 
+/**
+ * `true` if an agent of this name exists, and has a data folder.
+ */
+has_agent: boolean, 
+/**
+ * Snapshots: the newest, and then the others from the latest on.
+ */
+snapshots: Array<SnapshotView>, 
+/**
+ * Live members that did not reply: their snapshots may be missing.
+ */
+silent: Array<string>, 
+/**
+ * Wait of the agent for a computer or a person.
+ */
+wait: DataWaitView | null, 
+/**
+ * Danger to the data, as a sentence.
+ */
+risk: string | null, };
+
+/**
  * Newest copy of an agent's data folder.
  */
 export type DataView = { 
@@ -1846,6 +1893,19 @@ size: number,
  * Time for which the program stood still, in microseconds; `None` if it had ended.
  */
 pause_us: number | null, };
+
+/**
+ * Wait of an agent whose newest data may be on an absent node only.
+ */
+export type DataWaitView = { 
+/**
+ * Node for which the agent waits.
+ */
+holder: string, 
+/**
+ * Snapshot from which the agent can start without that node; `None` for an empty folder.
+ */
+offer: SnapshotOffer | null, };
 
 /**
  * Answer to a question, as read.
@@ -1919,6 +1979,23 @@ address: string, };
 export type Dialled = { node: string, };
 
 /**
+ * Lists the differences between two snapshots.
+ */
+export type DiffData = { name: string, 
+/**
+ * First snapshot: `newest`, the first digits of an id, a time or an age.
+ */
+from: string, 
+/**
+ * Second snapshot; default `newest`.
+ */
+to?: string, 
+/**
+ * Maximum number of paths: default 1,000, at most [`MAX_LISTED_FILES`].
+ */
+limit?: number, };
+
+/**
  * Compares two versions of the settings.
  */
 export type DiffSettings = { 
@@ -1930,6 +2007,15 @@ from: number,
  * Version to compare with.
  */
 to: number, };
+
+/**
+ * Deletes the other side of a conflict, or the data of a removed agent.
+ */
+export type DiscardData = { name: string, 
+/**
+ * Id of the snapshot, or its first digits.
+ */
+id: string, };
 
 /**
  * Methods of discovery.
@@ -1960,6 +2046,23 @@ checks: Array<CheckView>, sources: Array<SourceReport>, };
 export type DownCause = "refused" | "silent" | "left";
 
 /**
+ * Writes the intact files of a snapshot to a folder of this computer.
+ */
+export type DownloadData = { name: string, 
+/**
+ * `newest`, the first digits of an id, a time or an age; default `newest`.
+ */
+snapshot?: string, 
+/**
+ * File or folder in the snapshot; default: all.
+ */
+path?: string, 
+/**
+ * New or empty folder: an absolute path, or a path that begins with `~`.
+ */
+folder: string, };
+
+/**
  * Drains a node: hands its agents over to other nodes.
  */
 export type DrainNode = { node: string, 
@@ -1967,7 +2070,11 @@ export type DrainNode = { node: string,
  * Time limit of the hand-over in milliseconds; default `drains.deadline`. The remaining agents
  * are then stopped, and started elsewhere.
  */
-deadline_ms?: number, };
+deadline_ms?: number, 
+/**
+ * `true` goes on although data would be lost or stranded; default `false`.
+ */
+force?: boolean, };
 
 /**
  * Progress of a drain.
@@ -2250,6 +2357,19 @@ export type ExplainAgent = {
 name: string, };
 
 /**
+ * Writes the newest snapshot and the specification of an agent below a folder.
+ */
+export type ExportData = { 
+/**
+ * Name of the agent.
+ */
+name: string, 
+/**
+ * Folder of this computer: an absolute path, or a path that begins with `~`.
+ */
+folder: string, };
+
+/**
  * Format of exported metrics.
  */
 export type ExportFormat = "csv" | "json";
@@ -2356,6 +2476,32 @@ export type Fence = {
  * Lock, semaphore or election of the lease.
  */
 lock: LockKey, token: number, };
+
+/**
+ * Differences between two snapshots.
+ */
+export type FileChanges = { 
+/**
+ * First changes, in the order of their paths.
+ */
+changes: Array<PathChange>, 
+/**
+ * Number of all changes.
+ */
+total: number, };
+
+/**
+ * Files of one folder of a snapshot.
+ */
+export type FileListing = { 
+/**
+ * First entries, in the order of their names.
+ */
+entries: Array<ListedFile>, 
+/**
+ * Number of all entries.
+ */
+total: number, };
 
 /**
  * Reads the events after a position, and waits if there are none.
@@ -2528,6 +2674,15 @@ span_s?: number,
  * Allows a stale answer from the local copy, without a quorum; default `false`.
  */
 stale?: boolean, };
+
+/**
+ * Lists the snapshots of an agent on all reachable members.
+ */
+export type GetDataHistory = { 
+/**
+ * Name of the agent.
+ */
+name: string, };
 
 /**
  * Reads an event.
@@ -2954,6 +3109,32 @@ capacity: number, } };
 export type ImmovableAgents = { node: string, agents: number, reason: string, };
 
 /**
+ * Starts the agents of an export with their data.
+ */
+export type ImportData = { 
+/**
+ * Folder of the export: an absolute path, or a path that begins with `~`.
+ */
+folder: string, 
+/**
+ * Names of agents; default: all in the folder.
+ */
+names?: Array<string>, };
+
+/**
+ * Agent that starts from an export.
+ */
+export type ImportedData = { name: string, 
+/**
+ * Time of the exported snapshot.
+ */
+taken: number, 
+/**
+ * Secrets that the agent needs, and that this cluster lacks: an export has none.
+ */
+missing_secrets: Array<string>, };
+
+/**
  * Reason why an option or an answer is invalid.
  */
 export type InvalidOption = "unknown" | { "invalid_choice": { choices: Array<string>, } } | "not_integer" | { "out_of_range": { 
@@ -3314,7 +3495,11 @@ lease_ms: number, };
 /**
  * Leaves the cluster permanently: this node then forms a new cluster alone.
  */
-export type LeaveCluster = Record<symbol, never>;
+export type LeaveCluster = { 
+/**
+ * `true` goes on although data would be lost or stranded; default `false`.
+ */
+force?: boolean, };
 
 /**
  * Leaves a group.
@@ -3417,6 +3602,19 @@ costs: Credits, } } | { "gap": {
 number: number, } };
 
 /**
+ * Paths that a download lacks.
+ */
+export type LeftOutPaths = { 
+/**
+ * First paths; a range of paths whose names are lost counts as one.
+ */
+paths: Array<string>, 
+/**
+ * Number of all paths.
+ */
+total: number, };
+
+/**
  * Link, as measured by this node.
  */
 export type LinkView = { 
@@ -3487,6 +3685,28 @@ limit?: number,
  * Allows a stale answer from the local copy, without a quorum; default `false`.
  */
 stale?: boolean, };
+
+/**
+ * Lists the names with data, each with its newest snapshot and its conflicts but without history.
+ */
+export type ListData = Record<symbol, never>;
+
+/**
+ * Lists one folder of a snapshot.
+ */
+export type ListDataFiles = { name: string, 
+/**
+ * `newest`, the first digits of an id, a time or an age; default `newest`.
+ */
+snapshot?: string, 
+/**
+ * Folder in the snapshot; default: its root.
+ */
+path?: string, 
+/**
+ * Maximum number of files: default 1,000, at most [`MAX_LISTED_FILES`].
+ */
+limit?: number, };
 
 /**
  * Lists the groups that have members.
@@ -3646,6 +3866,24 @@ export type Listed = { count: number,
  * At most [`Listed::NAMES`] names.
  */
 names: Array<string>, };
+
+/**
+ * File, folder or link in a snapshot.
+ */
+export type ListedFile = { 
+/**
+ * Name, with `\xNN` for each byte that is not UTF-8.
+ */
+name: string, kind: ListedKind, 
+/**
+ * Size in bytes; for a folder, of all files below.
+ */
+size: number, modified: number | null, };
+
+/**
+ * Kind of a [`ListedFile`].
+ */
+export type ListedKind = "folder" | "file" | "link";
 
 /**
  * Lock key: kind and name. Each kind has a separate namespace.
@@ -4024,7 +4262,11 @@ export type MoveAgent = { name: string,
 /**
  * Preferred node while the node is up; `None` lets the cluster choose.
  */
-to: string | null, };
+to: string | null, 
+/**
+ * `true` goes on although data would be lost or stranded; default `false`.
+ */
+force?: boolean, };
 
 /**
  * State of a planned move.
@@ -4636,6 +4878,20 @@ remark: string, assessed: SessionFeedback | null, };
 export type PartitionClass = "any_partition" | "majority_only" | "exclusive" | "witnessed";
 
 /**
+ * Difference between two snapshots at one path.
+ */
+export type PathChange = { 
+/**
+ * Path, with `\xNN` for each byte that is not UTF-8.
+ */
+path: string, kind: PathChangeKind, };
+
+/**
+ * Kind of a [`PathChange`], from the first snapshot to the second.
+ */
+export type PathChangeKind = "added" | "removed" | "changed";
+
+/**
  * Reason of a payment.
  */
 export type PaymentReason = "payment" | "refund" | "forfeit";
@@ -4917,9 +5173,44 @@ stuck?: Stuck,
 spread_percent: number, };
 
 /**
- * Problem that needs the attention of a user.
+ * Kind of a problem.
  */
-export type ProblemView = { "kind": "no_quorum", have: number, need: number, } | { "kind": "read_only", reason: string, } | { "kind": "disk_full", path: string, free_bytes: number, } | { "kind": "disk_read_only", path: string, } | { "kind": "disk_failing", path: string, reason: string, } | { "kind": "store_damaged", path: string, reason: string, } | { "kind": "group_filling", path: string, } | { "kind": "group_damaged", path: string, reason: string, } | { "kind": "group_unusable", path: string, reason: string, } | { "kind": "node_disk", node: string, name: string, disk: DiskState, } | { "kind": "duplicate_identity", address: string, } | { "kind": "cut_off", since: number, } | { "kind": "node_down", node: string, name: string, since: number, } | { "kind": "clock_ahead", node: string, name: string, } | { "kind": "agent_failed", name: string, node: string, } | { "kind": "agent_unplaced", name: string, } | { "kind": "unknown_network", network: string, } | { "kind": "one_admin" };
+export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network";
+
+/**
+ * Severity of a problem, the most severe first.
+ */
+export type ProblemSeverity = "critical" | "warning" | "notice";
+
+/**
+ * State that needs the attention of a person, or a quiet notice.
+ */
+export type ProblemView = { kind: ProblemKind, subject: Subject, severity: ProblemSeverity, 
+/**
+ * Sentence that names the subject, without a full stop; the cause follows a colon.
+ */
+text: string, 
+/**
+ * Consequence and advice; may be empty.
+ */
+detail: string, 
+/**
+ * Start of the state; `None` if unknown.
+ */
+since: number | null, 
+/**
+ * Remedies, the first step first.
+ */
+remedies: Array<Remedy>, 
+/**
+ * Rule of the alert that reports the problem; `None` for a kind without alerts.
+ */
+rule: AlertRule | null, 
+/**
+ * Time since which a notification is due; `None` before that, for a notice, and while the
+ * alert is muted.
+ */
+alerted: number | null, };
 
 /**
  * Program, and what its standard streams carry.
@@ -5041,6 +5332,19 @@ delivered: number,
  * Subscribers without the message, with the reasons.
  */
 failed: Array<TargetOutcome>, };
+
+/**
+ * Replaces the files of an agent by a copy of a folder.
+ */
+export type PutData = { 
+/**
+ * Name of the agent.
+ */
+name: string, 
+/**
+ * Folder of this computer: an absolute path, or a path that begins with `~`.
+ */
+folder: string, };
 
 /**
  * Quarantines the damaged store of the Raft group, if no other node can restore the store, and
@@ -5416,13 +5720,43 @@ key?: string, };
 export type ReleaseReason = "released" | "expired" | "revoked";
 
 /**
+ * Step against a problem.
+ */
+export type Remedy = { 
+/**
+ * Label of the button.
+ */
+label: string, 
+/**
+ * Command line with the same effect.
+ */
+line: string, 
+/**
+ * Effect of the button; `None` for a step that the panel cannot take.
+ */
+action: RemedyAction | null, 
+/**
+ * Loss that a person confirms before the action; `None` for a harmless action.
+ */
+warning: string | null, 
+/**
+ * Time of the snapshot that the action uses; clients add it to the label.
+ */
+snapshot_taken: number | null, };
+
+/**
+ * Place of the panel, or command of the control interface with its arguments.
+ */
+export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } };
+
+/**
  * Stops an agent and deletes its specification.
  */
-export type RemoveAgent = { 
+export type RemoveAgent = { name: string, 
 /**
- * Name of the agent.
+ * `true` goes on although data would be lost or stranded; default `false`.
  */
-name: string, };
+force?: boolean, };
 
 /**
  * Removes a counter with scope `cluster`, whose value is then zero.
@@ -5662,6 +5996,19 @@ window_ms: number,
 backoff_ms: number, };
 
 /**
+ * Puts the files of a snapshot back, as a child of the present state.
+ */
+export type RestoreData = { name: string, 
+/**
+ * `newest`, the first digits of an id, a time or an age.
+ */
+snapshot: string, 
+/**
+ * File or folder in the snapshot, beside which all files stay; default: all.
+ */
+path?: string, };
+
+/**
  * Starts a stopped agent again, with its state.
  */
 export type ResumeAgent = { 
@@ -5717,7 +6064,11 @@ token: number, };
 /**
  * Revokes the membership of a node permanently.
  */
-export type RevokeMember = { node: string, };
+export type RevokeMember = { node: string, 
+/**
+ * `true` goes on although data would be lost or stranded; default `false`.
+ */
+force?: boolean, };
 
 /**
  * Role of a member; includes the permissions of all preceding roles.
@@ -6458,6 +6809,53 @@ export type ShareView = { agent: string, node: string, in_flight: number,
 tasks: number, };
 
 /**
+ * Snapshot from which a waiting agent can start.
+ */
+export type SnapshotOffer = { 
+/**
+ * Node on which the agent would start.
+ */
+node: string, taken: number, };
+
+/**
+ * Relation of a snapshot to the data with which the agent continues.
+ */
+export type SnapshotStanding = "newest" | "earlier" | "conflict" | "last_seconds" | "removed" | "aside";
+
+/**
+ * Snapshot of a data folder: all files as of one instant.
+ */
+export type SnapshotView = { 
+/**
+ * Id in hexadecimal digits.
+ */
+id: string, standing: SnapshotStanding, taken: number, 
+/**
+ * Time of the last snapshot that a conflict shares with the newest snapshot, if that is known.
+ */
+since: number | null, 
+/**
+ * Size of all files, in bytes.
+ */
+size: number, 
+/**
+ * Number of files and links.
+ */
+files: number, 
+/**
+ * Occasion, as a phrase; empty for a change while the program ran.
+ */
+cause: string, 
+/**
+ * Node that took the snapshot.
+ */
+node: string, 
+/**
+ * Nodes that have the snapshot.
+ */
+nodes: Array<string>, };
+
+/**
  * Kind of discovery source.
  */
 export type SourceKind = "mdns" | "same_machine" | "address_book" | "address" | "dns" | "routing" | "join_key";
@@ -6602,6 +7000,19 @@ key?: string,
 wait_ms?: number, };
 
 /**
+ * Starts a new agent whose data begins as a copy of a folder.
+ */
+export type StartWithData = { spec: SpecDraft, 
+/**
+ * Preferred node: the agent runs there while the node is up.
+ */
+pin?: string, 
+/**
+ * Folder of this computer: an absolute path, or a path that begins with `~`.
+ */
+folder: string, };
+
+/**
  * Starts a workflow: steps that depend on others, and undo their effects after a failure.
  */
 export type StartWorkflow = { 
@@ -6702,7 +7113,11 @@ messages_per_s: number,
  */
 writable: boolean, 
 /**
- * Problems, most severe first.
+ * Means by which this node tells the loss of a member from the loss of its own network.
+ */
+witness: Witness, 
+/**
+ * Open problems and notices, most severe first.
  */
 problems: Array<ProblemView>, 
 /**
@@ -6795,7 +7210,11 @@ name: string, };
 /**
  * Stops this node.
  */
-export type StopNode = Record<symbol, never>;
+export type StopNode = { 
+/**
+ * `true` goes on although data would be lost or stranded; default `false`.
+ */
+force?: boolean, };
 
 /**
  * Selection strategy. The log encodes the position in this list, so a new strategy goes
@@ -6818,9 +7237,9 @@ description: string, };
 export type Stuck = "no_suitable_agent" | "all_overloaded" | "no_bids" | "too_expensive";
 
 /**
- * Subject of a measurement or an alert.
+ * Subject of a measurement, an alert or a problem.
  */
-export type Subject = { "node": string } | { "agent": string };
+export type Subject = { "node": string } | { "agent": string } | { "schedule": string } | { "cluster": string };
 
 /**
  * Calls an agent without waiting for the reply.
@@ -7487,6 +7906,11 @@ export type WithdrawSetting = {
 id: string, };
 
 /**
+ * Means by which a node tells the loss of a member from the loss of its own network.
+ */
+export type Witness = "link" | "router" | "none";
+
+/**
  * Error of a command of workflows; nothing changed.
  */
 export type WorkflowError = { "running": { name: string, } } | { "unknown": { name: string, } } | { "ended": { name: string, } } | { "invalid": { 
@@ -7582,6 +8006,19 @@ export type WorkflowView = { workflow: WorkflowRow,
 steps: Array<StepView>, };
 
 /**
+ * Files of a snapshot that were written to a folder.
+ */
+export type WrittenSnapshot = { snapshot: SnapshotView, 
+/**
+ * Absolute path of the folder.
+ */
+folder: string, 
+/**
+ * Files that are damaged, or on no reachable node.
+ */
+left_out: LeftOutPaths, };
+
+/**
  * Write to a variable.
  */
 export type WrittenView = { value: string, 
@@ -7622,6 +8059,18 @@ export type Commands = {
   "agent.tools": { args: ListTools; reply: Array<ToolView> };
   "agent.state": { args: GetAgentState; reply: AgentStateText };
   "agent.list": { args: ListAgents; reply: Array<AgentView> };
+  "data.list": { args: ListData; reply: Array<DataHistory> };
+  "data.history": { args: GetDataHistory; reply: DataHistory };
+  "data.files": { args: ListDataFiles; reply: FileListing };
+  "data.diff": { args: DiffData; reply: FileChanges };
+  "data.get": { args: DownloadData; reply: WrittenSnapshot };
+  "data.put": { args: PutData; reply: SnapshotView };
+  "data.restore": { args: RestoreData; reply: SnapshotView };
+  "data.discard": { args: DiscardData; reply: null };
+  "data.accept_loss": { args: AcceptDataLoss; reply: DataWaitView };
+  "data.start": { args: StartWithData; reply: null };
+  "data.export": { args: ExportData; reply: WrittenSnapshot };
+  "data.import": { args: ImportData; reply: Array<ImportedData> };
   "task.submit": { args: SubmitTasks; reply: TasksSubmitted };
   "task.get": { args: GetTask; reply: TaskView };
   "task.list": { args: ListTasks; reply: TaskPage };
@@ -7832,6 +8281,18 @@ export const COMMANDS = [
   {"description":"List or search the tools of MCP servers, with their arguments.","keywords":["mcp","assistant","schema","methods"],"name":"agent.tools","role":"observer","tier":"t0","title":"List the tools of MCP servers"},
   {"description":"Show the state that an agent exports, without secrets.","keywords":["inspect","memory","snapshot"],"name":"agent.state","role":"operator","tier":"t0","title":"Show an agent's state"},
   {"description":"List all agents of the cluster.","keywords":["ls","show"],"name":"agent.list","role":"observer","tier":"t0","title":"List agents"},
+  {"description":"List the newest snapshot and the conflicts of each agent, also of removed ones.","keywords":["backup","folder","removed"],"name":"data.list","role":"observer","tier":"t0","title":"List the data of agents"},
+  {"description":"List the snapshots of an agent's data on all computers.","keywords":["backup","history","conflict"],"name":"data.history","role":"observer","tier":"t0","title":"List snapshots"},
+  {"description":"List one folder of a snapshot.","keywords":["backup","browse","ls"],"name":"data.files","role":"operator","tier":"t0","title":"List the files of a snapshot"},
+  {"description":"List the files that differ between two snapshots.","keywords":["backup","changes","conflict"],"name":"data.diff","role":"operator","tier":"t0","title":"Compare snapshots"},
+  {"description":"Write the intact files of a snapshot to a folder of this computer.","keywords":["backup","data","save","copy"],"name":"data.get","role":"operator","tier":"t0","title":"Download a snapshot"},
+  {"description":"Replace the files of an agent by a copy of a folder; the present files stay in the history.","keywords":["upload","data","replace"],"name":"data.put","role":"operator","tier":"t1","title":"Put a folder into an agent"},
+  {"description":"Put back one path of a snapshot, or all its files; the present files stay in the history.","keywords":["backup","data","undelete","undo","file"],"name":"data.restore","role":"operator","tier":"t1","title":"Restore a snapshot"},
+  {"description":"Delete the other side of a conflict, or the data of a removed agent.","keywords":["data","conflict","space"],"name":"data.discard","role":"operator","tier":"t1","title":"Discard a snapshot"},
+  {"description":"Start a waiting agent from the best reachable snapshot, without later changes.","keywords":["lost","waiting","takeover"],"name":"data.accept_loss","role":"operator","tier":"t1","title":"Start an agent without its newest data"},
+  {"description":"Start a new agent whose data is a copy of a folder.","keywords":["data","folder","migrate"],"name":"data.start","role":"operator","tier":"t0","title":"Begin with existing files"},
+  {"description":"Write the newest snapshot and the specification to a folder outside Covey.","keywords":["backup","disk","nightly"],"name":"data.export","role":"operator","tier":"t0","title":"Export an agent with its data"},
+  {"description":"Start the agents of an export with their data.","keywords":["backup","restore","disaster"],"name":"data.import","role":"operator","tier":"t0","title":"Import an export"},
   {"description":"Submit tasks to any agents with the required capabilities.","keywords":["work","job","queue","run"],"name":"task.submit","role":"worker","tier":"t0","title":"Submit tasks"},
   {"description":"Show the state and the result of a task.","keywords":["work","job","result"],"name":"task.get","role":"observer","tier":"t0","title":"Show a task"},
   {"description":"List open and recent tasks, newest first.","keywords":["work","jobs","queue"],"name":"task.list","role":"observer","tier":"t0","title":"List tasks"},
