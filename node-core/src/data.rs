@@ -20,7 +20,6 @@ pub(crate) enum PutError {
 
 /// Makes files in the store of this node the newest snapshot of a stopped agent, as a child of its
 /// present state. On return, a start of the agent by this node uses them.
-#[expect(dead_code, reason = "its commands follow")]
 pub(crate) async fn put(
     node: &NodeHandle,
     name: &Name,

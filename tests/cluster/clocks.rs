@@ -43,7 +43,7 @@ fn clock_that_was_an_hour_ahead_leaves_nothing_behind() {
             let problems = node.get("status.get", &json!({}))["problems"].clone();
             let agent = node.agent("echo");
             let is_stopped = agent["should_run"] == false;
-            let is_warning = |problem: &serde_json::Value| problem["kind"] == "clock_ahead";
+            let is_warning = |problem: &Value| problem["kind"] == "clock_ahead";
             if is_stopped && !problems.as_array().unwrap().iter().any(is_warning) {
                 Ok(())
             } else {

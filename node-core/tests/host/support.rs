@@ -65,7 +65,7 @@ impl World {
             | HostEvent::Warm { .. }
             | HostEvent::Suspended { .. }
             | HostEvent::Snapshot { .. }
-            | HostEvent::Recorded(_)) => panic!("{event:?}"),
+            | HostEvent::Data { .. }) => panic!("{event:?}"),
         }
     }
 
