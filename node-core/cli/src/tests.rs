@@ -109,7 +109,7 @@ fn status_begins_with_what_is_wrong() {
     let start = "problem   web keeps crashing\n          View logs: covey logs web\nnotice    web";
     assert!(text.starts_with(start), "{text}");
     assert!(text.contains("in sync   1 of 1 nodes"), "{text}");
-    assert!(!text.contains("witness"), "a single node loses no member: {text}");
+    assert!(text.contains("witness   the router"), "{text}");
 }
 
 #[test]
