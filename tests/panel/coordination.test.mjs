@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { noQuorum } from "./mock/problems.mjs";
+import { noQuorum, survivor } from "./mock/problems.mjs";
 import { panel } from "./support/harness.mjs";
 
 const at = panel();
@@ -131,6 +131,21 @@ test("write over what another wrote meanwhile is refused, and both values are sh
     await told.getByRole("button", { name: "Overwrite" }).click();
     await told.waitFor({ state: "detached" });
     assert.equal(world.agreed.variables[0].value, "mine");
+  });
+});
+
+test("the survivor of two is offered no recovery at first", async () => {
+  await at("three", {}, async ({ page, world }) => {
+    world.mute = true;
+    world.problems = [survivor()];
+    world.changed();
+
+    await page
+      .getByRole("region", { name: "Health" })
+      .getByText("Jobs and schedules continue on this computer")
+      .waitFor();
+    const recovery = page.getByRole("button", { name: "Force recovery…" });
+    assert.equal(await recovery.count(), 0);
   });
 });
 

@@ -22,6 +22,18 @@ export const noQuorum = () =>
     { detail: "Locks, settings and tasks are refused." },
   );
 
+export const survivor = () =>
+  problem(
+    "no_quorum",
+    { cluster: "c0" },
+    "Jobs and schedules continue on this computer",
+    {
+      severity: "notice",
+      detail:
+        "Locks, exclusive agents, payments, sessions and settings wait for the other computer.",
+    },
+  );
+
 export const cutOff = ({ id }, since) =>
   problem(
     "cut_off",
