@@ -56,7 +56,7 @@ pub use command::{
 pub use dispatch::{DispatchRound, Dispatcher, TaskCall, TaskCandidate, worker};
 pub use entered::OverlayTasks;
 pub use ewma::PeakEwma;
-pub use job::{JobConstraints, JobView};
+pub use job::{AloneRule, JobConstraints, JobView};
 pub use pace::CompletionInterval;
 pub use pay::{Pay, TaskBill};
 pub use pool::{NoCandidate, Pool, PoolSlot};

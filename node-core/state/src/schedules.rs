@@ -28,6 +28,6 @@ mod tests;
 
 pub use command::{ScheduleCommand, ScheduleError, ScheduleResponse};
 pub use machine::Schedules;
-pub use schedule::{
-    AloneRule, MissedRule, OverlapRule, RunState, Schedule, SchedulePlan, ScheduledRun,
-};
+pub use schedule::{MissedRule, OverlapRule, RunState, Schedule, SchedulePlan, ScheduledRun};
+
+pub use crate::balancer::AloneRule;

@@ -21,7 +21,6 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{NewTask, Queue, QueueError, Task, TaskEnd, TaskPhase, TaskState, TaskView, Tasks};
-use crate::schedules::AloneRule;
 
 /// Capability of every job.
 const JOB: &str = "covey-run";
@@ -37,6 +36,17 @@ const SCHEDULED: [&str; 2] = ["from:/schedule", "from:/schedule-with-majority"];
 const NODE: &str = "on:";
 /// Number of hexadecimal digits that name a node: no two members share 64 bits of their keys.
 const DIGITS: usize = 16;
+
+/// Rule of a schedule for the computer without a majority, in a cluster of two whose other computer is lost.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum AloneRule {
+    /// Runs start. If the two computers have only lost each other, a run may start on both.
+    #[default]
+    Run,
+    /// Runs wait for a majority, and never start on both computers.
+    Wait,
+}
 
 /// Constraints on the node of a job.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::balancer::{ApplyContext, NewTask, Task, TaskError, Tasks};
+use crate::balancer::{AloneRule, ApplyContext, NewTask, Task, TaskError, Tasks};
 
 /// Times and task of a schedule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,17 +25,6 @@ pub struct SchedulePlan {
     pub task: NewTask,
     #[serde(default)]
     pub alone: AloneRule,
-}
-
-/// Rule for the computer without a majority, in a cluster of two whose other computer is lost.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(rename_all = "snake_case")]
-pub enum AloneRule {
-    /// Runs start. If the two computers have only lost each other, a run may start on both.
-    #[default]
-    Run,
-    /// Runs wait for a majority, and never start on both computers.
-    Wait,
 }
 
 /// Rule for planned times that passed without a run, since no node could start one.
