@@ -9,7 +9,7 @@ use covey_types::{
 
 use crate::{
     membership::{Loss, Membership},
-    supervision::{DesiredState, Lineage, Tables},
+    supervision::{DesiredState, Lineage, Tables, summary_of},
 };
 
 /// Evidence of this node about the absent holder for which an agent waits.
@@ -36,7 +36,9 @@ pub(super) fn verdict(
     if is_unattended || wanted.spec.class == PartitionClass::AnyPartition {
         return lineage.head().map(|head| HolderState::Lost(head.version.clone()));
     }
-    if wanted.travels(tables) && wanted.intent.pin == Some(holder.node) {
+    // A holder that restarts has no summary for a moment, and may be a portable computer.
+    let may_travel = wanted.travels(tables) || summary_of(tables.gossip, holder.node).is_none();
+    if may_travel && wanted.intent.pin == Some(holder.node) {
         return None;
     }
     let least = match (evidence.loss, &holder.state) {
