@@ -33,11 +33,20 @@ fn guide_brings_back_a_file_the_next_day_and_a_cluster_from_an_export() {
     follow(kitchen, home, "covey start notes");
     assert_eq!(served(attic, "todo.txt"), "milk");
     await_newest(kitchen, "notes", |newest| newest["nodes"].as_array().unwrap().len() == 2);
+    assert_eq!(first_listing(kitchen, attic, home), "diary.txt todo.txt\n");
     set_clock(home, "+8h");
     let folder = data_folder(&nodes);
     fs::remove_file(folder.join("todo.txt")).unwrap();
     await_newest(attic, "notes", |newest| newest["files"] == 1);
     set_clock(home, "+26h");
+    for node in &nodes {
+        // To a node, the step of its clock is a sleep.
+        eventually("both computers are awake", PATIENCE, || {
+            let members = node.get("node.list", &json!({}));
+            let is_awake = members.as_array().unwrap().iter().all(|it| it["state"] == "alive");
+            is_awake.then_some(()).ok_or_else(|| members.to_string())
+        });
+    }
     // In no snapshot yet, most likely: the restore has to take one.
     fs::write(folder.join("diary.txt"), "Monday, Tuesday").unwrap();
 
@@ -102,6 +111,19 @@ fn follow(node: &Node, home: &Path, first: &str) -> String {
     let (done, said) = node.shell(home, &format!("exec 2>&1\nset -ex\n{script}"));
     assert!(done, "{said}");
     said
+}
+
+/// Starts a program on `target` from the folder `my-notes` of `asked`; returns the files at its starts.
+fn first_listing(asked: &Node, target: &Node, home: &Path) -> String {
+    let [folder, report] = ["my-notes", "listing"].map(|it| home.join(it).display().to_string());
+    let program = r#"echo $(ls "$COVEY_DATA") >>"$0"; exec sleep 900"#;
+    let start = ["start", "lister", "--keep-data", "--data-from", &folder, "--on", target.name()];
+    asked.does(&[&start[..], &["--", "sh", "-c", program, &report]].concat());
+    let (listing, _) = eventually("it lists its files", PATIENCE, || {
+        fs::read_to_string(&report).ok().filter(|it| it.ends_with('\n')).ok_or_else(String::new)
+    });
+    asked.does(&["agent", "rm", "lister"]);
+    listing
 }
 
 /// Returns a file as the agent `notes` serves it.

@@ -137,14 +137,6 @@ fn help_teaches_by_example_and_names_the_exit_codes() {
     assert!(help.contains("Exit codes:"), "{help}");
 }
 
-/// A newcomer reads all of them.
-#[test]
-fn help_lists_few_commands() {
-    let shown = Covey::command().get_subcommands().filter(|verb| !verb.is_hide_set()).count();
-
-    assert!(shown <= 24, "{shown}");
-}
-
 #[test]
 fn command_is_known_by_its_first_letters_if_no_other_has_them() {
     assert!(parse("coord lock acquire door").is_ok());

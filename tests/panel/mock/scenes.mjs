@@ -133,7 +133,6 @@ export const SCENES = {
     world.data.add("planner-7", [second], {
       ages: [22, 70],
       wait: { holder: third, offer: { node: second, taken: ago(22) } },
-      risk: `Only ${world.nodes[2].name} has the latest changes.`,
     });
     world.update("planner-7", {
       ...{ phase: null, node: null },

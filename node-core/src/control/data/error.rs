@@ -14,7 +14,7 @@ pub enum BackupError {
     #[error("{text:?} is neither `newest`, the id of a snapshot, a time nor an age")]
     Selector { text: String },
     /// No reachable member has a snapshot that fits.
-    #[error("{name} has no such snapshot on a reachable computer")]
+    #[error("no reachable computer has such a snapshot of {name}")]
     NoSnapshot { name: Name },
     /// Several ids begin with the digits.
     #[error("several snapshots of {name} begin with {digits}")]
@@ -30,10 +30,10 @@ pub enum BackupError {
     #[error("there is no agent {name} with a data folder")]
     NoDataFolder { name: Name },
     /// The snapshot is the newest, or part of a history.
-    #[error("{id} is neither a conflict nor the last snapshot of a removed agent")]
+    #[error("the snapshot {id} is neither a conflict nor the last of a removed agent")]
     NotDiscardable { id: String },
     /// The agent does not wait for a person.
-    #[error("{name} does not wait for a lost computer")]
+    #[error("the agent {name} does not wait for a lost computer")]
     NotWaiting { name: Name },
     /// This node replaces or exports the data already.
     #[error("another command works on the data of {name}")]

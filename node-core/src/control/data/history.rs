@@ -118,7 +118,7 @@ impl History {
         let views = node.view_now().await?;
         let mut questions = Vec::new();
         for member in &views.nodes {
-            if member.state == NodeState::Alive {
+            if member.this || may_answer(member.state) {
                 let id = member.id;
                 questions
                     .push(async move { (id, catalogs::snapshots_on(&node.parts, id, name).await) });
@@ -174,7 +174,7 @@ impl History {
         let offer = |offer: &DataSnapshot| {
             let nodes = &snapshots.get(&offer.id().to_string())?.nodes;
             let is_up = |node: &&NodeId| {
-                views.nodes.iter().any(|it| it.id == **node && it.state == NodeState::Alive)
+                views.nodes.iter().any(|it| it.id == **node && may_answer(it.state))
             };
             let node = nodes.iter().find(is_up).copied().unwrap_or(views.status.node);
             Some(SnapshotOffer { node, taken: offer.taken })
@@ -183,7 +183,13 @@ impl History {
             holder: wait.holder,
             offer: wait.offer.as_ref().and_then(offer),
         });
-        let risk = known.status.risk.as_ref().map(|risk| risk_sentence(risk, views));
+        // While the agent waits, the latest changes are those of the absent holder.
+        let risk = known
+            .status
+            .risk
+            .as_ref()
+            .filter(|_| wait.is_none())
+            .map(|risk| risk_sentence(risk, views));
         let unsaved = unsaved(&known.status, views);
         let KnownData { name, has_agent, .. } = known;
         let view = DataHistory { name, has_agent, snapshots: rows, silent: Vec::new(), wait, risk };
@@ -214,6 +220,11 @@ impl History {
         let snapshot = self.snapshots.get(&view.id)?.snapshot.clone();
         Some(SelectedSnapshot { snapshot, view: view.clone() })
     }
+}
+
+/// Returns `false` for a member that is known to be absent.
+fn may_answer(state: NodeState) -> bool {
+    !matches!(state, NodeState::Down | NodeState::Left | NodeState::Sleeping)
 }
 
 fn view_of(stored: &StoredSnapshot, standing: SnapshotStanding) -> SnapshotView {

@@ -14,17 +14,16 @@ pub(super) async fn data(person: &Person<'_>) {
     fs::write(path("first/letters/ann"), "Dear Ann").unwrap();
     fs::create_dir(path("second")).unwrap();
     fs::write(path("second/diary"), "Monday").unwrap();
-    let starts = path("starts").display().to_string();
-    let command = ["sh", "-c", r#"echo "<$(ls "$COVEY_DATA")>" >>"$0"; exec sleep 600"#, &starts];
-    let runtime = json!({ "kind": "program", "command": command, "stdio": "log" });
-    let spec = json!({ "name": "notes", "runtime": runtime, "data": {}, "replicas": 2 });
+    // No node fits: these nodes cannot run programs.
+    let spec = json!({
+        "name": "notes", "data": {}, "replicas": 2,
+        "placement": { "labels": { "room": "none" } },
+        "runtime": { "kind": "program", "command": ["sleep", "600"], "stdio": "log" },
+    });
     let notes = json!({ "name": "notes.1" });
 
     person.run("data.start", json!({ "spec": spec, "folder": path("first") })).await;
-    let has_started =
-        |_: &Value| fs::read_to_string(&starts).is_ok_and(|it| it.lines().count() == 2);
-    person.finds(("data.list", json!({})), has_started).await;
-    assert_eq!(fs::read_to_string(&starts).unwrap(), "<letters>\n<letters>\n");
+    assert_eq!(person.lists("data.list", "name", "notes.2").await["snapshots"][0]["files"], 1);
     let first = person.run("data.history", notes.clone()).await["snapshots"][0]["id"].clone();
 
     person.run("data.put", json!({ "name": "notes.1", "folder": path("second") })).await;
