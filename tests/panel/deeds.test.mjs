@@ -691,25 +691,32 @@ test("rate is reset for the one who asks", async () => {
 });
 
 test("command that would lose data states the loss, and a person may force it", async () => {
-  await at("three", {}, async ({ page, world, go }) => {
-    const { name } = world.nodes[1];
-    world.risks = [`The newest data of notes is only on ${name}`];
-    await go("#/computers?view=membership");
-    const dialog = page.getByRole("dialog", { name: /data is at risk/ });
-    const remove = async () => {
-      await page.getByRole("row", { name }).getByRole("button", { name: "Remove…" }).click();
-      await page.getByLabel(`Type ${name} to confirm`).fill(name);
-      await page.getByRole("button", { name: `Remove ${name}` }).click();
-      await dialog.getByText(world.risks[0]).waitFor();
-    };
+  await at(
+    "three",
+    { expected: /status of 409/ },
+    async ({ page, world, go }) => {
+      const { name } = world.nodes[1];
+      world.risks = [`The newest data of notes is only on ${name}`];
+      await go("#/computers?view=membership");
+      const dialog = page.getByRole("dialog", { name: /data is at risk/ });
+      const remove = async () => {
+        await page
+          .getByRole("row", { name })
+          .getByRole("button", { name: "Remove…" })
+          .click();
+        await page.getByLabel(`Type ${name} to confirm`).fill(name);
+        await page.getByRole("button", { name: `Remove ${name}` }).click();
+        await dialog.getByText(world.risks[0]).waitFor();
+      };
 
-    await remove();
-    await dialog.getByRole("button", { name: "Cancel" }).click();
-    await dialog.waitFor({ state: "detached" });
-    assert.equal(world.nodes.length, 3);
+      await remove();
+      await dialog.getByRole("button", { name: "Cancel" }).click();
+      await dialog.waitFor({ state: "detached" });
+      assert.equal(world.nodes.length, 3);
 
-    await remove();
-    await dialog.getByRole("button", { name: "Go on anyway" }).click();
-    await page.getByText(`${name} was removed from the cluster`).waitFor();
-  });
+      await remove();
+      await dialog.getByRole("button", { name: "Go on anyway" }).click();
+      await page.getByText(`${name} was removed from the cluster`).waitFor();
+    },
+  );
 });

@@ -97,24 +97,39 @@ export const highCpu = ({ subject, value, state, muted, raised }, name) =>
   });
 
 export const dataWaiting = (name, holder, target, taken) =>
-  problem("data_waiting", { agent: name }, `${name} waits for ${holder}, which may have its newest data`, {
-    detail: `It continues without a loss when ${holder} is back.`,
-    remedies: [
-      remedy(`Start on ${target}`, `data accept-loss ${name}`,
-        { command: "data.accept_loss", arguments: { name } },
-        {
-          warning: `${name} starts without the changes after the snapshot. If ${holder} returns, its version is kept as a conflict.`,
-          snapshot_taken: taken,
-        },
-      ),
-    ],
-  });
+  problem(
+    "data_waiting",
+    { agent: name },
+    `${name} waits for ${holder}, which may have its newest data`,
+    {
+      detail: `It continues without a loss when ${holder} is back.`,
+      remedies: [
+        remedy(
+          `Start on ${target}`,
+          `data accept-loss ${name}`,
+          { command: "data.accept_loss", arguments: { name } },
+          {
+            warning: `${name} starts without the changes after the snapshot. If ${holder} returns, its version is kept as a conflict.`,
+            snapshot_taken: taken,
+          },
+        ),
+      ],
+    },
+  );
 
 export const scheduleFailed = (name, since) =>
-  problem("schedule_failed", { schedule: name }, `Schedule ${name} failed: exited with code 1`, {
-    ...{ severity: "warning", since },
-    remedies: [
-      open("View runs", `job schedule show ${name}`, "load?tab=tasks"),
-      remedy("Run now", `job schedule run ${name}`, { command: "schedule.run", arguments: { name } }),
-    ],
-  });
+  problem(
+    "schedule_failed",
+    { schedule: name },
+    `Schedule ${name} failed: exited with code 1`,
+    {
+      ...{ severity: "warning", since },
+      remedies: [
+        open("View runs", `job schedule show ${name}`, "load?tab=tasks"),
+        remedy("Run now", `job schedule run ${name}`, {
+          command: "schedule.run",
+          arguments: { name },
+        }),
+      ],
+    },
+  );

@@ -24,6 +24,24 @@ const VIEWS = [
   ["three", "map", "#/computers?view=map"],
   ["home", "home", "#/"],
   ["trouble", "home", "#/"],
+  [
+    "three",
+    "force",
+    "#/computers?view=membership",
+    async (page, world) => {
+      const { name } = world.nodes[1];
+      world.risks = [
+        `The newest data of notes is only on ${name}, where its snapshots fail: the content store is full`,
+      ];
+      await page
+        .getByRole("row", { name })
+        .getByRole("button", { name: "Remove…" })
+        .click();
+      await page.getByLabel(`Type ${name} to confirm`).fill(name);
+      await page.getByRole("button", { name: `Remove ${name}` }).click();
+      await page.getByText("Go on anyway").waitFor();
+    },
+  ],
   ["disks", "home", "#/"],
   ["disks", "computers", "#/computers?view=list"],
   ["disks", "node", `#/computers/${"00a3".repeat(16)}`],
@@ -226,7 +244,12 @@ const VIEWS = [
   ],
   ["data", "waiting", "#/agents/planner-7"],
   ["data", "agents", "#/agents"],
-  ["data", "removed", "#/agents/album?tab=data", (page) => page.getByLabel("Open the snapshot").waitFor()],
+  [
+    "data",
+    "removed",
+    "#/agents/album?tab=data",
+    (page) => page.getByLabel("Open the snapshot").waitFor(),
+  ],
   ["three", "even", "#/computers?show=rebalance"],
   ["uneven", "computers", "#/computers?view=list"],
   ["uneven", "rebalance", "#/computers?show=rebalance"],

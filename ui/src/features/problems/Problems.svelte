@@ -7,7 +7,7 @@
   import type { ProblemKind, ProblemView, Remedy, RemedyAction } from "$lib/ipc/bindings";
   import { count } from "$lib/format/number";
   import { folded, isNotice, remedyLabel } from "$lib/format/problem";
-  import { ago, moment } from "$lib/format/time";
+  import { moment, timeWords } from "$lib/format/time";
 
   type Props = {
     problems: readonly ProblemView[];
@@ -58,7 +58,9 @@
         <p>
           <strong class={isNotice(problem) ? "notice" : "what"}>{problem.text}</strong>
           {#if problem.since !== null}
-            <time class="quiet" title={moment(problem.since)}>{ago(problem.since, now)}</time>
+            <time class="quiet" title={moment(problem.since)}
+              >since {timeWords(problem.since, now)}</time
+            >
           {/if}
           {#if problem.detail !== ""}<span class="quiet detail">{problem.detail}</span>{/if}
         </p>
@@ -111,6 +113,18 @@
 
   .quiet {
     font-size: var(--text-small);
+  }
+
+  time {
+    white-space: nowrap;
+  }
+
+  /* A label with a computer and a time is wider than a phone. */
+  li :global(button.small) {
+    height: auto;
+    min-height: var(--size-control-small);
+    max-width: 100%;
+    white-space: normal;
   }
 
   .detail {
