@@ -5,11 +5,11 @@
   import Alerts from "$features/alerts/Alerts.svelte";
   import OwnRules from "$features/alerts/OwnRules.svelte";
   import Trace from "$features/traces/Trace.svelte";
-  import type { Subject } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
   import { alerts } from "$lib/state/alerts.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
+  import type { Subject } from "$lib/state/load.svelte";
   import { agentHref, nodeHref, pageHref, route, setQuery } from "$lib/state/route.svelte";
 
   import Charts from "./Charts.svelte";
