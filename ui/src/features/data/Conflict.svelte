@@ -31,11 +31,12 @@
   const isMinor = $derived(snapshot.standing === "last_seconds");
   const computer = $derived(nodeName(snapshot.node));
   const when = $derived(snapshotTime(taken, now));
-  const span = $derived(
-    since === null
-      ? `until ${timeWords(taken, now)}`
-      : `between ${timeWords(since, now)} and ${timeWords(taken, now)}`,
-  );
+  const span = $derived.by(() => {
+    // The snapshot after a crash bears the time of the computer's return.
+    if (isMinor) return since === null ? "before it crashed" : `after ${timeWords(since, now)}`;
+    const end = timeWords(taken, now);
+    return since === null ? `until ${end}` : `between ${timeWords(since, now)} and ${end}`;
+  });
 </script>
 
 <Section title={isMinor ? `Last seconds of ${computer}` : `Conflict with ${computer}`} card>
