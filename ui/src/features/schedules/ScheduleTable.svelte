@@ -39,7 +39,9 @@
     {#each schedules as { name, cron, zone, work, timeout_ms, alone, next, runs } (name)}
       <tr data-schedule={name}>
         <th scope="row" title={name}>{name}</th>
-        <td class="roomy" title="{cron} ({zone}){alone === 'wait' ? ', only with a majority' : ''}">{cron}</td>
+        <td class="roomy" title="{cron} ({zone}){alone === 'wait' ? ', only with a majority' : ''}"
+          >{cron}</td
+        >
         <td class="roomy" title={work}>{work}</td>
         <td class="roomy">{timeout_ms ? span(timeout_ms) : "–"}</td>
         <td title={next === null ? undefined : moment(next)}>
