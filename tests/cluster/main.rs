@@ -8,6 +8,7 @@ mod agreement;
 mod alerts;
 #[cfg(test)]
 mod backup;
+#[cfg(test)]
 mod burst;
 #[cfg(test)]
 mod busy;

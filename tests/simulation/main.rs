@@ -16,6 +16,7 @@ mod determinism;
 mod disk;
 #[cfg(test)]
 mod events;
+#[cfg(test)]
 mod exclusive;
 #[cfg(test)]
 mod faults;
@@ -63,6 +64,7 @@ mod replicas;
 mod restart;
 #[cfg(test)]
 mod returns;
+#[cfg(test)]
 mod rolling;
 #[cfg(test)]
 mod secrets;

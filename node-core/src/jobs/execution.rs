@@ -126,7 +126,7 @@ impl JobExecution {
                         () = expiry => has_expired = true,
                     }
                 };
-                match self.execute((id, job), &folder, stop).await {
+                match Box::pin(self.execute((id, job), &folder, stop)).await {
                     _ if has_expired => {
                         AttemptEnd::Lost { reason: "its computer lost the others".to_owned() }
                     }

@@ -68,7 +68,7 @@ const DOCUMENTED: [&str; 9] =
 const MOST_REPLACED: usize = 0;
 /// Phrases that `docs/glossary.md` replaces, in documents, in texts that people read, and as parts of
 /// identifiers.
-const REPLACED: [&str; 31] = [
+const REPLACED: [&str; 30] = [
     "anew",
     "afresh",
     "whoever",
@@ -83,7 +83,6 @@ const REPLACED: [&str; 31] = [
     "in sight",
     "twin",
     "twins",
-    "lineage",
     "errand",
     "errands",
     "chronicle",

@@ -21,7 +21,7 @@ use crate::{
         local::LocalData,
         standby::{keepers, obsolete, spare_folder},
         status::is_only_on,
-        takeover::{Evidence, refutation, restate, takeover_wait, verdict},
+        takeover::{LossEvidence, refutation, restate, takeover_wait, verdict},
     },
     membership::Loss,
     outbox::{Effect, InternalEvent, Liveness, Outbox},
@@ -39,7 +39,7 @@ pub struct DataService {
     agents: BTreeMap<Name, LocalData>,
     /// Agents to evaluate.
     dirty: BTreeSet<Name>,
-    /// Members whose records this node has compared since they became present, and since it woke.
+    /// Members whose records this node has compared since they became present, and since its last resume.
     synced: BTreeSet<NodeId>,
     /// `true` from a sweep until its evaluations are done.
     is_sweeping: bool,
@@ -53,7 +53,7 @@ struct Evaluation<'a> {
     /// Desired state; `None` for an agent that was removed, or has no data folder.
     wanted: Option<DesiredState<'a>>,
     lineage: Lineage<'a>,
-    /// See [`Evidence::is_informed`].
+    /// See [`LossEvidence::is_informed`].
     is_informed: bool,
     candidates: &'a [PlacementCandidate<'a>],
     tables: Tables<'a>,
@@ -119,7 +119,7 @@ impl DataService {
                 self.dirty.insert(name.clone());
             }
             InternalEvent::AgentAwaitsData(name, epoch) => {
-                self.give_data(name, *epoch, tables, out)
+                self.give_data(name, *epoch, tables, out);
             }
             InternalEvent::Synced(node) => drop(self.synced.insert(*node)),
             InternalEvent::LivenessChanged(node, liveness) => {
@@ -315,7 +315,7 @@ impl Evaluation<'_> {
             && let Some(loss) = membership.loss(now, known.node)
         {
             let evidence =
-                Evidence { loss, waited: now.at.since(since), is_informed: self.is_informed };
+                LossEvidence { loss, waited: now.at.since(since), is_informed: self.is_informed };
             let state = verdict(&self.lineage, wanted, evidence, self.tables);
             if let Some(state) = state.filter(|state| *state != known.state) {
                 local.holder = Some(restate(known, state));

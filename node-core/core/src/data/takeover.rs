@@ -14,11 +14,11 @@ use crate::{
 
 /// Evidence of this node about the absent holder for which an agent waits.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Evidence {
+pub(super) struct LossEvidence {
     pub(super) loss: Loss,
     /// Time for which this node has been awake and waiting.
     pub(super) waited: Duration,
-    /// `true` if this node had compared its records with the holder's: those of a node that woke a
+    /// `true` if this node had compared its records with the holder's: those of a node that resumed a
     /// moment before the loss may be days old.
     pub(super) is_informed: bool,
 }
@@ -28,7 +28,7 @@ pub(super) struct Evidence {
 pub(super) fn verdict(
     lineage: &Lineage<'_>,
     wanted: &DesiredState<'_>,
-    evidence: Evidence,
+    evidence: LossEvidence,
     tables: Tables<'_>,
 ) -> Option<HolderState> {
     let (holder, folder) = (lineage.holder()?, wanted.spec.data.as_ref()?);

@@ -207,7 +207,7 @@ impl World {
                 self.update(machine, name, |catalog| catalog.record_holder(holder));
             }
             DataOperation::Forget(ids) => {
-                self.update(machine, name, |catalog| catalog.forget(&ids))
+                self.update(machine, name, |catalog| catalog.forget(&ids));
             }
             DataOperation::Close(_) | DataOperation::EndStandby => {}
         }
@@ -294,7 +294,7 @@ impl World {
         let files = self.files(machine, name);
         if self.full.contains(&machine) && !self.catalog(machine, name).is_unchanged(&files) {
             self.update(machine, name, |it| {
-                it.folder.iter_mut().for_each(|it| it.is_behind = true)
+                it.folder.iter_mut().for_each(|it| it.is_behind = true);
             });
             return DataOutcome::SnapshotFailed(FULL.to_owned());
         }

@@ -109,7 +109,7 @@ impl World {
                 }
             }
             Happening::Data { machine, life, name, step } => {
-                self.data_step(machine, life, name, step)
+                self.data_step(machine, life, name, step);
             }
             Happening::Arrive { connection, side, frame } => self.arrive(connection, side, frame),
             Happening::DialArrives(dial) => self.dial_arrives(dial),

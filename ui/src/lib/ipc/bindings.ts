@@ -511,7 +511,7 @@ acknowledged: AlertAcknowledged | null, muted: AlertMuted | null,
 times: number, };
 
 /**
- * Rule for the computer without a majority, in a cluster of two whose other computer is lost.
+ * Rule of a schedule for the computer without a majority, in a cluster of two whose other computer is lost.
  */
 export type AloneRule = "run" | "wait";
 
@@ -5175,7 +5175,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network";
+export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged";
 
 /**
  * Severity of a problem, the most severe first.

@@ -35,7 +35,6 @@ use crate::{
 impl Node {
     /// Restores a node from disk; at its first start the node founds a new cluster.
     #[must_use]
-    #[expect(clippy::too_many_lines, reason = "one line for each field")]
     pub fn new(now: Now, restore: Restore) -> Self {
         let me = NodeId(restore.key.verifying_key().to_bytes());
         let stored = restore.stored;
