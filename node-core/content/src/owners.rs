@@ -54,6 +54,12 @@ impl ContentStore {
         written
     }
 
+    /// Returns `true` if the disk has no list of `owner`, without reading any object.
+    #[must_use]
+    pub fn lacks_owner(&self, owner: &str) -> bool {
+        matches!(self.owner_path(owner).try_exists(), Ok(false))
+    }
+
     /// Ends the effect of [`keep`](Self::keep).
     ///
     /// # Errors

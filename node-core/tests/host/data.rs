@@ -66,6 +66,21 @@ async fn folder_without_a_snapshot_is_not_replaced() {
     assert!(matches!(reason, ExitReason::CannotRun { .. }) && video.exists(), "{reason:?}");
 }
 
+#[tokio::test]
+async fn folder_gets_new_snapshots_after_the_loss_of_the_store() {
+    let [(_lost, before), (_new, content)] = [1 << 30; 2].map(store);
+    let mut world = computer(1, &before);
+    let first = run(&mut world, 1, &empty(), 1).await;
+    let (node, data_dir) = (NodeId([1; 32]), world.folder.path().join("data"));
+    let config = config(world.folder.path().join("restarted/agents"));
+    (world.host, world.events) = Host::start(HostConfig { content, node, data_dir, ..config });
+    assert!(catalog(&world).snapshots.is_empty());
+
+    let second = run(&mut world, 2, &empty(), 2).await;
+
+    assert!(second.version().descends_from(&first.version()));
+}
+
 fn store(quota: u64) -> (tempfile::TempDir, ContentStore) {
     let folder = tempfile::tempdir().unwrap();
     let content = ContentStore::open(folder.path().join("content"), quota).unwrap();

@@ -95,7 +95,12 @@ impl DataFolders {
         let root = std::path::absolute(root).unwrap_or_else(|_| root.to_owned());
         let load = |entry: DirEntry| {
             let name = Name::new(&entry.file_name().to_string_lossy().replace('+', "/")).ok()?;
-            let catalog = RwLock::new(Arc::new(read_catalog(&entry.path())?));
+            let mut catalog = read_catalog(&entry.path())?;
+            if !catalog.snapshots.is_empty() && content.lacks_owner(&owner_of(&name)) {
+                tracing::warn!(agent = %name, "content store has lost all snapshots");
+                catalog.lose_snapshots();
+            }
+            let catalog = RwLock::new(Arc::new(catalog));
             Some((name, Arc::new(Place { catalog, ..Place::default() })))
         };
         let places = fs::read_dir(&root).into_iter().flatten().flatten().filter_map(load).collect();
@@ -355,7 +360,7 @@ impl DataFolders {
             return Ok(before);
         }
         catalog.revision += 1;
-        let (owner, old, new) = (format!("data/{name}"), contents(&before), contents(&catalog));
+        let (owner, old, new) = (owner_of(name), contents(&before), contents(&catalog));
         let both: Vec<ContentId> =
             old.iter().chain(new.iter().filter(|it| !old.contains(it))).copied().collect();
         if both != old {
@@ -448,6 +453,11 @@ impl DataFolders {
     fn place_path(&self, name: &Name) -> PathBuf {
         self.root.join(name.as_str().replace('/', "+"))
     }
+}
+
+/// Returns the owner of an agent's snapshots in the content store.
+fn owner_of(name: &Name) -> String {
+    format!("data/{name}")
 }
 
 fn contents(catalog: &Catalog) -> Vec<ContentId> {

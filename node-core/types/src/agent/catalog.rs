@@ -225,6 +225,14 @@ impl Catalog {
         }
     }
 
+    /// Drops all snapshots, whose files are gone. The folder counts as open until it has a new one.
+    pub fn lose_snapshots(&mut self) {
+        self.snapshots.clear();
+        if let Some(folder) = &mut self.folder {
+            (folder.holder.state, folder.is_behind) = (HolderState::Open, true);
+        }
+    }
+
     /// Returns the oldest snapshot that is history alone, and may give way to a newer one.
     #[must_use]
     pub fn expendable(&self) -> Option<&DataSnapshot> {
