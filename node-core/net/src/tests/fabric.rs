@@ -113,7 +113,7 @@ async fn silent_address_is_unreachable_and_not_refused() {
     a.net.dial(b.node(), vec![address]).await;
 
     assert_eq!(a.wait_for(failure).await, DialFailure::Unreachable);
-    assert!(asked.elapsed() < Duration::from_secs(4));
+    assert!(asked.elapsed() < 2 * crate::limits::DIAL_TIMEOUT);
 }
 
 #[tokio::test]
