@@ -225,7 +225,9 @@ export function toSpec(draft: Draft): SpecDraft {
     depends_on: words(draft.dependsOn).map((on) => ({ on, loss: draft.onLoss })),
     ports: draft.speaks === "" ? [] : [portOf(draft, draft.speaks)],
     secrets: isBuiltin(draft.template) ? [] : words(draft.secrets),
-    data: draft.data ? { copy_every_s: 5, exclude: [], takeover_after_s: 30, max_loss_s: 60, unattended: false } : null,
+    data: draft.data
+      ? { copy_every_s: 5, exclude: [], takeover_after_s: 30, max_loss_s: 60, unattended: false }
+      : null,
   };
 }
 

@@ -123,7 +123,7 @@ test("end of an agent is told with its reason and what follows, without a remedy
 });
 
 test("every kind of fact has a sentence", () => {
-  expect(FACT_KINDS).toHaveLength(82);
+  expect(FACT_KINDS).toHaveLength(83);
 });
 
 test.each(["agent_cloned", "constructor"])("fact %s of a newer node is told plainly", (kind) => {
