@@ -22,16 +22,25 @@ const TAKEOVER_WAIT: u64 = 29;
 /// Time within which a risk is reported: a minute, and the intervals of snapshots and of this test.
 const REPORT_TIME: Duration = Duration::from_secs(65);
 
+/// Four tests share the thousand seeds, so that each ends within the time limit of a test.
 #[test]
 fn ordinary_days_lose_nothing_for_every_seed() {
-    let days = if is_sampled() { SAMPLED_DAYS } else { DAYS };
-    each_seed("year::ordinary_days", 0..1_000, |seed| {
-        let mut home = Home::new(seed, PartitionClass::default());
-        (0..days).try_for_each(|_| {
-            let fault = FAULTS[home.dice.index(FAULTS.len())];
-            home.day(fault)
-        })
-    });
+    each_seed("year::ordinary_days", 0..250, year);
+}
+
+#[test]
+fn second_quarter_of_the_seeds_loses_nothing() {
+    each_seed("year::second_quarter", 250..500, year);
+}
+
+#[test]
+fn third_quarter_of_the_seeds_loses_nothing() {
+    each_seed("year::third_quarter", 500..750, year);
+}
+
+#[test]
+fn last_quarter_of_the_seeds_loses_nothing() {
+    each_seed("year::last_quarter", 750..1_000, year);
 }
 
 #[test]
@@ -51,6 +60,15 @@ fn takeover_without_evidence_is_found() {
     });
 
     assert!(failure.is_some_and(|(_, text)| text.contains("leaves only with its computer")));
+}
+
+fn year(seed: u64) -> Result<(), Violation> {
+    let days = if is_sampled() { SAMPLED_DAYS } else { DAYS };
+    let mut home = Home::new(seed, PartitionClass::default());
+    (0..days).try_for_each(|_| {
+        let fault = FAULTS[home.dice.index(FAULTS.len())];
+        home.day(fault)
+    })
 }
 
 type Fault = (&'static str, fn(&mut Home));

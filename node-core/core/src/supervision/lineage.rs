@@ -162,11 +162,13 @@ impl<'a> Lineage<'a> {
         if let Some((node, _)) = closing {
             return DataGate::Closing(node);
         }
-        let Some(Holder { node, state, .. }) = self.holder else { return DataGate::Open };
+        let Some(known @ Holder { node, state, .. }) = self.holder else { return DataGate::Open };
         let Tables { roster, membership, .. } = self.tables;
         let is_member = roster.role(*node).is_some();
         if is_member && membership.is_present(*node) {
-            return match self.record(*node) {
+            // After a split, another member may report the holder before its own record arrives.
+            let is_recent = |record: &&DataRecord| record.holder.as_ref() == Some(known);
+            return match self.record(*node).filter(is_recent) {
                 None => DataGate::Closing(*node),
                 Some(record) if is_open(record) => DataGate::Only(*node),
                 Some(_) => DataGate::Open,
