@@ -71,12 +71,18 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
 /// Describes the newest snapshot, and all that needs a person.
 pub(super) fn summary(data: &DataHistory, names: &NodeNameTable, now: Wall) -> String {
     let first = newest(data).map_or("Data: no snapshot yet.".to_owned(), |snapshot| {
+        let mut others = snapshot.nodes.clone();
+        others.retain(|node| *node != snapshot.node);
+        let copies = match others.as_slice() {
+            [] => "not copied yet".to_owned(),
+            others => format!("copied to {}", listed(others, names, " and ")),
+        };
         format!(
-            "Data: {}; the newest snapshot, {}, is {} old and on {}.",
+            "Data: {}; the newest snapshot, {}, was taken {} ago on {}, and is {copies}.",
             extent(snapshot),
             snapshot.short_id(),
             words::ago(now, snapshot.taken),
-            listed(&snapshot.nodes, names, " and "),
+            names.of(snapshot.node),
         )
     });
     [first].into_iter().chain(remarks(data, names)).collect::<Vec<_>>().join("\n")
