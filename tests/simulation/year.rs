@@ -104,6 +104,8 @@ struct Home {
     uncopied: [Option<(usize, usize, Duration)>; 2],
     /// `false` while nobody uses the agents.
     is_busy: bool,
+    /// `false` if the gateway is a member, so that the own link is the witness.
+    has_router: bool,
     violation: Option<Violation>,
 }
 
@@ -111,7 +113,8 @@ impl Home {
     fn new(seed: u64, class: PartitionClass) -> Self {
         let mut dice = Dice::new(seed, 77);
         let mut world = World::cluster(setup(seed, [2, 3, 5][dice.index(3)]));
-        if dice.chance(150) {
+        let has_router = !dice.chance(150);
+        if !has_router {
             world.set_gateway(Gateway::Member(0));
         }
         world.found_group();
@@ -126,7 +129,18 @@ impl Home {
         assert!(all_run(&mut world, &agents, Duration::from_secs(20)), "seed {seed}: they run");
         let (lost, discarded) = (BTreeSet::new(), BTreeSet::new());
         let uncopied = [None; 2];
-        Self { world, dice, agents, web, lost, discarded, uncopied, is_busy: true, violation: None }
+        Self {
+            world,
+            dice,
+            agents,
+            web,
+            lost,
+            discarded,
+            uncopied,
+            is_busy: true,
+            has_router,
+            violation: None,
+        }
     }
 
     /// Lives through a fault, ends it, and checks the data.
@@ -255,7 +269,11 @@ impl Home {
         if self.dice.chance(200) {
             self.world.replace_router();
         }
-        self.pass_between(20, 180);
+        let is_long = self.pass_between(20, 180) >= TAKEOVER_WAIT;
+        if is_long && !self.has_router && self.machines().len() == 2 {
+            // Both keep their link and lose each other.
+            self.lost.extend(self.machines());
+        }
     }
 
     fn wifi_gap(&mut self) {

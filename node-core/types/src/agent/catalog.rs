@@ -211,7 +211,7 @@ impl Catalog {
         let capture = Capture { has_served: true, ..*capture };
         let version = self.extend(&start.version(), start.snapshot.as_ref(), &holder, &capture);
         holder.state = HolderState::Closed(version);
-        self.holder = Some(holder);
+        self.raise_holder(holder);
         self.prune();
     }
 
@@ -240,18 +240,24 @@ impl Catalog {
         self.snapshots.iter().find(|snapshot| !needed.contains(&snapshot.id()))
     }
 
-    /// Makes `me` the successor of every known holder.
+    /// Makes `me` the successor of the holder for which the start was decided. Another node that became
+    /// known as the holder since then keeps its later term.
     fn succeed(&mut self, me: NodeId, start: &DataStart, state: HolderState) -> Holder {
-        if let Some(predecessor) = &start.predecessor {
-            self.raise_holder(predecessor.clone());
-        }
+        let folder = self.folder.as_ref().map(|folder| &folder.holder);
+        let own = self.holder.iter().chain(folder).filter(|holder| holder.node == me);
+        let known = start.predecessor.iter().chain(own).filter(|holder| holder.set == start.set);
+        let latest = known.reduce(|latest, it| if it.supersedes(latest) { it } else { latest });
         let least = start.snapshot.as_ref().map_or(0, |snapshot| snapshot.term);
-        let (term, round) = match self.holder.as_ref().filter(|known| known.set == start.set) {
-            Some(known) if known.node == me && known.term >= least => (known.term, known.round + 1),
+        let (term, round) = match latest {
+            Some(known) if known.node == me && known.term >= least.max(1) => {
+                (known.term, known.round + 1)
+            }
             Some(known) => (known.term.max(least) + 1, 0),
             None => (least + 1, 0),
         };
-        self.holder.insert(Holder { set: start.set, node: me, term, round, state }).clone()
+        let holder = Holder { set: start.set, node: me, term, round, state };
+        self.raise_holder(holder.clone());
+        holder
     }
 
     /// Adds a child of `base`, and returns its version.

@@ -72,6 +72,18 @@ fn node_that_returns_does_not_claim_its_abandoned_snapshot() {
 }
 
 #[test]
+fn start_does_not_succeed_a_holder_that_became_known_meanwhile() {
+    let mut desk = Disk::open(1, None);
+    let copied = desk.write(1, 0);
+    let successor = Disk::open(2, Some(&copied)).catalog.holder.unwrap();
+
+    desk.catalog.record_holder(successor.clone());
+    desk.start(Some(&copied));
+
+    assert!(successor.supersedes(&desk.catalog.folder.unwrap().holder));
+}
+
+#[test]
 fn history_has_hours_days_and_weeks() {
     let mut desk = Disk::open(1, None);
     let end = 60 * DAY;
