@@ -13,7 +13,7 @@ const YEAR: i64 = 365 * 24 * 60 * MINUTE;
 /// Errors of a clock in milliseconds; the last one leads to 1970.
 const ERRORS: [i64; 6] = [10 * MINUTE, 60 * MINUTE, 30 * YEAR, -10 * MINUTE, -3 * YEAR, -55 * YEAR];
 
-/// One clock of three, or all, with and without restarts when the clock changes.
+/// Covers one wrong clock of three and all three, with and without restarts at the change.
 #[test]
 fn clock_that_was_wrong_leaves_nothing_behind() {
     each_seed("clocks::clock_that_was_wrong", 0..240, |seed| {

@@ -92,7 +92,7 @@ requests_with! {
 #[serde(deny_unknown_fields)]
 pub struct RemoveAgent {
     pub name: Name,
-    /// `true` goes on although data would be lost or stranded; default `false`.
+    /// `true` proceeds even if data would be lost or stranded; default `false`.
     #[serde(default)]
     #[ts(as = "Option<bool>", optional)]
     pub force: bool,
@@ -105,7 +105,7 @@ pub struct MoveAgent {
     pub name: Name,
     /// Preferred node while the node is up; `None` lets the cluster choose.
     pub to: Option<NodeId>,
-    /// `true` goes on although data would be lost or stranded; default `false`.
+    /// `true` proceeds even if data would be lost or stranded; default `false`.
     #[serde(default)]
     #[ts(as = "Option<bool>", optional)]
     pub force: bool,

@@ -22,7 +22,7 @@ use crate::{
 #[serde(deny_unknown_fields)]
 pub struct RevokeMember {
     pub node: NodeId,
-    /// `true` goes on although data would be lost or stranded; default `false`.
+    /// `true` proceeds even if data would be lost or stranded; default `false`.
     #[serde(default)]
     #[ts(as = "Option<bool>", optional)]
     pub force: bool,
@@ -32,7 +32,7 @@ pub struct RevokeMember {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct StopNode {
-    /// `true` goes on although data would be lost or stranded; default `false`.
+    /// `true` proceeds even if data would be lost or stranded; default `false`.
     #[serde(default)]
     #[ts(as = "Option<bool>", optional)]
     pub force: bool,

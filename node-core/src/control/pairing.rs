@@ -18,7 +18,7 @@ use crate::Views;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct LeaveCluster {
-    /// `true` goes on although data would be lost or stranded; default `false`.
+    /// `true` proceeds even if data would be lost or stranded; default `false`.
     #[serde(default)]
     #[ts(as = "Option<bool>", optional)]
     pub force: bool,

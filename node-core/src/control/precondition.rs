@@ -32,7 +32,7 @@ pub(super) async fn check(control: &Control, operation: Operation, force: bool) 
     }
 }
 
-/// Returns the result of the hand-over before a departure; a forced departure goes on after an
+/// Returns the result of the hand-over before a departure; a forced departure proceeds after an
 /// incomplete one.
 pub(super) fn handed_over(result: ApiResult<()>, force: bool) -> ApiResult<()> {
     match result {

@@ -33,7 +33,7 @@ pub struct DrainNode {
     /// are then stopped, and started elsewhere.
     #[ts(optional)]
     pub deadline_ms: Option<u64>,
-    /// `true` goes on although data would be lost or stranded; default `false`.
+    /// `true` proceeds even if data would be lost or stranded; default `false`.
     #[serde(default)]
     #[ts(as = "Option<bool>", optional)]
     pub force: bool,

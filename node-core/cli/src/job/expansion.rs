@@ -30,7 +30,7 @@ pub(super) struct MapCommand {
     pub(super) lists: Vec<Vec<OsString>>,
 }
 
-/// One job of a [`MapCommand`].
+/// Job that a [`MapCommand`] expands to.
 #[derive(Debug)]
 pub(super) struct MapJob {
     pub(super) command: Vec<OsString>,

@@ -2072,7 +2072,7 @@ export type DrainNode = { node: string,
  */
 deadline_ms?: number, 
 /**
- * `true` goes on although data would be lost or stranded; default `false`.
+ * `true` proceeds even if data would be lost or stranded; default `false`.
  */
 force?: boolean, };
 
@@ -3497,7 +3497,7 @@ lease_ms: number, };
  */
 export type LeaveCluster = { 
 /**
- * `true` goes on although data would be lost or stranded; default `false`.
+ * `true` proceeds even if data would be lost or stranded; default `false`.
  */
 force?: boolean, };
 
@@ -4264,7 +4264,7 @@ export type MoveAgent = { name: string,
  */
 to: string | null, 
 /**
- * `true` goes on although data would be lost or stranded; default `false`.
+ * `true` proceeds even if data would be lost or stranded; default `false`.
  */
 force?: boolean, };
 
@@ -5754,7 +5754,7 @@ export type RemedyAction = { "command": "open", "arguments": { place: string, } 
  */
 export type RemoveAgent = { name: string, 
 /**
- * `true` goes on although data would be lost or stranded; default `false`.
+ * `true` proceeds even if data would be lost or stranded; default `false`.
  */
 force?: boolean, };
 
@@ -6066,7 +6066,7 @@ token: number, };
  */
 export type RevokeMember = { node: string, 
 /**
- * `true` goes on although data would be lost or stranded; default `false`.
+ * `true` proceeds even if data would be lost or stranded; default `false`.
  */
 force?: boolean, };
 
@@ -7212,7 +7212,7 @@ name: string, };
  */
 export type StopNode = { 
 /**
- * `true` goes on although data would be lost or stranded; default `false`.
+ * `true` proceeds even if data would be lost or stranded; default `false`.
  */
 force?: boolean, };
 

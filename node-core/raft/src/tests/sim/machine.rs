@@ -121,7 +121,7 @@ impl Machine {
         self.running = Some(Running { runtime, group, around, seen });
     }
 
-    /// As the product's, but for what makes a run short.
+    /// Returns the product's configuration, with the limits that keep a run short.
     fn config(&self) -> Config {
         let (after, kept) =
             if self.site.seed.is_multiple_of(2) { (40, 10) } else { (5_000, 1_000) };
