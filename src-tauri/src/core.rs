@@ -9,9 +9,9 @@ use std::{
 
 use covey_node::{
     NodeHandle, StartOptions,
+    base::threads,
     control::{Control, Local, endpoint::EndpointFile, http::HttpEndpoint},
     driver::{self, StopCause},
-    threads,
 };
 use tokio::runtime::Handle;
 

@@ -2,7 +2,9 @@
 
 use std::{error::Error, io};
 
-use covey_node::{control::http::HttpEndpointError, driver::StartError, options::OptionsError};
+use covey_node::{
+    base::options::OptionsError, control::http::HttpEndpointError, driver::StartError,
+};
 
 use crate::notice::{Choice, Notice};
 

@@ -6,7 +6,7 @@ use crate::{core::Core, failure, print_error};
 
 /// Runs the node until a signal or a command stops it.
 pub(crate) fn run(profile: &str) -> ExitCode {
-    covey_node::logging::to_stderr();
+    covey_node::base::logging::to_stderr();
     let core = match Core::start(profile, |_end| {}) {
         Ok(core) => core,
         Err(error) => {

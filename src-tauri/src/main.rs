@@ -23,7 +23,7 @@ mod window;
 use std::process::ExitCode;
 
 use arguments::Arguments;
-use covey_node::desktop;
+use covey_node::base::desktop;
 
 fn main() -> ExitCode {
     if let Some(code) = covey_host::guard_main() {
@@ -42,7 +42,7 @@ fn main() -> ExitCode {
         return ExitCode::FAILURE;
     }
     environment::choose_renderer();
-    covey_node::logging::to_stderr();
+    covey_node::base::logging::to_stderr();
     match app::run(&arguments) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

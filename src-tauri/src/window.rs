@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use covey_node::desktop;
+use covey_node::base::desktop;
 use tauri::{
     AppHandle, Manager as _, Url, WebviewUrl, WebviewWindow, WebviewWindowBuilder, WindowEvent,
     webview::{NewWindowResponse, PageLoadEvent},

@@ -317,7 +317,7 @@ const NODE: &[&str] = &[
     "node-core/raft",
     "node-core/host",
     "node-core/content",
-    "node-core",
+    "node-core/node",
     "node-core/cli",
     "src-tauri",
     "tests/bench",

@@ -4,7 +4,7 @@ use std::{env, path::PathBuf};
 
 use clap::{Args, Parser, Subcommand};
 use covey_host::HostConfig;
-use covey_node::{StartOptions, options::OptionsError};
+use covey_node::{StartOptions, base::options::OptionsError};
 use covey_types::{Name, certificate::Role};
 
 use self::choices::{ROLES, choice};

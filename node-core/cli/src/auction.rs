@@ -9,7 +9,7 @@ use covey_node::{
         GetAuction, GetMarketKey, GetStatement, GetStatus, ListAuctionKinds, ListAuctions,
         RevealBid,
     },
-    market,
+    decide::market,
 };
 use covey_os::entropy;
 use covey_state::economics::auction::{AuctionView, OfferTaken, commitment};

@@ -3,7 +3,7 @@
 use covey_net::{SourceKind, SourceReport, SourceState};
 use covey_node::{
     control::RunDoctor,
-    doctor::{CheckView, DoctorReport, Verdict},
+    observe::doctor::{CheckView, DoctorReport, Verdict},
 };
 
 use super::{

@@ -3,9 +3,9 @@
 use std::{io, process::ExitCode};
 
 use covey_node::{
+    base::options::OptionsError,
     control::{ApiError, ErrorCode, http::HttpEndpointError},
     driver::{Holder, StartError, StoreQuarantineError},
-    options::OptionsError,
 };
 
 /// Outcome of a command line.

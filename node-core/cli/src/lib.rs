@@ -53,7 +53,7 @@ const NOTHING_TO_STOP: &str =
 pub fn main() -> ExitCode {
     let covey = Covey::parse();
     let out = Out::new(covey.json);
-    let runtime = match covey_node::threads::runtime() {
+    let runtime = match covey_node::base::threads::runtime() {
         Ok(runtime) => runtime,
         Err(error) => return out.fail(&CliError::Io { what: "start threads", source: error }),
     };

@@ -4,7 +4,7 @@ use std::{io, pin::pin, thread, time::Duration};
 
 use covey_node::{
     control::{ListTools, McpAccess, McpMessage, ToolView, mcp_answer},
-    mcp::McpError,
+    serve::mcp::McpError,
 };
 use covey_types::Name;
 use futures::{SinkExt as _, StreamExt as _};

@@ -1,6 +1,6 @@
 //! Implements `covey open`.
 
-use covey_node::desktop;
+use covey_node::base::desktop;
 use covey_types::Name;
 
 use super::{CliResult, agent, client::Client, out::Out};

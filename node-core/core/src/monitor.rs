@@ -21,7 +21,7 @@
 //!
 //! # Not here
 //!
-//! Measuring, and the file with the minutes of a day: `covey_node::monitor`. Failure detection:
+//! Measuring, and the file with the minutes of a day: `covey_node::observe::monitor`. Failure detection:
 //! `membership`.
 
 mod histogram;

@@ -23,7 +23,7 @@
 //!
 //! # Not here
 //!
-//! Calls to agents: `covey_node::balancer`. Rules for agents that must not repeat work after a
+//! Calls to agents: `covey_node::work::balancer`. Rules for agents that must not repeat work after a
 //! crash: `docs/tasks.md`. Idempotency keys of submissions: `agreed`.
 
 mod apply;

@@ -19,7 +19,7 @@
 //!   and the longest-waiting call runs next.
 //! - **Q5 Bounded.** All state is bounded, and a call refused at a bound gets an error.
 //!
-//! Checked by `guard/tests`, and with whole nodes by `node-core/src/guard/tests.rs`.
+//! Checked by `guard/tests`, and with whole nodes by `node-core/node/src/guard/tests.rs`.
 //!
 //! # Out of scope
 //!

@@ -18,7 +18,7 @@
 //! # Not here
 //!
 //! Clocks: the steward of [`Questions::STEWARD_KEY`] proposes the end of a question after its
-//! deadline, `covey_node::questions`. JSON Schema: the node of the person checks the fields of a
+//! deadline, `covey_node::decide::questions`. JSON Schema: the node of the person checks the fields of a
 //! form.
 
 mod command;

@@ -14,11 +14,11 @@
 //! - **P3 Bounded.** Schedules, their size and their recorded runs have bounds.
 //!
 //! Checked by `schedules/tests.rs`, and with seeded stewards and clocks by
-//! `covey_node::schedules`.
+//! `covey_node::work::schedules`.
 //!
 //! # Not here
 //!
-//! Cron lines, time zones and clocks: `covey_node::schedules`.
+//! Cron lines, time zones and clocks: `covey_node::work::schedules`.
 
 mod command;
 mod machine;

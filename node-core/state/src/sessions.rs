@@ -34,7 +34,7 @@
 //!
 //! # Not here
 //!
-//! Delivery of questions to agents: `covey_node::sessions`.
+//! Delivery of questions to agents: `covey_node::decide::sessions`.
 
 mod command;
 mod engine;

@@ -16,7 +16,7 @@
 //!   limit returns an error.
 //! - **T5 Effective.** Every setting in the schema has an effect, which a test demonstrates.
 //!
-//! T1–T4 are checked by `settings/tests`, T5 by `node-core/src/settings/tests`.
+//! T1–T4 are checked by `settings/tests`, T5 by `node-core/node/src/settings/tests`.
 //!
 //! # Not here
 //!

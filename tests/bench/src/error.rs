@@ -3,7 +3,7 @@
 use std::{io, time::Duration};
 
 use covey_node::{
-    driver::StartError, handle::AskError, options::OptionsError, rpc::AgentCallError,
+    base::options::OptionsError, driver::StartError, handle::AskError, rpc::AgentCallError,
 };
 
 /// Error that ends the measurement of an area.

@@ -83,7 +83,8 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: Arguments) -> Result<ExitCode, BenchError> {
-    let runtime = covey_node::threads::runtime().map_err(BenchError::io("start the runtime"))?;
+    let runtime =
+        covey_node::base::threads::runtime().map_err(BenchError::io("start the runtime"))?;
     if let Some(data) = arguments.worker {
         return runtime.block_on(worker::serve(data)).map(|()| ExitCode::SUCCESS);
     }

@@ -14,7 +14,7 @@ const SHOWN_WHOLE: &[&str] = &[
     "node-core/types/src",
     "node-core/state/src",
     "node-core/core/src",
-    "node-core/src",
+    "node-core/node/src",
     "tests",
     "ui/src",
     "ui/src/lib",

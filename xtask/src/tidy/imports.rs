@@ -11,8 +11,8 @@ struct Rule {
 /// The event loop and the control interface use networks and storage through their crates, the window
 /// uses the control interface, the simulation no real time, the cluster tests no internals.
 const RULES: &[Rule] = &[
-    Rule { folder: "node-core/src/driver", banned: &["libp2p", "sqlx"] },
-    Rule { folder: "node-core/src/control", banned: &["covey_net", "libp2p", "sqlx"] },
+    Rule { folder: "node-core/node/src/driver", banned: &["libp2p", "sqlx"] },
+    Rule { folder: "node-core/node/src/control", banned: &["covey_net", "libp2p", "sqlx"] },
     Rule {
         folder: "src-tauri/src",
         banned: &["covey_types", "covey_state", "covey_core", "libp2p", "sqlx", "tokio::sync"],
@@ -126,10 +126,10 @@ mod tests {
     fn forbidden_import_is_found() {
         let content = "//! A.\nuse covey_net::Net;\n// sqlx::query\n";
 
-        assert_eq!(findings("node-core/src/control/agent.rs", content).len(), 1);
-        assert_eq!(findings("node-core/src/control.rs", content).len(), 1);
-        assert!(findings("node-core/src/driver/io.rs", content).is_empty());
-        assert!(findings("node-core/src/controls.rs", content).is_empty());
+        assert_eq!(findings("node-core/node/src/control/agent.rs", content).len(), 1);
+        assert_eq!(findings("node-core/node/src/control.rs", content).len(), 1);
+        assert!(findings("node-core/node/src/driver/io.rs", content).is_empty());
+        assert!(findings("node-core/node/src/controls.rs", content).is_empty());
     }
 
     #[test]

@@ -23,7 +23,7 @@ pub(crate) struct NodeArgs {
     #[command(subcommand)]
     pub(crate) verb: Option<NodeVerb>,
     /// Name of the node
-    #[arg(long, value_parser = covey_node::options::node_name)]
+    #[arg(long, value_parser = covey_node::base::options::node_name)]
     pub(crate) name: Option<String>,
     /// Port of the lobby, for nodes that are not members; 0: any
     #[arg(long, value_name = "PORT")]

@@ -1,8 +1,8 @@
 //! Implements `covey event export`.
 
 use covey_node::{
+    base::csv,
     control::{EventOrder, EventQuery},
-    csv,
 };
 use covey_types::event::EventRecord;
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use covey_node::{
     control::{GetTrace, ListTraces, TraceEvents, TraceView},
-    traces::TraceSummary,
+    observe::traces::TraceSummary,
 };
 use covey_types::{NodeId, Wall, ids::SpanId};
 

@@ -4,10 +4,12 @@ use std::env;
 
 use covey_node::{
     StartOptions,
+    base::{
+        logging,
+        options::{self, SecretText},
+    },
     control::{Control, http::HttpEndpoint},
     driver::{self, StopCause},
-    logging,
-    options::{self, SecretText},
 };
 
 use crate::{CliError, CliResult, args::NodeArgs, out::Out};

@@ -9,7 +9,7 @@
 
 use std::time::Instant;
 
-use covey_node::market::Market;
+use covey_node::decide::market::Market;
 use covey_state::economics::{
     Economics, EconomicsCommand, EconomicsResponse, Party, ProposalOrigin,
     auction::{self, AuctionOffer, AuctionPhase, AuctionQualification, AuctionTerms, commitment},

@@ -1,4 +1,4 @@
-// Generated from the list of commands in node-core/src/control. Do not edit; run
+// Generated from the list of commands in node-core/node/src/control. Do not edit; run
 // cargo run --bin covey -- bindings > ui/src/lib/ipc/bindings.ts
 
 /**

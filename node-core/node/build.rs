@@ -1,0 +1,47 @@
+//! Embeds the panel, or a placeholder, so that the node builds before the panel does.
+
+use std::{collections::hash_map::DefaultHasher, env, fs, hash::Hasher as _, io, path::Path};
+
+const PLACEHOLDER: &str = "<!doctype html>
+<html lang=\"en\">
+<head><meta charset=\"utf-8\"><title>Covey</title></head>
+<body><p>The panel was not built: run <code>cargo xtask run</code></p></body>
+</html>
+";
+
+fn main() -> io::Result<()> {
+    let panel = Path::new("../../ui/dist");
+    println!("cargo::rerun-if-changed={}", panel.display());
+    let page = panel.join("index.html");
+    if !page.try_exists()? {
+        fs::create_dir_all(panel)?;
+        fs::write(page, PLACEHOLDER)?;
+    }
+
+    let mut files = Vec::new();
+    list(&panel.canonicalize()?, "", &mut files)?;
+    let out = env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("cargo sets OUT_DIR"))?;
+    fs::write(Path::new(&out).join("panel.rs"), format!("&[{}]", files.concat()))
+}
+
+/// Appends the files below `folder`, as values of `File` in `src/control/http/panel.rs`.
+fn list(folder: &Path, prefix: &str, files: &mut Vec<String>) -> io::Result<()> {
+    let mut entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?;
+    // A stable order makes builds reproducible.
+    entries.sort_by_key(fs::DirEntry::file_name);
+    for entry in entries {
+        let path = entry.path();
+        let name = format!("{prefix}{}", entry.file_name().to_string_lossy());
+        if path.is_dir() {
+            list(&path, &format!("{name}/"), files)?;
+            continue;
+        }
+        let mut hasher = DefaultHasher::new();
+        hasher.write(&fs::read(&path)?);
+        let tag = format!("\"{:016x}\"", hasher.finish());
+        files.push(format!(
+            "File {{ name: {name:?}, tag: {tag:?}, data: include_bytes!({path:?}) }},\n"
+        ));
+    }
+    Ok(())
+}

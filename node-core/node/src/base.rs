@@ -1,0 +1,11 @@
+//! Parts that all features share: requests to the driver, stewards, tunnels and options.
+
+pub mod csv;
+pub mod desktop;
+pub(crate) mod http_client;
+pub mod logging;
+pub mod options;
+pub(crate) mod stewardship;
+pub mod threads;
+pub(crate) mod ticks;
+pub(crate) mod tunnel;

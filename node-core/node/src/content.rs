@@ -1,0 +1,222 @@
+//! Content that members share: served to other members, and fetched from several at once.
+//!
+//! `covey_content` stores the objects. A member that holds a tree announces itself in the routing
+//! table of the members, so that any node finds the tree by its id.
+
+mod copies;
+mod download;
+mod upkeep;
+
+use std::{io, path::PathBuf, sync::Arc};
+
+use covey_content::{ContentError, ContentStore, DamagedTree, ObjectId};
+use covey_net::{Net, Tunnel};
+use covey_types::{ContentId, NodeId};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::{io::AsyncWriteExt as _, task::spawn_blocking};
+
+use crate::{
+    base::tunnel::{self, TunnelRequest},
+    handle::RequestQueue,
+};
+
+pub(crate) use upkeep::keep_up;
+
+/// Objects that a holder reads at once: two megabytes at most.
+const READ_AHEAD: usize = 8;
+
+/// Content of this node and of the other members; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Content {
+    store: ContentStore,
+    net: Net,
+    /// Kept trees that the last repair has left incomplete.
+    damaged: Arc<Mutex<Vec<DamagedTree>>>,
+}
+
+/// Purpose of a tunnel between two content stores.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum ContentRequest {
+    /// Sends objects. Lists of their ids follow; the answer for each is its length in four bytes,
+    /// big-endian, and its bytes. The length of a missing object is 0.
+    Objects,
+    /// Fetches a tree from the sender. The answer is the error, or `None`.
+    Fetch { id: ContentId },
+    /// Returns those of the trees that are completely on the node.
+    Find { ids: Vec<ContentId> },
+}
+
+/// Reason why a tree is not completely on a node. The parts that arrived are kept for the next
+/// attempt as long as the quota allows.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ContentFetchError {
+    /// No reachable member has the missing parts: start a computer that has them.
+    #[error("no reachable computer has all of the content {0}: start the one that it comes from")]
+    NoHolder(ContentId),
+    /// The store of this node failed.
+    #[error(transparent)]
+    Store(#[from] ContentError),
+}
+
+impl Content {
+    /// Joins the store to the members, and announces the kept trees: members forget the
+    /// announcements of a former run.
+    pub(crate) fn new(store: ContentStore, net: Net) -> Self {
+        let content = Self { store, net, damaged: Arc::default() };
+        let announced = content.clone();
+        drop(tokio::spawn(async move {
+            match announced.run(ContentStore::owners).await {
+                Ok(owners) => owners.into_values().flatten().for_each(|id| announced.provide(id)),
+                Err(error) => tracing::warn!(%error, "the content store cannot be read"),
+            }
+        }));
+        content
+    }
+
+    /// Returns the store of this node, the methods of which block.
+    pub(crate) fn store(&self) -> &ContentStore {
+        &self.store
+    }
+
+    /// Runs `work` on a thread that may block.
+    pub(crate) async fn run<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&ContentStore) -> Result<T, ContentError> + Send + 'static,
+    ) -> Result<T, ContentError> {
+        run(&self.store, work).await
+    }
+
+    /// Sets the quota, 0 for half of the disk, and evicts content above it.
+    pub(crate) async fn set_quota(&self, mib: u32) {
+        let set = self.run(move |store| store.set_quota(u64::from(mib) << 20)).await;
+        if let Err(error) = set {
+            tracing::warn!(%error, "content above the quota cannot be deleted");
+        }
+    }
+
+    /// Returns the kept trees that lack an object which no reachable member has.
+    pub(crate) fn damaged(&self) -> Vec<DamagedTree> {
+        self.damaged.lock().clone()
+    }
+
+    /// Announces this node as a holder of a tree.
+    pub(crate) fn provide(&self, id: ContentId) {
+        self.net.provide(id);
+    }
+
+    /// Fetches a tree as [`fetch`](Self::fetch) does, and writes its files to `folder`. Parts that the disk
+    /// has damaged are fetched again, once.
+    pub(crate) async fn restore(
+        &self,
+        id: ContentId,
+        holders: &[NodeId],
+        folder: PathBuf,
+    ) -> Result<(), ContentFetchError> {
+        let _guard = self.store.guard();
+        let restore = move |store: &ContentStore| store.restore(id, &folder);
+        self.fetch(id, holders).await?;
+        match self.run(restore.clone()).await {
+            Err(ContentError::Missing(_)) => self.fetch(id, holders).await?,
+            restored => return Ok(restored?),
+        }
+        Ok(self.run(restore).await?)
+    }
+
+    /// Lets the member `to` fetch a tree from here; returns once all of it is there.
+    pub(crate) async fn send(&self, id: ContentId, to: NodeId) -> io::Result<()> {
+        let mut tunnel = self.net.open_tunnel(to).await.map_err(io::Error::other)?;
+        let request = TunnelRequest::Content(ContentRequest::Fetch { id });
+        tunnel::write(&mut tunnel, &request).await?;
+        match tunnel::read::<Option<String>>(&mut tunnel).await? {
+            None => Ok(()),
+            Some(reason) => Err(io::Error::other(reason)),
+        }
+    }
+
+    /// Returns those of the trees that are completely on `node`; none if it is unreachable.
+    pub(crate) async fn find(&self, node: NodeId, ids: Vec<ContentId>) -> Vec<ContentId> {
+        if node == self.net.node() {
+            return self.find_here(ids).await;
+        }
+        let found = async {
+            let mut tunnel = self.net.open_tunnel(node).await.map_err(io::Error::other)?;
+            let request = TunnelRequest::Content(ContentRequest::Find { ids });
+            tunnel::write(&mut tunnel, &request).await?;
+            tunnel::read(&mut tunnel).await
+        };
+        found.await.unwrap_or_default()
+    }
+
+    async fn find_here(&self, mut ids: Vec<ContentId>) -> Vec<ContentId> {
+        let find = move |store: &ContentStore| {
+            ids.retain(|id| store.missing(*id).is_ok_and(|missing| missing.is_empty()));
+            Ok(ids)
+        };
+        self.run(find).await.unwrap_or_default()
+    }
+
+    /// Serves a tunnel that the member `from` opened.
+    pub(crate) async fn serve(
+        &self,
+        (from, requests): (NodeId, &RequestQueue),
+        request: ContentRequest,
+        mut tunnel: Tunnel,
+    ) {
+        let served = match request {
+            ContentRequest::Objects => self.send_objects((from, requests), &mut tunnel).await,
+            ContentRequest::Fetch { id } => {
+                let fetched = self.fetch(id, &[from]).await;
+                tunnel::write(&mut tunnel, &fetched.err().map(|error| error.to_string())).await
+            }
+            ContentRequest::Find { ids } => {
+                tunnel::write(&mut tunnel, &self.find_here(ids).await).await
+            }
+        };
+        if let Err(error) = served {
+            tracing::trace!(peer = ?from, %error, "tunnel for content ended");
+        }
+    }
+
+    /// Sends the requested objects until `from` closes the tunnel. The root of a data folder is missing
+    /// for members without access to it: its id is known to all, and the ids of all other objects follow from
+    /// the root alone.
+    async fn send_objects(
+        &self,
+        (from, requests): (NodeId, &RequestQueue),
+        tunnel: &mut Tunnel,
+    ) -> io::Result<()> {
+        loop {
+            for ids in tunnel::read::<Vec<ObjectId>>(tunnel).await?.chunks(READ_AHEAD) {
+                let ids = ids.to_vec();
+                let objects =
+                    self.run(move |store| ids.iter().map(|id| store.object(id)).collect());
+                let objects: Vec<Option<Vec<u8>>> = objects.await.map_err(io::Error::other)?;
+                let mut answer = Vec::new();
+                for mut bytes in objects.into_iter().map(Option::unwrap_or_default) {
+                    if let Some(agent) = ContentStore::agent_of(&bytes) {
+                        let may_read = requests.read(move |node| node.may_read_data(&agent, from));
+                        if !may_read.await.unwrap_or(false) {
+                            bytes.clear();
+                        }
+                    }
+                    answer.extend(
+                        u32::try_from(bytes.len()).map_err(io::Error::other)?.to_be_bytes(),
+                    );
+                    answer.append(&mut bytes);
+                }
+                tunnel.write_all(&answer).await?;
+            }
+            tunnel.flush().await?;
+        }
+    }
+}
+
+/// Runs `work` on a store, on a thread that may block.
+async fn run<T: Send + 'static>(
+    store: &ContentStore,
+    work: impl FnOnce(&ContentStore) -> Result<T, ContentError> + Send + 'static,
+) -> Result<T, ContentError> {
+    let store = store.clone();
+    spawn_blocking(move || work(&store)).await.map_err(io::Error::other)?
+}

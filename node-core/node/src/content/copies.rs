@@ -1,0 +1,100 @@
+//! Copies of the files with which agents start.
+//!
+//! Two live members keep the files of each agent, selected by rendezvous hashing, so that the agent
+//! can start elsewhere after the loss of a node.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use covey_content::{ContentError, ContentStore};
+use covey_core::{Input, Node, records::SharedValue, supervision::placement::steward};
+use covey_types::{
+    ContentId, NodeId,
+    agent::{Program, Runtime},
+};
+use tokio::sync::mpsc;
+
+use super::Content;
+use crate::{base::ticks::Ticks, driver::NodeParts, handle::RequestQueue};
+
+/// Interval between two comparisons with the specifications: the files of a new agent have a second
+/// copy after so much time.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// Beginning of the names under which agents own content.
+const OWNER: &str = "agent/";
+
+/// Keeps the files of the agents for which this node is selected, until the node stops.
+pub(super) async fn keep_copies(
+    parts: &NodeParts,
+    requests: &RequestQueue,
+    inputs: &mpsc::Sender<Input>,
+) {
+    let (me, membership) = (parts.net.node(), parts.consensus.membership());
+    let mut ticks = Ticks::new(INTERVAL, inputs);
+    while ticks.next().await {
+        let Ok(mut files) = requests.read(files_of_agents).await else { return };
+        let able = membership
+            .borrow()
+            .as_ref()
+            .map(|(_, members)| -> BTreeSet<NodeId> { members.able_members(me).collect() });
+        let Some(able) = able else { continue };
+        files.retain(|owner, _| is_selected(me, owner, &able));
+        if let Err(error) = keep(&parts.content, files).await {
+            tracing::warn!(%error, "the content store fails");
+        }
+    }
+}
+
+/// Returns the stored files of all agents, by owner.
+fn files_of_agents(node: &Node) -> BTreeMap<String, ContentId> {
+    let files = |value: &SharedValue| {
+        let SharedValue::Spec(spec) = value else { return None };
+        let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else { return None };
+        Some((format!("{OWNER}{}", spec.name), tree))
+    };
+    node.shared().iter().filter_map(|(_, value)| files(value)).collect()
+}
+
+/// Returns `true` if the node `me` is one of the two that keep the files of an owner.
+fn is_selected(me: NodeId, owner: &str, able: &BTreeSet<NodeId>) -> bool {
+    let first = steward(owner, able.iter().copied());
+    let others = able.iter().copied().filter(|node| Some(*node) != first);
+    first == Some(me) || steward(owner, others) == Some(me)
+}
+
+/// Makes `files` the only content of agents that this node keeps. Files that no reachable member
+/// has are left for the next time.
+async fn keep(content: &Content, files: BTreeMap<String, ContentId>) -> Result<(), ContentError> {
+    let mut owners = content.run(ContentStore::owners).await?;
+    owners.retain(|owner, _| owner.starts_with(OWNER));
+    for (owner, id) in files {
+        if owners.remove(&owner) == Some(vec![id]) {
+            continue;
+        }
+        let _guard = content.store().guard();
+        match content.fetch(id, &[]).await {
+            Ok(()) => content.run(move |store| store.keep(&owner, &[id])).await?,
+            Err(error) => tracing::debug!(owner, %error, "files are not here yet"),
+        }
+    }
+    for owner in owners.into_keys() {
+        content.run(move |store| store.release(&owner)).await?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_members_keep_the_files_of_an_agent() {
+        let able: BTreeSet<NodeId> = (0..9).map(|number| NodeId([number; 32])).collect();
+
+        let selected = able.iter().filter(|node| is_selected(**node, "agent/a", &able));
+
+        assert_eq!(selected.count(), 2);
+    }
+}

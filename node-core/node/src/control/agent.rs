@@ -1,0 +1,315 @@
+//! Commands about agents.
+
+use std::{sync::Arc, time::Duration};
+
+use covey_core::{
+    Command,
+    node::{AgentView, PlacementView},
+    problems::Operation,
+};
+use covey_raft::{AgentLeaseView, Freshness, ProposeError};
+use covey_state::economics::{Economics, EconomicsCommand, hosting};
+use covey_types::{
+    Name, NodeId,
+    account::Account,
+    agent::{AgentSpec, LogFilter, LogLine, LogPosition, PartitionClass},
+    certificate::Role,
+};
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep_until};
+use ts_rs::TS;
+
+use super::{
+    ApiError, ApiResult, Control, ErrorCode,
+    core::{up_to, wait_time},
+    precondition,
+    requests::requests_with,
+};
+use crate::{
+    observe::monitor::{AgentStateText, MethodProfile, MetricAnswer, MetricQuestion},
+    rpc::MAX_LOG_LINES,
+};
+
+/// Starts an agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct StartAgent {
+    #[ts(type = "SpecDraft")]
+    pub spec: AgentSpec,
+    /// Preferred node: the agent runs there while the node is up.
+    pub pin: Option<NodeId>,
+    /// Replaces an agent of the same name; default `false`.
+    pub replace: Option<bool>,
+    /// Time to wait for a quorum if the agent is exclusive and no majority of the voters is
+    /// reachable, in milliseconds: default 0, at most 600,000.
+    pub wait_for_quorum_ms: Option<u64>,
+}
+
+impl StartAgent {
+    /// Longest wait for a quorum: a person has given up by then.
+    pub const MAX_WAIT: Duration = Duration::from_mins(10);
+    /// Interval between attempts: the node checks the voters as often.
+    const TRY_INTERVAL: Duration = Duration::from_millis(100);
+}
+
+/// Previews the placement of an agent, and starts nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct PreviewAgent {
+    #[ts(type = "SpecDraft")]
+    pub spec: AgentSpec,
+    /// Preferred node.
+    pub pin: Option<NodeId>,
+}
+
+requests_with! {
+    {
+        /// Name of the agent.
+        pub name: Name,
+    }
+    /// Stops an agent and keeps its specification.
+    StopAgent
+    /// Restarts an agent.
+    RestartAgent
+    /// Starts a stopped agent again, with its state.
+    ResumeAgent
+    /// Explains the placement of an agent.
+    ExplainAgent
+    /// Reads the specification of an agent; replicas share one.
+    GetAgentSpec
+    /// Reads the fencing token and the remaining lease of an exclusive agent.
+    GetAgentLease
+    /// Reads the calls of each method of an agent.
+    GetAgentMethods
+    /// Reads the exported state of an agent.
+    GetAgentState
+}
+
+/// Stops an agent and deletes its specification.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct RemoveAgent {
+    pub name: Name,
+    /// `true` proceeds even if data would be lost or stranded; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub force: bool,
+}
+
+/// Moves an agent to another node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct MoveAgent {
+    pub name: Name,
+    /// Preferred node while the node is up; `None` lets the cluster choose.
+    pub to: Option<NodeId>,
+    /// `true` proceeds even if data would be lost or stranded; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub force: bool,
+}
+
+/// Reads the newest log lines of an agent, from every node that ran the agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct AgentLogs {
+    pub name: Name,
+    /// Maximum number of lines: default 200, at most [`MAX_LOG_LINES`].
+    pub lines: Option<u32>,
+    /// Text that the lines contain, regardless of case; default: all lines.
+    pub search: Option<String>,
+    /// Position after the lines; default: the end of the log.
+    pub before: Option<LogPosition>,
+}
+
+impl AgentLogs {
+    /// Default number of lines: a few screens.
+    pub const DEFAULT_LINES: u32 = 200;
+}
+
+/// Log lines of an agent, oldest first.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct LogPage {
+    pub lines: Vec<LogLine>,
+    /// Live nodes that did not reply: their lines may be missing.
+    #[serde(default)]
+    pub silent: Vec<NodeId>,
+}
+
+pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<()> {
+    let StartAgent { spec, pin, replace, wait_for_quorum_ms } = request;
+    spec.check()?;
+    let replace = replace.unwrap_or(false);
+    let wait_ms = wait_for_quorum_ms.unwrap_or(0);
+    let wait = wait_time("wait_for_quorum_ms", wait_ms, StartAgent::MAX_WAIT)?;
+    let deadline = Instant::now() + wait;
+    let command = Command::StartAgent { spec: Box::new(spec.clone()), pin, replace };
+    loop {
+        let done = order_and_start(control, (&spec, replace), command.clone()).await;
+        let lacks = matches!(
+            &done,
+            Err(error) if matches!(error.cause, ErrorCode::NoQuorum { .. } | ErrorCode::NoLeader)
+        );
+        if !lacks || Instant::now() >= deadline {
+            return done;
+        }
+        sleep_until(deadline.min(Instant::now() + StartAgent::TRY_INTERVAL)).await;
+    }
+}
+
+async fn order_and_start(
+    control: &Control,
+    (spec, replace): (&AgentSpec, bool),
+    start: Command,
+) -> ApiResult<()> {
+    order_hosting(control, spec, replace).await?;
+    if spec.class == PartitionClass::Exclusive {
+        confirm_majority(control).await?;
+    }
+    control.done(start).await
+}
+
+/// Confirms a majority by a linearizable read: the local view counts lost voters as reachable until
+/// they have been silent for long enough.
+async fn confirm_majority(control: &Control) -> ApiResult<()> {
+    Ok(control.caller.market.read(Freshness::Linearizable, |_, _| ()).await?)
+}
+
+/// Proposes that this node's owner pays the hosting fee, if the specification offers a fee. An
+/// existing agent that is not replaced needs no new order.
+pub(super) async fn order_hosting(
+    control: &Control,
+    spec: &AgentSpec,
+    replace: bool,
+) -> ApiResult<()> {
+    let max = spec.pays();
+    if max.is_zero() {
+        return Ok(());
+    }
+    control.authorise(Role::Operator).await?;
+    let views = control.view_now().await?;
+    let of = |agent: &AgentView| agent.replica_of.as_ref().unwrap_or(&agent.id) == &spec.name;
+    if replace || !views.agents.iter().any(of) {
+        let act = hosting::HostingCommand::Order { agent: spec.name.clone(), max };
+        control.caller.market.propose(act, None).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn stop(control: &Control, request: StopAgent) -> ApiResult<()> {
+    control.done(Command::StopAgent { name: request.name }).await
+}
+
+pub(super) async fn restart(control: &Control, request: RestartAgent) -> ApiResult<()> {
+    control.done(Command::RestartAgent { name: request.name }).await
+}
+
+pub(super) async fn resume(control: &Control, request: ResumeAgent) -> ApiResult<()> {
+    control.done(Command::ResumeAgent { name: request.name }).await
+}
+
+/// Removes an agent after its account is closed in favour of its owner: a later agent of the same
+/// name gets no credits.
+pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult<()> {
+    precondition::check(control, Operation::Remove(request.name.clone()), request.force).await?;
+    let views = control.view_now().await?;
+    let of = |agent: &&AgentView| *agent.replica_of.as_ref().unwrap_or(&agent.id) == request.name;
+    for agent in views.agents.iter().filter(of) {
+        if has_stake(control, &agent.id).await? {
+            let act = EconomicsCommand::Close { agent: agent.id.clone(), owner: agent.owner };
+            control.caller.market.propose(act, None).await?;
+        }
+    }
+    control.done(Command::RemoveAgent { name: request.name }).await
+}
+
+/// Reads the replicated ledger; falls back to the local copy without a quorum.
+async fn has_stake(control: &Control, agent: &Name) -> ApiResult<bool> {
+    let account = Account::Agent(agent.clone());
+    for freshness in [Freshness::Linearizable, Freshness::Stale] {
+        let look = |economics: &Economics, _| economics.has_stake(&account);
+        match control.caller.market.read(freshness, look).await {
+            Err(ProposeError::NoQuorum { .. } | ProposeError::NoLeader) => {}
+            has => return Ok(has?),
+        }
+    }
+    // A node outside any Raft group has no ledger.
+    Ok(false)
+}
+
+pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult<()> {
+    if request.to.is_some() {
+        precondition::check(control, Operation::Move(request.name.clone()), request.force).await?;
+    }
+    control.done(Command::MoveAgent { name: request.name, to: request.to }).await
+}
+
+pub(super) async fn logs(control: &Control, request: AgentLogs) -> ApiResult<LogPage> {
+    let AgentLogs { name, lines, search, before } = request;
+    let lines = up_to("lines", lines.unwrap_or(AgentLogs::DEFAULT_LINES), MAX_LOG_LINES)?;
+    let (lines, silent) = control.node.logs(&name, lines, &LogFilter { search, before }).await?;
+    Ok(LogPage { lines, silent })
+}
+
+pub(super) async fn explain(control: &Control, request: ExplainAgent) -> ApiResult<PlacementView> {
+    let ExplainAgent { name } = request;
+    let placement = control.node.explain(name.clone()).await?;
+    placement.ok_or_else(|| ErrorCode::UnknownAgent { name }.into())
+}
+
+pub(super) async fn preview(control: &Control, request: PreviewAgent) -> ApiResult<PlacementView> {
+    let PreviewAgent { spec, pin } = request;
+    spec.check()?;
+    Ok(control.node.read(move |node| node.preview_agent(spec, pin)).await?)
+}
+
+pub(super) async fn spec(control: &Control, request: GetAgentSpec) -> ApiResult<AgentSpec> {
+    let GetAgentSpec { name } = request;
+    let wanted = name.clone();
+    let spec = control.node.read(move |node| node.spec(&wanted).cloned()).await?;
+    spec.map(Arc::unwrap_or_clone).ok_or_else(|| ErrorCode::UnknownAgent { name }.into())
+}
+
+pub(super) async fn lease(
+    control: &Control,
+    request: GetAgentLease,
+) -> ApiResult<Option<AgentLeaseView>> {
+    Ok(control.caller.primitives.consensus.agent_lease(&request.name))
+}
+
+pub(super) async fn methods(
+    control: &Control,
+    request: GetAgentMethods,
+) -> ApiResult<Vec<MethodProfile>> {
+    let answer = ask_host(control, &request.name, MetricQuestion::Methods).await?;
+    if let MetricAnswer::Methods(methods) = answer { Ok(methods) } else { Err(no_answer()) }
+}
+
+pub(super) async fn state(control: &Control, request: GetAgentState) -> ApiResult<AgentStateText> {
+    let answer = ask_host(control, &request.name, MetricQuestion::State).await?;
+    let MetricAnswer::State(state) = answer else { return Err(no_answer()) };
+    state.ok_or_else(|| {
+        let reason = format!("{} exports no state, or is busy", request.name);
+        ErrorCode::Unavailable { reason }.into()
+    })
+}
+
+/// Queries the node that runs an agent.
+async fn ask_host(
+    control: &Control,
+    name: &Name,
+    question: impl FnOnce(Name) -> MetricQuestion,
+) -> ApiResult<MetricAnswer> {
+    let views = control.view_now().await?;
+    let agent = views.agents.iter().find(|agent| agent.id == *name);
+    let agent = agent.ok_or_else(|| ErrorCode::UnknownAgent { name: name.clone() })?;
+    let node = agent.node.ok_or_else(|| ErrorCode::NotRunning { name: name.clone() })?;
+    control.node.measured(node, question(name.clone())).await.ok_or_else(no_answer)
+}
+
+fn no_answer() -> ApiError {
+    ErrorCode::Unavailable { reason: "the agent's node did not answer".to_owned() }.into()
+}

@@ -1,0 +1,33 @@
+//! Test of the destinations of notifications.
+
+use covey_os::clock;
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::{
+    control::{ApiResult, Control, TestAlertTargets},
+    observe::monitor::{AlertMessage, deliver},
+};
+
+/// Outcome for a destination.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AlertTargetOutcome {
+    pub target: String,
+    /// Reason for the failure; `None` if the destination confirmed the test.
+    pub error: Option<String>,
+}
+
+pub(crate) async fn test(
+    control: &Control,
+    _: TestAlertTargets,
+) -> ApiResult<Vec<AlertTargetOutcome>> {
+    let name = control.view_now().await?.status.name.clone();
+    let message = &AlertMessage::test(clock::wall(), &name);
+    let values = control.node.settings().values();
+    let outcomes = values.alert_targets.as_slice().iter().map(|target| async move {
+        let error = deliver(target, message).await.err().map(|error| error.to_string());
+        AlertTargetOutcome { target: target.to_string(), error }
+    });
+    Ok(join_all(outcomes).await)
+}

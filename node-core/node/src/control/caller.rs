@@ -1,0 +1,131 @@
+//! Client of the commands that people and agents share.
+
+use std::sync::Arc;
+
+use covey_core::{Command, CommandOutcome, Node};
+use covey_host::AgentIdentity;
+use covey_store::Store;
+use covey_types::{Name, trace::TraceContext};
+
+use super::{ApiResult, ErrorCode};
+use crate::{
+    NodeHandle, Views,
+    decide::market::{Market, TradingParty},
+    handle::{Convener, Messages, ScopedPrimitives, Workload},
+    observe::monitor::Monitor,
+    settings::NodeSettings,
+};
+
+/// Client of the commands that people and agents share: the user of this node, or an agent that runs
+/// here. Cheap to clone, and does not keep the node running.
+#[derive(Clone, Debug)]
+pub(crate) struct Caller {
+    pub(super) party: TradingParty,
+    pub(super) primitives: ScopedPrimitives,
+    pub(super) market: Market,
+    pub(super) convener: Convener,
+    pub(super) workload: Workload,
+    pub(super) store: Store,
+    pub(super) monitor: Monitor,
+    /// Source of default leases and timeouts.
+    pub(super) settings: NodeSettings,
+    /// Trace context of the call that the agent handles.
+    pub(super) trace: Option<TraceContext>,
+}
+
+impl Caller {
+    /// Returns the user of `node`.
+    pub(super) fn user(node: &NodeHandle) -> Self {
+        Self {
+            party: TradingParty::Owner,
+            primitives: node.scoped_primitives(),
+            market: node.market(),
+            convener: node.convener(),
+            workload: node.workload(),
+            store: node.parts.store.clone(),
+            monitor: node.parts.monitor.clone(),
+            settings: node.settings().clone(),
+            trace: None,
+        }
+    }
+
+    /// Returns an agent of the same node.
+    pub(super) fn for_agent(&self, agent: AgentIdentity) -> Self {
+        let primitives = self.primitives.for_agent(agent.name.clone());
+        Self { party: TradingParty::Agent(agent), primitives, ..self.clone() }
+    }
+
+    /// Returns the agent; `None` for the user of the node.
+    pub(super) fn agent(&self) -> Option<&AgentIdentity> {
+        match &self.party {
+            TradingParty::Owner => None,
+            TradingParty::Agent(agent) => Some(agent),
+        }
+    }
+
+    /// Returns the name under which a request is made. An agent acts under its own name, and may omit
+    /// the name.
+    ///
+    /// # Errors
+    ///
+    /// [`ErrorCode::BadArguments`] if an agent states another name.
+    pub(super) fn name(&self, stated: Option<Name>) -> ApiResult<Option<Name>> {
+        match (self.agent(), stated) {
+            (None, stated) => Ok(stated),
+            (Some(agent), Some(stated)) if stated != agent.name => {
+                let reason = format!("an agent acts under its own name, {}", agent.name);
+                Err(ErrorCode::BadArguments { reason }.into())
+            }
+            (Some(agent), _) => Ok(Some(agent.name.clone())),
+        }
+    }
+
+    /// Returns the agent of this node that a request is about: the calling agent, or the stated one.
+    ///
+    /// # Errors
+    ///
+    /// [`ErrorCode::BadArguments`] without a name, or if an agent states another name;
+    /// [`ErrorCode::NotRunningHere`].
+    pub(super) fn resident(&self, stated: Option<Name>) -> ApiResult<AgentIdentity> {
+        let name = self.name(stated)?;
+        if let Some(agent) = self.agent() {
+            return Ok(agent.clone());
+        }
+        let reason = || "state the name of an agent that runs on this node".to_owned();
+        let name = name.ok_or_else(|| ErrorCode::BadArguments { reason: reason() })?;
+        let mut residents = self.messages().host().residents().into_iter();
+        let found = residents.find(|agent| agent.name == name);
+        found.ok_or_else(|| ErrorCode::NotRunningHere { name }.into())
+    }
+
+    /// Returns the current views of the node.
+    pub(super) async fn view_now(&self) -> ApiResult<Arc<Views>> {
+        Ok(self.messages().request_queue().view_now().await?)
+    }
+
+    /// Runs `look` on the node between two steps.
+    pub(super) async fn read<T: Send + 'static>(
+        &self,
+        look: impl FnOnce(&Node) -> T + Send + 'static,
+    ) -> ApiResult<T> {
+        Ok(self.messages().request_queue().read(look).await?)
+    }
+
+    /// Executes a command as the user of this node; for an agent as its owner, with the owner's role.
+    pub(super) async fn command(&self, command: Command) -> ApiResult<CommandOutcome> {
+        let actor = match self.agent() {
+            None => self.messages().node(),
+            Some(AgentIdentity { name, .. }) => {
+                let agent = name.clone();
+                let owner = self.read(move |node| node.agent_owner(&agent)).await?;
+                owner.ok_or_else(|| ErrorCode::UnknownAgent { name: name.clone() })?
+            }
+        };
+        Ok(self.messages().request_queue().command(actor, command).await?)
+    }
+
+    /// Returns the messaging interface.
+    pub(super) fn messages(&self) -> &Messages {
+        self.convener.messages()
+    }
+}

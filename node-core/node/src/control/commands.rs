@@ -1,0 +1,660 @@
+//! Command list: the source of routes, IPC, permissions, the command palette and types.
+//!
+//! A row states the wire name, the handler with its arguments and its reply, the least role, the
+//! confirmation, the title, the help text, the search terms, and `Caller` if agents may execute the
+//! command as well.
+
+#![expect(unused_qualifications, reason = "a row names the module of its handler")]
+
+use std::sync::Arc;
+
+use covey_core::{
+    migration::{PlanView, RebalancePreview},
+    monitor::AlertView,
+    node::{AgentView, FailoverTargetView, NodeView, PlacementView, StatusView},
+    pairing::PairingView,
+    registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
+    secrets::SecretView,
+};
+use covey_raft::{AgentLeaseView, CoordinationView, RecoveryPreview};
+use covey_state::{
+    balancer::{BalancerView, JobView, PreviewView, TaskPage, TaskView, TasksWaited},
+    economics::{
+        auction::{AuctionKindView, AuctionView},
+        ledger::{AccountView, CostView, CreditHoldView, LedgerAudit, PostingView, Statement},
+    },
+    guard::GuardView,
+    questions::QuestionView,
+    sessions::{ParticipantRecordView, ProtocolView, SessionRow, SessionView},
+    settings::{SettingEdit, SettingsVersionView},
+    workflows::{WorkflowRow, WorkflowView},
+};
+use covey_types::{agent::AgentSpec, certificate::Role, event::EventRecord};
+use serde_json::Value;
+use ts_rs::{Config, TS as _, TypeVisitor};
+
+use super::{
+    caller::Caller,
+    command::{commands, execute, execute_for},
+    *,
+};
+use crate::{
+    archive::{Archive, ArchiveRow, JoinPlan, Replayed},
+    handle::SettingsChanged,
+    observe::{
+        doctor::DoctorReport,
+        monitor::{AgentStateText, MethodProfile},
+    },
+    settings::SettingsView,
+};
+
+commands! {
+    "agent.start" agent::start: StartAgent => (),
+        Operator T0 "Start an agent" "Run a program, or one of the agents that come with Covey."
+        ["run", "create", "new", "deploy"];
+    "agent.preview" agent::preview: PreviewAgent => PlacementView,
+        Observer T0 "Preview the start of an agent" "Compare all nodes as hosts of an agent that is \
+        not started yet." ["plan", "dry run", "candidates", "placement"];
+    "agent.stop" agent::stop: StopAgent => (),
+        Operator T1 "Stop an agent" "Stop an agent and keep its specification."
+        ["halt", "end", "pause", "suspend"];
+    "agent.resume" agent::resume: ResumeAgent => (),
+        Operator T0 "Resume an agent" "Start a stopped agent again, with the state that it exported."
+        ["continue", "start", "wake"];
+    "agent.restart" agent::restart: RestartAgent => (),
+        Operator T1 "Restart an agent" "Restart an agent, or start one that stopped or failed."
+        ["again", "reset", "resume"];
+    "agent.move" agent::relocate: MoveAgent => (),
+        Operator T1 "Move an agent" "Pin an agent to a node, or place it automatically."
+        ["migrate", "place", "pin", "relocate"];
+    "agent.remove" agent::remove: RemoveAgent => (),
+        Operator T1 "Remove an agent" "Stop an agent and delete its specification."
+        ["delete", "retire", "rm"];
+    "agent.call" message::call: CallAgent => CallAnswer,
+        Worker T0 "Call an agent" "Send an agent a message and wait for its answer."
+        ["message", "send", "request", "test"] Caller;
+    "agent.notify" message::notify: NotifyAgent => Notified,
+        Worker T0 "Notify an agent" "Send an agent a message without an answer."
+        ["message", "send", "cast", "fire and forget"] Caller;
+    "agent.broadcast" message::broadcast: Broadcast => Vec<TargetOutcome>,
+        Worker T0 "Call many agents" "Send one message to many agents, selected by name or \
+        capability, and list each outcome." ["broadcast", "multicast", "fan out"] Caller;
+    "agent.submit" message::submit: SubmitCall => CallHandle,
+        Worker T0 "Call an agent asynchronously" "Send an agent a message and fetch its answer \
+        later." ["async", "background", "future"] Caller;
+    "agent.result" message::result: GetResult => CallState,
+        Worker T0 "Get the answer of a call" "Fetch the answer to an asynchronous call."
+        ["async", "await", "future", "handle"] Caller;
+    "agent.logs" agent::logs: AgentLogs => LogPage,
+        Observer T0 "Read an agent's log" "Read or search the log of an agent, wherever it ran."
+        ["output", "stderr", "search"];
+    "agent.explain" agent::explain: ExplainAgent => PlacementView,
+        Observer T0 "Explain a placement" "Compare all nodes as hosts of an agent, with scores and \
+        exclusions." ["why", "candidates", "score", "waiting", "unplaced"];
+    "agent.spec" agent::spec: GetAgentSpec => AgentSpec,
+        Observer T0 "Show an agent's specification" "Return the specification of an agent, \
+        with its files." ["definition", "configuration", "export"];
+    "agent.lease" agent::lease: GetAgentLease => Option<AgentLeaseView>,
+        Observer T0 "Show an agent's lease" "Show the fencing token and the lease of an exclusive \
+        agent." ["exclusive", "token", "lease", "fencing"];
+    "agent.methods" agent::methods: GetAgentMethods => Vec<MethodProfile>,
+        Observer T0 "Show an agent's methods" "Show the calls, errors and response times of each \
+        method of an agent." ["profile", "latency", "messages", "slow"];
+    "agent.tools" mcp::tools: ListTools => Vec<ToolView>,
+        Observer T0 "List the tools of MCP servers" "List or search the tools of MCP servers, with \
+        their arguments." ["mcp", "assistant", "schema", "methods"];
+    "agent.state" agent::state: GetAgentState => AgentStateText,
+        Operator T0 "Show an agent's state" "Show the state that an agent exports, without secrets."
+        ["inspect", "memory", "snapshot"];
+    "agent.list" views::agents: ListAgents => Vec<AgentView>,
+        Observer T0 "List agents" "List all agents of the cluster." ["ls", "show"] Caller;
+
+    "data.list" data::list: ListData => Vec<DataHistory>,
+        Observer T0 "List the data of agents" "List the newest snapshot and the conflicts of each \
+        agent, also of removed ones." ["backup", "folder", "removed"];
+    "data.history" data::history: GetDataHistory => DataHistory,
+        Observer T0 "List snapshots" "List the snapshots of an agent's data on all computers."
+        ["backup", "history", "conflict"];
+    "data.files" data::files: ListDataFiles => FileListing,
+        Operator T0 "List the files of a snapshot" "List one folder of a snapshot."
+        ["backup", "browse", "ls"];
+    "data.diff" data::diff: DiffData => FileChanges,
+        Operator T0 "Compare snapshots" "List the files that differ between two snapshots."
+        ["backup", "changes", "conflict"];
+    "data.get" data::download: DownloadData => WrittenSnapshot,
+        Operator T0 "Download a snapshot" "Write the intact files of a snapshot to a folder of this \
+        computer." ["backup", "data", "save", "copy"];
+    "data.put" data::put: PutData => SnapshotView,
+        Operator T1 "Put a folder into an agent" "Replace the files of an agent by a copy of a \
+        folder; the present files stay in the history." ["upload", "data", "replace"];
+    "data.restore" data::restore: RestoreData => SnapshotView,
+        Operator T1 "Restore a snapshot" "Put back one path of a snapshot, or all its files; the \
+        present files stay in the history." ["backup", "data", "undelete", "undo", "file"];
+    "data.discard" data::discard: DiscardData => (),
+        Operator T1 "Discard a snapshot" "Delete the other side of a conflict, or the data of a \
+        removed agent." ["data", "conflict", "space"];
+    "data.accept_loss" data::accept_loss: AcceptDataLoss => DataWaitView,
+        Operator T1 "Start an agent without its newest data" "Start a waiting agent from the best \
+        reachable snapshot, without later changes." ["lost", "waiting", "takeover"];
+    "data.start" data::start: StartWithData => (),
+        Operator T0 "Begin with existing files" "Start a new agent whose data is a copy of a folder."
+        ["data", "folder", "migrate"];
+    "data.export" data::export: ExportData => WrittenSnapshot,
+        Operator T0 "Export an agent with its data" "Write the newest snapshot and the specification \
+        to a folder outside Covey." ["backup", "disk", "nightly"];
+    "data.import" data::import: ImportData => Vec<ImportedData>,
+        Operator T0 "Import an export" "Start the agents of an export with their data."
+        ["backup", "restore", "disaster"];
+
+    "task.submit" task::submit: SubmitTasks => TasksSubmitted,
+        Worker T0 "Submit tasks" "Submit tasks to any agents with the required capabilities."
+        ["work", "job", "queue", "run"] Caller;
+    "task.get" task::get: GetTask => TaskView,
+        Observer T0 "Show a task" "Show the state and the result of a task."
+        ["work", "job", "result"] Caller;
+    "task.list" task::list: ListTasks => TaskPage,
+        Observer T0 "List tasks" "List open and recent tasks, newest first."
+        ["work", "jobs", "queue"];
+    "task.wait" task::wait: WaitForTasks => TasksWaited,
+        Observer T0 "Wait for tasks" "Wait until tasks end, and return their results."
+        ["work", "job", "result"] Caller;
+    "task.cancel" task::cancel: CancelTasks => TasksCancelled,
+        Worker T0 "Cancel tasks" "Cancel open tasks." ["abort", "stop", "job"] Caller;
+    "job.run" job::run: RunJobs => TasksSubmitted,
+        Operator T0 "Run a command" "Run commands, each once on the least busy computer."
+        ["job", "execute", "batch", "remote", "ssh"];
+    "job.get" job::get: GetJob => JobView,
+        Observer T0 "Show a job" "Show a command that a computer runs, and its result."
+        ["run", "exit code", "result"];
+    "job.list" job::list: ListJobs => Vec<JobView>,
+        Observer T0 "List jobs" "List the commands that computers run or have run, newest first."
+        ["run", "batch"];
+    "job.output" job::output: GetJobOutput => JobOutputView,
+        Observer T0 "Show the output of a job" "Show the end of the output of a job, also while the \
+        job runs." ["run", "log", "stdout"];
+    "balancer.get" task::balancer: GetBalancer => BalancerView,
+        Observer T0 "Show the task balancer" "Show the task queues, their strategies, and the load \
+        of each agent." ["load", "distribution", "agents", "in flight"];
+    "balancer.preview" task::preview: PreviewBalancer => Vec<PreviewView>,
+        Observer T0 "Preview a strategy" "Simulate a burst of tasks under the current loads, with \
+        the current and another strategy." ["what if", "simulate", "compare"];
+    "balancer.set" task::set: SetBalancer => (),
+        Operator T1 "Choose a strategy" "Choose how agents are selected for the tasks of one \
+        queue, or of all." ["round robin", "least loaded", "power of two"];
+
+    "node.list" views::nodes: ListNodes => Vec<NodeView>,
+        Observer T0 "List nodes" "List all members of the cluster." ["ls", "show", "members"];
+    "status.get" views::status: GetStatus => StatusView,
+        Observer T0 "Show the status" "Summarize this node and its cluster."
+        ["overview", "health", "problems"];
+    "doctor.run" views::doctor: RunDoctor => DoctorReport,
+        Observer T0 "Run the doctor" "Explain why nodes are not found or not reachable, and how to \
+        fix it." ["diagnose", "problems", "firewall", "multicast", "discovery", "network"];
+
+    "pairing.get" views::pairing: GetPairing => PairingView,
+        Observer T0 "Show pairing" "List nearby nodes, join requests and invites."
+        ["nearby", "requests", "invites"];
+    "pairing.request" pairing::request: RequestJoin => (),
+        Observer T0 "Request to join" "Request to join the cluster of a nearby node, or offer a \
+        lone node the membership."
+        ["join", "pair", "connect"];
+    "pairing.withdraw" pairing::withdraw: Withdraw => (),
+        Observer T0 "Cancel the join request" "Cancel the join request of this node." ["cancel"];
+    "pairing.confirm" pairing::confirm: ConfirmCode => (),
+        Observer T0 "Confirm the code" "Confirm that the computer that invites this one shows the \
+        same code." ["compare", "pair", "digits", "match"];
+    "pairing.accept" pairing::accept: Accept => (),
+        Admin T0 "Accept a node" "Accept a join request; by default the second node becomes an \
+        admin, and others operators." ["admit", "pair", "allow"];
+    "pairing.refuse" pairing::refuse: Refuse => (),
+        Admin T0 "Decline a node" "Decline a join request." ["deny", "ignore", "reject"];
+    "lobby.dial" pairing::dial: Dial => Dialled,
+        Observer T0 "Find a node by its address" "Contact the node at an address."
+        ["connect", "ip", "address"];
+    "invite.create" pairing::invite: Invite => InviteCreated,
+        Admin T0 "Create an invite" "Create a link that admits one node, once, for a short time."
+        ["link", "share"];
+    "invite.revoke" pairing::revoke_invite: RevokeInvite => (),
+        Admin T0 "Revoke an invite" "Revoke an invite link." ["cancel", "link"];
+    "cluster.join" pairing::join: Join => (),
+        Observer T1 "Join with an invite" "Join the cluster of an invite link."
+        ["link", "paste", "pair"];
+    "cluster.leave" pairing::leave: LeaveCluster => (),
+        Observer T2 "Leave the cluster" "Leave the cluster and start a new one with the agents of \
+        this node's user." ["quit", "exit", "alone", "split"];
+    "cluster.plan" archive::plan: GetJoinPlan => JoinPlan,
+        Observer T0 "Preview a join" "List what moves with this node to another cluster, and what \
+        is archived." ["join", "merge", "leave", "conflict"];
+    "archive.list" archive::list: ListArchives => Vec<ArchiveRow>,
+        Observer T0 "List archives" "List the archives of clusters that this node left."
+        ["old cluster", "left", "history"];
+    "archive.get" archive::get: GetArchive => Archive,
+        Observer T0 "Show an archive" "Show the settings, locks, counters, variables and more of a \
+        former cluster." ["old cluster", "export"];
+    "archive.replay" archive::replay: ReplayArchive => Replayed,
+        Operator T1 "Restore an archive" "Restore the contents of an archive that this cluster \
+        lacks, and list conflicts." ["restore", "import", "merge", "conflict"];
+
+    "member.revoke" node::revoke: RevokeMember => (),
+        Admin T2 "Remove a node" "Remove a node from the cluster for good."
+        ["evict", "ban", "kick", "remove"];
+    "member.role" node::set_role: SetRole => (),
+        Admin T1 "Change the role of a member" "Change the permissions of a member."
+        ["admin", "operator", "worker", "observer", "promote", "demote", "permission"];
+    "node.get" node::get: GetNode => MemberDetails,
+        Observer T0 "Show a node" "Show one member with its agents."
+        ["member", "details", "inspect", "describe"];
+    "node.links" metrics::links: ListLinks => Vec<NodeLinks>,
+        Observer T0 "List links" "List the links between all members, as each of them measures its \
+        own." ["latency", "round trip", "network", "wifi"];
+    "node.what_if" node::what_if: WhatIfLost => Vec<FailoverTargetView>,
+        Observer T0 "Preview the loss of a node" "List the new node of each agent if this node \
+        were lost, or the reason for none." ["what if", "failover", "plan", "refuge"];
+    "node.log" node::log: ReadNodeLog => Vec<String>,
+        Operator T0 "Read a node's log" "Read or search the newest log lines of a node."
+        ["output", "stderr", "search", "debug"];
+    "node.rename" node::rename: RenameNode => (),
+        Observer T0 "Rename this node" "Change the name of this node." ["name"];
+    "node.label" node::label: LabelNode => (),
+        Observer T0 "Label this node" "Replace the labels of this node, which agents can require."
+        ["tag", "constraint"];
+    "node.programs" node::programs: SetPrograms => (),
+        Observer T1 "Allow agents from other computers" "Choose between agents of this node's user \
+        and agents of all operators." ["allow", "trust", "permission"];
+    "node.portable" node::portable: SetPortable => (),
+        Observer T0 "Mark this computer as portable" "Declare this computer portable or fixed."
+        ["laptop", "battery", "travel", "fixed"];
+    "node.home" node::home: SetHome => (),
+        Observer T1 "Mark this network as home" "Name the current network as a home of this \
+        computer, or forget it." ["away", "trust", "router", "wifi"];
+    "node.stop" node::stop: StopNode => (),
+        Observer T1 "Stop this node" "Stop this node gracefully; its agents move."
+        ["quit", "shutdown", "exit"];
+
+    "node.cordon" scheduling::cordon: CordonNode => (),
+        Operator T1 "Cordon a node" "Exclude a node from new placements, or include it again."
+        ["schedule", "maintenance", "uncordon"];
+    "node.drain" scheduling::drain: DrainNode => (),
+        Operator T1 "Drain a node" "Move all agents off a node before a deadline."
+        ["evacuate", "maintenance", "empty"];
+    "node.wake" node::wake: WakeNode => (),
+        Operator T0 "Wake a computer" "Send a wake-up signal to a computer that sleeps or is off."
+        ["lan", "magic packet", "sleep", "start", "boot", "power"];
+    "placement.freeze" scheduling::freeze: FreezePlacement => (),
+        Operator T0 "Freeze placement" "Keep running agents on their nodes, or resume placement."
+        ["emergency", "stop", "halt", "hold", "moves", "unfreeze", "resume"];
+    "rebalance.preview" scheduling::preview: PreviewRebalance => RebalancePreview,
+        Observer T0 "Preview a rebalance" "List the moves that would balance the cluster."
+        ["plan", "even", "spread"];
+    "rebalance.start" scheduling::start: StartRebalance => (),
+        Operator T1 "Start rebalancing" "Move agents as previewed, one per interval."
+        ["even", "balance"];
+    "rebalance.steer" scheduling::steer: SteerRebalance => (),
+        Operator T0 "Control rebalancing" "Pause, resume or stop the current rebalance."
+        ["pause", "resume", "abort"];
+    "rebalance.get" scheduling::status: GetRebalance => Option<PlanView>,
+        Observer T0 "Show rebalancing" "Show the moves of the current rebalance and their progress."
+        ["progress", "plan"];
+
+    "topic.publish" message::publish: Publish => Published,
+        Worker T0 "Publish on a topic" "Send a message to every subscriber of a topic."
+        ["message", "event", "broadcast", "pubsub"] Caller;
+    "topic.subscribe" message::subscribe: Subscribe => (),
+        Worker T0 "Subscribe to a topic" "Subscribe an agent of this node to a topic."
+        ["listen", "pubsub"] Caller;
+    "topic.unsubscribe" message::unsubscribe: Unsubscribe => (),
+        Worker T0 "Unsubscribe from a topic" "Unsubscribe an agent of this node from a topic."
+        ["leave", "pubsub"] Caller;
+
+    "name.register" name::register: Register => NameOutcomes,
+        Worker T0 "Register names" "Register names for this node." ["claim"];
+    "name.deregister" name::deregister: Deregister => (),
+        Worker T0 "Release names" "Release names that this node holds." ["release", "unregister"];
+    "name.lookup" name::lookup: Lookup => Option<NameHolder>,
+        Observer T0 "Look up a name" "Show the node that holds a name."
+        ["find", "resolve", "whereis"];
+
+    "name.search" name::search: NameQuery => NamePage,
+        Observer T0 "Search names" "Search names by metadata, capability, type, state, node or \
+        namespace." ["find", "query", "filter", "select"] Caller;
+    "name.count" name::count: CountNames => NameCount,
+        Observer T0 "Count names" "Count the names that match a search." ["how many", "total"]
+        Caller;
+    "name.wait" name::wait: WaitForName => NameHolder,
+        Observer T0 "Wait for a name" "Wait until any node registers a name."
+        ["await", "until", "ready"];
+    "name.set" name::set: SetName => Revision,
+        Worker T0 "Set the metadata of a name" "Replace the metadata of a name of this node, if it \
+        is at the expected revision." ["update", "metadata", "compare"];
+    "name.deregister_matching" name::deregister_matching: DeregisterMatching => NamesReleased,
+        Worker T1 "Release matching names" "Release all names of this node that match a search."
+        ["release", "unregister", "bulk"];
+
+    "group.join" group::join: JoinGroup => (),
+        Worker T0 "Join a group" "Join a group: a name with several owners." ["enter"];
+    "group.leave" group::leave: LeaveGroup => (),
+        Worker T0 "Leave a group" "Leave a group." ["exit"];
+    "group.members" group::members: ListMembers => Vec<MemberView>,
+        Observer T0 "List the members of a group" "List the nodes and agents of a group."
+        ["owners", "who"] Caller;
+    "group.list" group::groups: ListGroups => Vec<GroupSize>,
+        Observer T0 "List groups" "List all groups with members." ["ls", "show"] Caller;
+    "namespace.list" group::namespaces: ListNamespaces => Vec<NamespaceView>,
+        Observer T0 "List namespaces" "List namespaces with their names and agents on each node."
+        ["ls", "show", "statistics"];
+    "namespace.set" group::set: SetNamespace => (),
+        Operator T1 "Choose the backend of a namespace" "Keep the names of a namespace local to \
+        each node, replicated, or unique by consensus."
+        ["backend", "local", "replicated", "consensus", "exclusive"];
+    "namespace.clean" group::clean: CleanNamespace => (),
+        Operator T2 "Clean up a namespace" "Remove every name and agent of a namespace, on every \
+        node." ["delete", "remove", "purge", "clear"];
+
+    "coordination.get" coordination::coordination: GetCoordination => CoordinationView,
+        Observer T0 "Show coordination" "Show the Raft group with its locks, elections, barriers, \
+        counters and variables." ["consensus", "raft", "leader", "quorum", "voters"];
+    "coordination.recovery" coordination::recovery: GetRecovery => RecoveryPreview,
+        Observer T0 "Preview a forced recovery" "Show what a forced recovery on this node would \
+        keep, and what it may lose." ["quorum", "majority", "disaster"];
+    "coordination.recover" coordination::recover: RecoverGroup => Recovered,
+        Admin T2 "Force a recovery" "Recover the Raft group from this node's data, without voters \
+        that are lost for good." ["quorum", "majority", "disaster", "unsafe"];
+    "coordination.quarantine" coordination::quarantine: QuarantineGroup => GroupQuarantined,
+        Admin T2 "Quarantine the damaged Raft store" "Continue without this node's damaged Raft \
+        store, if no other node can refill it." ["damaged", "disk", "disaster", "unsafe"];
+    "lease.acquire" coordination::acquire: AcquireLease => LeaseHeld,
+        Worker T0 "Acquire a lock" "Acquire a lock or a permit, or stand for election; optionally \
+        wait in the queue." ["mutex", "lease", "election", "campaign", "semaphore"] Caller;
+    "lease.renew" coordination::renew: RenewLease => (),
+        Worker T0 "Renew a lock" "Renew the lease of a lock, an election or a permit."
+        ["keep", "extend", "lease"] Caller;
+    "lease.release" coordination::release: ReleaseLease => (),
+        Worker T1 "Release a lock" "Release a lock, an election or a permit to the next in the \
+        queue." ["unlock", "free", "resign"] Caller;
+    "lease.revoke" coordination::revoke: RevokeLease => (),
+        Operator T1 "Revoke a lock" "Revoke the lease of a holder: its token is fenced, and the \
+        next in the queue follows." ["force", "unlock", "depose", "break", "evict"];
+    "lease.watch" coordination::watch_lease: WatchLease => LockRead,
+        Observer T0 "Watch a lock" "Wait until a lock or an election has another holder."
+        ["observe", "leader"] Caller;
+    "barrier.wait" coordination::wait_at_barrier: WaitAtBarrier => BarrierPassed,
+        Worker T0 "Wait at a barrier" "Wait until all parties have arrived."
+        ["rendezvous", "sync"] Caller;
+    "barrier.break" coordination::break_barrier: BreakBarrier => (),
+        Operator T1 "Break a barrier" "Break a barrier, and notify all waiting parties."
+        ["cancel", "abort", "release"];
+    "counter.add" coordination::add: AddToCounter => Counted,
+        Worker T0 "Change a counter" "Add to a counter that loses no update."
+        ["increment", "count"] Caller;
+    "counter.get" coordination::counter: ReadCounter => CounterRead,
+        Observer T0 "Read a counter" "Read the current value of a counter." ["value"] Caller;
+    "counter.remove" coordination::discard: RemoveCounter => (),
+        Worker T1 "Remove a counter" "Remove a counter of scope cluster." ["delete", "reset"];
+    "variable.register" coordination::register: RegisterVariable => VariableSet,
+        Worker T0 "Create a variable" "Create a variable with a rule for its values and a list of \
+        writers." ["constraint", "permission", "schema"] Caller;
+    "variable.set" coordination::set: SetVariable => VariableSet,
+        Worker T0 "Write a variable" "Write a variable, if it is at the expected version."
+        ["compare", "swap", "put"] Caller;
+    "variable.get" coordination::variable: ReadVariable => VariableRead,
+        Observer T0 "Read a variable" "Read the current value of a variable." ["value"] Caller;
+    "variable.watch" coordination::watch_variable: WatchVariable => VariableChanges,
+        Observer T0 "Watch a variable" "Wait for writes of a variable; missed writes are reported."
+        ["subscribe", "changes"] Caller;
+    "variable.remove" coordination::remove: RemoveVariable => (),
+        Worker T1 "Remove a variable" "Remove a variable and its history."
+        ["delete", "unset"] Caller;
+    "decision.propose" coordination::decide: ProposeDecision => Settled,
+        Worker T0 "Propose a decision" "Propose an answer; the first committed one is final."
+        ["consensus", "decide", "once"] Caller;
+    "decision.get" coordination::decision: ReadDecision => DecisionRead,
+        Observer T0 "Read a decision" "Read the answer to a question."
+        ["consensus", "decided"] Caller;
+    "decision.reopen" coordination::reopen: ReopenDecision => (),
+        Operator T1 "Reopen a question" "Delete the answer, so that the question can be decided \
+        again." ["delete", "forget"];
+
+    "session.start" session::start: StartSession => SessionStarted,
+        Worker T0 "Start a session" "Let agents vote, negotiate or share resources by a protocol."
+        ["vote", "consensus", "negotiate", "allocate", "coordinate", "ballot"] Caller;
+    "session.get" session::get: GetSession => SessionView,
+        Observer T0 "Show a session" "Show the participants, messages and result of a session."
+        ["vote", "tally", "journal", "evidence"] Caller;
+    "session.list" session::list: ListSessions => Vec<SessionRow>,
+        Observer T0 "List sessions" "List running and recent sessions." ["ls", "votes"];
+    "session.wait" session::wait_for: WaitForSession => SessionView,
+        Observer T0 "Wait for a session" "Wait until a session ends." ["result", "await"] Caller;
+    "session.answer" session::answer: AnswerInSession => (),
+        Worker T0 "Answer in a session" "Send a message to a session as an agent of this node."
+        ["vote", "ballot", "bid", "answer"] Caller;
+    "session.cancel" session::cancel: CancelSession => (),
+        Operator T1 "Cancel a session" "Cancel a session without a result, and notify waiting \
+        callers." ["abort", "stop", "end"];
+    "session.assess" session::assess: AssessParticipant => (),
+        Operator T0 "Assess a participant" "Rate an agent after a session; the rating determines \
+        its later weights." ["feedback", "rate", "weight", "expertise"];
+    "session.records" session::records: ListParticipantRecords => Vec<ParticipantRecordView>,
+        Observer T0 "List participants" "List how often each agent answered in time, agreed with \
+        the results, and how it was rated." ["reputation", "rank", "track record", "expertise"];
+    "protocol.list" session::protocols: ListProtocols => Vec<ProtocolView>,
+        Observer T0 "List protocols" "List the session protocols and their options."
+        ["vote", "kinds", "options"];
+
+    "setting.list" setting::list: ListSettings => SettingsView,
+        Observer T0 "Show the settings" "List all settings with their values on this node and \
+        their authors." ["configuration", "options", "preferences"];
+    "setting.change" setting::change: ChangeSettings => SettingsChanged,
+        Operator T1 "Change settings" "Set or unset settings for all nodes or for one, without a \
+        restart." ["configure", "set", "unset", "tune"];
+    "setting.override" setting::override_settings: OverrideSettings => (),
+        Observer T0 "Change settings of this node" "Change settings of this node until it stops."
+        ["runtime", "try", "temporary"];
+    "setting.history" setting::versions: ListSettingVersions => Vec<SettingsVersionView>,
+        Observer T0 "Show the history of the settings" "List changes with author and time."
+        ["history", "audit", "versions"];
+    "setting.diff" setting::diff: DiffSettings => Vec<SettingEdit>,
+        Observer T0 "Compare versions of the settings" "List the differences between two versions."
+        ["difference", "compare"];
+    "setting.roll_back" setting::roll_back: RollBackSettings => SettingsChanged,
+        Operator T1 "Roll back the settings" "Restore all settings of an earlier version, in one \
+        step." ["undo", "restore", "revert"];
+    "setting.reset" setting::reset: ResetSettings => SettingsChanged,
+        Operator T1 "Reset all settings" "Unset all settings of the cluster, in one step."
+        ["defaults", "clear"];
+    "setting.withdraw" setting::withdraw: WithdrawSetting => (),
+        Operator T0 "Withdraw a change of settings" "Withdraw a change that is queued for a quorum."
+        ["cancel", "pending"];
+
+    "guard.get" guard::get: GetGuard => GuardView,
+        Observer T0 "Show the guards" "Show circuit breakers, bulkheads and rate limits for calls \
+        from this node." ["circuit", "breaker", "bulkhead", "rate", "limit", "throttle", "quota"];
+    "guard.reset" guard::reset: ResetGuard => GuardReset,
+        Operator T1 "Reset a circuit breaker" "Close the circuit breaker of one agent, or of all, \
+        on every node." ["circuit", "breaker", "close"];
+    "rate.reset" guard::reset_rate: ResetRate => (),
+        Operator T1 "Reset a rate limit" "Reset a rate limit on every node, for one caller or for \
+        all." ["limit", "throttle", "quota", "refill"];
+
+    "event.append" event::append: AppendEvents => EventsAppended,
+        Worker T0 "Append events" "Store application events, all or none, on this disk or also on \
+        another." ["publish", "write", "record", "log"] Caller;
+    "event.subscribe" event::subscribe: SubscribeEvents => (),
+        Worker T0 "Subscribe to events" "Send an agent of this node each later event of some kinds."
+        ["listen", "follow", "notify"] Caller;
+    "event.unsubscribe" event::unsubscribe: UnsubscribeEvents => (),
+        Worker T0 "Unsubscribe from events" "Send an agent of this node no more events."
+        ["stop", "follow"] Caller;
+    "event.query" event::query: EventQuery => EventPage,
+        Observer T0 "Search events" "Search the events of the cluster, newest or oldest first."
+        ["history", "audit", "log"];
+    "event.get" event::get: GetEvent => Option<Arc<EventRecord>>,
+        Observer T0 "Show an event" "Show one event by its id." ["show", "read"];
+    "event.trace" event::trace: TraceEvents => EventTrace,
+        Observer T0 "Trace a correlation" "List the events of one correlation id, each after its \
+        parent." ["chain", "cause", "correlation"];
+    "event.follow" event::follow: FollowEvents => EventsFollowed,
+        Observer T0 "Follow events" "Read each event after a position once, and wait for new ones."
+        ["tail", "replay", "resume", "stream"];
+    "event.statistics" event::statistics: GetEventStatistics => EventStatistics,
+        Observer T0 "Show event statistics" "Show the number and size of stored events, and the \
+        lag of each member." ["size", "retention", "lag", "disk"];
+    "event.check" event::check: CheckEvents => EventCheck,
+        Observer T0 "Check events" "Verify every stored event, and list faults."
+        ["integrity", "verify", "corruption"];
+
+    "auction.create" market::create: CreateAuction => AuctionOpened,
+        Worker T0 "Open an auction" "Sell a lot by auction."
+        ["sell", "new", "english", "dutch", "vickrey", "sealed", "market"] Caller;
+    "auction.bid" market::bid: BidInAuction => BidTaken,
+        Worker T0 "Bid" "Place an open bid; the credits of the leading bid are held."
+        ["offer", "english", "market"] Caller;
+    "auction.accept" market::accept: AcceptPrice => BidTaken,
+        Worker T0 "Accept the price" "Buy the lot of an auction with a falling price."
+        ["buy", "dutch", "market"] Caller;
+    "auction.commit" market::commit: CommitBid => BidTaken,
+        Worker T0 "Place a sealed bid" "Place a bid that stays secret until the reveal phase."
+        ["seal", "vickrey", "first price", "market"] Caller;
+    "auction.reveal" market::reveal: RevealBid => BidTaken,
+        Worker T0 "Reveal a sealed bid" "Reveal a sealed bid in the reveal phase."
+        ["unseal", "vickrey", "first price", "market"] Caller;
+    "auction.close" market::close: CloseAuction => AuctionPhaseNow,
+        Worker T1 "Close an auction" "Close an auction of this node's user before its end."
+        ["end", "settle", "market"] Caller;
+    "auction.cancel" market::cancel: CancelAuction => AuctionPhaseNow,
+        Worker T1 "Cancel an auction" "Cancel an auction, and release all held credits."
+        ["withdraw", "refund", "market"] Caller;
+    "auction.list" market::list: ListAuctions => Vec<AuctionView>,
+        Observer T0 "List auctions" "List open and recent auctions."
+        ["market", "ls", "show"] Caller;
+    "auction.get" market::get: GetAuction => AuctionView,
+        Observer T0 "Show an auction" "Show an auction with its bids and outcome."
+        ["market", "show", "bids", "outcome"] Caller;
+    "auction.kinds" market::kinds: ListAuctionKinds => Vec<AuctionKindView>,
+        Observer T0 "List kinds of auctions" "List the kinds of auctions with their rules and \
+        options." ["market", "rules", "options"] Caller;
+    "market.key" market::key_of: GetMarketKey => MarketKey,
+        Observer T0 "Show the key for sealed bids" "Show the public key that encrypts the sealed \
+        bids of this node's user." ["seal", "commit", "envelope"];
+    "ledger.accounts" market::accounts: ListAccounts => Vec<AccountView>,
+        Observer T0 "List accounts" "List all accounts and balances."
+        ["balance", "money", "credits"];
+    "ledger.statement" market::statement: GetStatement => Statement,
+        Observer T0 "Show a statement" "Show the opening balance and the postings of an account."
+        ["account", "credits", "history"] Caller;
+    "ledger.issue" market::issue: IssueCredits => PostingMade,
+        Admin T1 "Issue credits" "Issue new credits to an account." ["mint", "fund", "grant"];
+    "ledger.transfer" market::transfer: TransferCredits => PostingMade,
+        Worker T1 "Transfer credits" "Transfer credits of this node's user to another account."
+        ["pay", "send", "fund"] Caller;
+    "ledger.hold" market::hold: HoldCredits => CreditsHeld,
+        Worker T0 "Hold credits" "Hold credits of this node's user for another account."
+        ["escrow", "reserve", "authorise"] Caller;
+    "ledger.capture" market::capture: CaptureHold => PostingMade,
+        Worker T0 "Capture a hold" "Collect held credits; the remainder is returned."
+        ["escrow", "take", "charge"] Caller;
+    "ledger.release" market::release: ReleaseHold => PostingMade,
+        Worker T0 "Release a hold" "Return held credits to the payer."
+        ["escrow", "refund", "void"] Caller;
+    "ledger.holds" market::holds: ListHolds => Vec<CreditHoldView>,
+        Observer T0 "List holds" "List held credits and their expiry." ["escrow"];
+    "ledger.audit" market::audit: AuditLedger => LedgerAudit,
+        Observer T0 "Audit the ledger" "Recompute every balance, and list faults."
+        ["check", "verify", "conservation"];
+    "ledger.export" market::export: ExportLedger => Vec<PostingView>,
+        Observer T0 "Export the ledger" "Export all postings with their causes."
+        ["csv", "json", "entries"];
+    "ledger.costs" market::costs: GetCosts => Vec<CostView>,
+        Observer T0 "Show costs" "Sum the payments of each account by purpose."
+        ["budget", "spending", "price", "hosting", "money"];
+    "metrics.list" metrics::list: ListMetrics => Vec<MetricRow>,
+        Observer T0 "List metrics" "List the metrics of nodes and agents with their units."
+        ["measure", "monitor", "names"];
+    "metrics.report" metrics::report: ReportMetric => (),
+        Worker T0 "Report a metric" "Report a number that an agent of this node counts or measures."
+        ["measure", "gauge", "queue", "custom"] Caller;
+    "metrics.get" metrics::get: GetMetrics => MetricsRead,
+        Observer T0 "Read metrics" "Read time series of a node or an agent: 15 minutes by the \
+        second, a day by the minute." ["chart", "history", "latency", "cpu", "memory"];
+    "metrics.heat" metrics::heat: GetHeat => HeatView,
+        Observer T0 "Show the load" "Show one metric of every node over time."
+        ["heat", "map", "busy"];
+    "metrics.now" metrics::now: GetMetricsNow => Vec<MetricsNow>,
+        Observer T0 "Show current metrics" "Show the latest value of every metric."
+        ["top", "busy", "ps"];
+    "metrics.export" metrics::export: ExportMetrics => MetricsExport,
+        Observer T0 "Export metrics" "Export the metrics of every node as CSV or JSON."
+        ["csv", "json", "download"];
+    "alert.list" alert::list: ListAlerts => Vec<AlertView>,
+        Observer T0 "Show alerts" "List active and recent alerts." ["alarm", "problem", "warning"];
+    "alert.rules" alert::rules: ListAlertRules => Vec<AlertRuleRow>,
+        Observer T0 "Show alert rules" "List the alert rules with their thresholds."
+        ["threshold", "limit", "watch"];
+    "alert.history" alert::history: ListPastAlerts => Vec<AlertEpisode>,
+        Observer T0 "Show past alerts" "List past alerts, latest first." ["log", "past"];
+    "alert.test" alert::test: TestAlertTargets => Vec<AlertTargetOutcome>,
+        Operator T0 "Test the notifications" "Send a test to every address of the setting \
+        alerts.notify, and list each outcome." ["webhook", "ntfy", "mail", "notify", "alarm"];
+    "alert.mute" alert::mute: MuteAlert => (),
+        Operator T0 "Mute an alert" "Mute the notifications of a rule for one subject."
+        ["silence", "quiet", "snooze"];
+    "alert.unmute" alert::unmute: UnmuteAlert => (),
+        Operator T0 "Unmute an alert" "Resume the notifications of a rule for one subject."
+        ["loud"];
+    "alert.acknowledge" alert::acknowledge: AcknowledgeAlert => (),
+        Operator T0 "Acknowledge an alert" "Acknowledge an alert; every member sees the \
+        acknowledgement." ["ack", "own"];
+    "secret.set" secret::set: SetSecret => (),
+        Operator T0 "Set a secret" "Set or change a value that agents get as an environment \
+        variable." ["token", "password", "key", "credentials"];
+    "secret.list" secret::list: ListSecrets => Vec<SecretView>,
+        Observer T0 "List secrets" "List all secrets without their values."
+        ["token", "password", "key", "credentials"];
+    "secret.remove" secret::remove: RemoveSecret => (),
+        Operator T1 "Remove a secret" "Remove a secret; running agents keep their variable."
+        ["delete", "token", "password", "key"];
+    "trace.list" trace::list: ListTraces => TraceList,
+        Observer T0 "List traces" "List the newest traced requests, with their duration and errors."
+        ["request", "latency", "span", "slow"];
+    "trace.get" trace::get: GetTrace => TraceView,
+        Observer T0 "Show a trace" "Show each step of a request, on all nodes, with its time."
+        ["request", "latency", "span", "slow"];
+    "schedule.add" schedule::add: AddSchedule => ScheduleAdded,
+        Operator T0 "Add a schedule" "Run a command or a task at planned times, on one node each \
+        time." ["cron", "timer", "nightly", "periodic", "job"];
+    "schedule.list" schedule::list: ListSchedules => Vec<ScheduleView>,
+        Observer T0 "List schedules" "List schedules with their next and latest runs."
+        ["cron", "timer", "nightly", "periodic", "job"];
+    "schedule.run" schedule::run: RunSchedule => ScheduleStarted,
+        Operator T0 "Run a schedule now" "Start the work of a schedule besides its planned times."
+        ["cron", "timer", "start", "trigger"];
+    "schedule.remove" schedule::remove: RemoveSchedule => (),
+        Operator T1 "Remove a schedule" "Remove a schedule; its current run continues."
+        ["cron", "timer", "delete"];
+    "person.ask" person::ask: AskPerson => QuestionView,
+        Worker T0 "Ask people" "Ask people to approve, to choose or to fill in a form, and wait for \
+        the answer." ["approval", "confirm", "human", "form"] Caller;
+    "person.answer" person::answer: AnswerQuestion => (),
+        Worker T0 "Answer a question" "Answer a question of an agent or a program; the first answer \
+        counts." ["approve", "reject", "choose", "form"];
+    "person.questions" person::questions: ListQuestions => Vec<QuestionView>,
+        Observer T0 "List questions to people" "List open and recent questions with their answers."
+        ["approval", "waiting", "human"];
+    "model.list" model::list: ListModels => ModelCatalog,
+        Observer T0 "List models" "List the models of the cluster, and the model servers that this \
+        computer could share." ["ai", "llm", "chat", "ollama", "openai"];
+    "model.chat" model::chat: ChatWithModel => String,
+        Worker T0 "Chat with a model" "Send a chat to a model, and wait for the answer."
+        ["ai", "llm", "ask", "ollama", "openai"];
+    "workflow.start" workflow::start: StartWorkflow => (),
+        Worker T0 "Start a workflow" "Run commands and tasks that depend on each other, and undo \
+        them after a failure." ["job", "steps", "pipeline", "saga", "graph"] Caller;
+    "workflow.get" workflow::get: GetWorkflow => WorkflowView,
+        Observer T0 "Show a workflow" "Show the steps of a workflow and their progress."
+        ["job", "steps", "pipeline", "saga", "graph"] Caller;
+    "workflow.list" workflow::list: ListWorkflows => Vec<WorkflowRow>,
+        Observer T0 "List workflows" "List running workflows and the latest ended ones."
+        ["job", "steps", "pipeline", "saga"];
+    "workflow.cancel" workflow::cancel: CancelWorkflow => (),
+        Worker T1 "Cancel a workflow" "Stop the running steps of a workflow, and undo its effects."
+        ["abort", "stop", "undo", "pipeline"];
+}

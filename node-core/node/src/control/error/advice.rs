@@ -1,0 +1,270 @@
+//! Remedies for errors of the cluster state, which are rejected proposals, and of wake-up signals.
+
+use covey_state::{
+    balancer::TaskError,
+    coordination::CoordinationError,
+    economics::{self, auction, hosting, ledger},
+    guard::{GuardError, Shortage},
+    questions::QuestionError,
+    schedules::ScheduleError,
+    sessions::SessionError,
+    settings::SettingsError,
+    workflows::WorkflowError,
+};
+
+use crate::serve::wake::WakeError;
+
+/// Returns the remedy for an error of the ledger, an auction or a hosting fee.
+pub(super) fn market(refused: &economics::EconomicsError) -> &'static str {
+    use auction::AuctionError as Auction;
+    let refused = match refused {
+        economics::EconomicsError::Ledger(refused)
+        | economics::EconomicsError::Auction(Auction::Ledger(refused)) => {
+            return ledger_remedy(refused);
+        }
+        economics::EconomicsError::Hosting(refused) => return hosting_remedy(refused),
+        economics::EconomicsError::Auction(refused) => refused,
+    };
+    match refused {
+        Auction::Ledger(refused) => ledger_remedy(refused),
+        Auction::UnknownAuction { .. } | Auction::WrongPhase { .. } => {
+            "Check the list of auctions."
+        }
+        Auction::UnknownKind { .. } | Auction::UnknownOption { .. } => {
+            "Check the kinds of auctions."
+        }
+        Auction::OptionOutOfRange { .. } | Auction::Duration { .. } | Auction::TooLong { .. } => {
+            "Choose another value."
+        }
+        Auction::PhaseEnded { .. } | Auction::RevealEnded { .. } => {
+            "Act earlier in the next auction."
+        }
+        Auction::TooEarly { .. } | Auction::RevealNotStarted { .. } => "Try again after that time.",
+        Auction::WrongOffer { .. } => "Check which bids this kind of auction accepts.",
+        Auction::NotSeller { .. } | Auction::Revealing { .. } => "Wait for the end of the auction.",
+        Auction::OwnAuction { .. } | Auction::NotQualified { .. } | Auction::NotCapable { .. } => {
+            "Choose an auction that is open to you."
+        }
+        Auction::TooLow { .. } => "Raise your bid.",
+        Auction::AlreadyLeading { .. }
+        | Auction::AlreadyCommitted { .. }
+        | Auction::AlreadyRevealed { .. } => "No action is needed.",
+        Auction::PriceAbove { .. } => "Wait until the price falls, or raise your maximum.",
+        Auction::NotCommitted { .. } => "Place a sealed bid first.",
+        Auction::DepositTooLow { .. } => "Do not bid more than your balance.",
+        Auction::RevealMismatch { .. } => "Use the amount and the nonce of the sealed bid.",
+        Auction::Full { .. } => "Try again when other auctions have ended.",
+    }
+}
+
+fn hosting_remedy(refused: &hosting::HostingError) -> &'static str {
+    use hosting::HostingError as Hosting;
+    match refused {
+        Hosting::Ledger(refused) => ledger_remedy(refused),
+        Hosting::NoOrder { .. } => "Start the agent again with `--replace` and a maximum price.",
+        Hosting::TooExpensive { .. } => "Raise the maximum price, or wait for a lower one.",
+        Hosting::AlreadyPlaced { .. } | Hosting::AlreadySettled { .. } => "No action is needed.",
+        Hosting::Full { .. } => "Remove agents with hosting fees first.",
+    }
+}
+
+fn ledger_remedy(refused: &ledger::LedgerError) -> &'static str {
+    use ledger::LedgerError as Ledger;
+    match refused {
+        Ledger::ZeroAmount | Ledger::ExceedsHold { .. } | Ledger::Duration { .. } => {
+            "Choose another value."
+        }
+        Ledger::Insufficient { .. } => "Ask an admin for credits, or choose a lower amount.",
+        Ledger::IssueFull { .. } => "Issue fewer credits.",
+        Ledger::NotPayable { .. } | Ledger::SameAccount { .. } => "Choose another account.",
+        Ledger::StaleInstance { .. } | Ledger::WrongNode { .. } => {
+            "Only the running instance of an agent can use its account."
+        }
+        Ledger::UnknownHold { .. } | Ledger::HoldExpired { .. } => "Check the list of holds.",
+        Ledger::NotBeneficiary { .. } | Ledger::AuctionHold { .. } => {
+            "Only the beneficiary can use this hold."
+        }
+        Ledger::TaskHold { .. } => "Wait for the end of the task, or cancel the task.",
+        Ledger::HostingHold { .. } => "Wait for the settlement, or stop the agent.",
+        Ledger::TooEarly { .. } => "Try again after that time.",
+        Ledger::Full { .. } => "Empty unused accounts, or release holds first.",
+    }
+}
+
+/// Returns the remedy for an error of a session.
+pub(super) fn session(reason: &SessionError) -> &'static str {
+    match reason {
+        SessionError::UnknownProtocol { .. } => "Check the list of protocols.",
+        SessionError::UnknownSession { .. } => "Check the list of sessions.",
+        SessionError::Ended { .. } | SessionError::AlreadyAssessed { .. } => {
+            "The recorded result is final."
+        }
+        SessionError::TooManySessions { .. } => "Wait until a session ends, or raise the priority.",
+        SessionError::TooFewParticipants { .. } => "Add participants.",
+        SessionError::TooManyParticipants { .. } => "Remove participants.",
+        SessionError::DuplicateParticipant { .. } => "List each participant once.",
+        SessionError::TooLong => "Shorten the texts.",
+        SessionError::Timeouts { .. } => "Choose timeouts within the limits.",
+        SessionError::Option { .. } => "Check the options of the protocol.",
+        SessionError::NotParticipant { .. } => "Answer only as a participant.",
+        SessionError::AlreadyAnswered { .. } => "The first answer counts.",
+        SessionError::WrongRound { .. } | SessionError::NotAsked { .. } => {
+            "Check the current round."
+        }
+        SessionError::TooLate { .. } | SessionError::ParticipantFailed { .. } => {
+            "Answer before the deadline."
+        }
+        SessionError::WrongNode { .. } | SessionError::StaleInstance { .. } => {
+            "Answer on the node that runs the agent."
+        }
+        SessionError::Malformed { .. } => "Answer in the requested format.",
+        SessionError::TooEarly | SessionError::StillRunning { .. } => "Wait until it ends.",
+    }
+}
+
+/// Returns the remedy for an error of a schedule.
+pub(super) fn schedule(reason: &ScheduleError) -> &'static str {
+    match reason {
+        ScheduleError::Exists { .. } => "Remove that schedule first, or choose another name.",
+        ScheduleError::Unknown { .. } => "Check the list of schedules.",
+        ScheduleError::Decided { .. } => "No action is needed.",
+        ScheduleError::Running { .. } => "Wait for its end, or cancel the task.",
+        ScheduleError::Rejected { .. } => "Correct the task, or wait until others end.",
+        ScheduleError::TooLarge { .. } => "Put the work into a program, and schedule its command.",
+        ScheduleError::Full { .. } => "Remove unused schedules.",
+    }
+}
+
+/// Returns the remedy for an error of a question to people.
+pub(super) fn question(reason: &QuestionError) -> &'static str {
+    match reason {
+        QuestionError::Unknown { .. } => "Check the list of questions.",
+        QuestionError::Answered { .. } | QuestionError::Late { .. } => {
+            "No action is needed: the list of questions shows the answer that counts."
+        }
+        QuestionError::NotAddressed { .. } => "Answer on a computer that the question addresses.",
+        QuestionError::Misfit { .. } => "Choose one of the options, or fill in all fields.",
+        QuestionError::Early { .. } => "Wait for the deadline.",
+        QuestionError::Invalid { .. } => "Correct the question.",
+        QuestionError::Full { .. } => "Answer open questions first.",
+    }
+}
+
+/// Returns the remedy for an error of a workflow.
+pub(super) fn workflow(reason: &WorkflowError) -> &'static str {
+    match reason {
+        WorkflowError::Running { .. } => "Wait for its end, or choose another name.",
+        WorkflowError::Unknown { .. } => "Check the list of workflows.",
+        WorkflowError::Ended { .. } => "No action is needed.",
+        WorkflowError::Invalid { .. } => "Correct the step.",
+        WorkflowError::Full { .. } | WorkflowError::OwnerFull { .. } => {
+            "Wait until a workflow ends."
+        }
+        WorkflowError::NotStarter { .. } => "Ask a member with the role operator.",
+    }
+}
+
+/// Returns the remedy for an error of a coordination primitive.
+pub(super) fn coordination(reason: &CoordinationError) -> &'static str {
+    match reason {
+        CoordinationError::Held { .. } | CoordinationError::QueueFull { .. } => {
+            "Wait in the queue, or try again later."
+        }
+        CoordinationError::GenerationEnded { .. } => "Read the current state, then retry.",
+        CoordinationError::Permits { .. } | CoordinationError::Parties { .. } => {
+            "Use the same number as the others, or wait until they are done."
+        }
+        CoordinationError::InvalidValue { .. } => "Choose a value that its rule allows.",
+        CoordinationError::NotWriter { .. } => "Use one of the permitted nodes.",
+        CoordinationError::InvalidTerms => "Correct the rule or the list of writers.",
+        CoordinationError::NestedFence => "Remove one of the fences.",
+        CoordinationError::Fenced { .. } => "Stop the protected work, and acquire the lock again.",
+        CoordinationError::NotHolder { .. } => {
+            "Wait for the holder, or revoke the lease as an operator."
+        }
+        CoordinationError::VersionConflict { .. } => "Read the variable again, then retry.",
+        CoordinationError::LeaseDuration { .. }
+        | CoordinationError::TooLarge { .. }
+        | CoordinationError::Overflow { .. } => "Choose a value within the limits.",
+        CoordinationError::Full { .. } | CoordinationError::OutOfSpace { .. } => {
+            "Remove an unused entry first."
+        }
+        CoordinationError::OtherScope { .. } => "Use that scope, or choose another name.",
+        CoordinationError::Ambiguous { .. } => "Specify the scope.",
+        CoordinationError::RequiresConsensus { .. } => "Use the scope cluster.",
+        CoordinationError::NodeOnly { .. } => {
+            "Stop or move the agent, or release the names: the lease follows."
+        }
+    }
+}
+
+/// Returns the remedy for an error of a rate limit, a circuit breaker or a bulkhead.
+pub(super) fn guard(reason: &GuardError) -> &'static str {
+    match reason {
+        GuardError::Rate { shortage: Shortage::Rate | Shortage::Room, .. } => {
+            "Try again in a moment, or raise the limit in the setting rates.rules."
+        }
+        GuardError::Rate { shortage: Shortage::Majority, .. } => {
+            "Start a missing voter, or use a rule that needs no quorum."
+        }
+        GuardError::Breaker { .. } => {
+            "Check the logs of the agent, then wait or reset its circuit breaker."
+        }
+        GuardError::Bulkhead { .. } => {
+            "Send fewer calls at once, or raise the setting calls.concurrency."
+        }
+    }
+}
+
+/// Returns the remedy for an error of the settings.
+pub(super) fn settings(reason: &SettingsError) -> &'static str {
+    match reason {
+        SettingsError::Unknown { .. } => "Check the list of settings.",
+        SettingsError::Invalid { .. } => "Choose another value.",
+        SettingsError::ClusterOnly { .. } => "Set it for the cluster.",
+        SettingsError::Duplicate { .. } | SettingsError::NoChanges => {
+            "List each setting to change once."
+        }
+        SettingsError::VersionConflict { .. } => "Read the settings again, then retry.",
+        SettingsError::UnknownVersion { .. } => "Choose a version from the history.",
+        SettingsError::Full { .. } => {
+            "Send fewer changes, unset values, or withdraw queued changes."
+        }
+    }
+}
+
+/// Returns the remedy for an error of a task.
+pub(super) fn task(reason: &TaskError) -> &'static str {
+    match reason {
+        TaskError::Count { .. } | TaskError::TooLarge { .. } => {
+            "Submit fewer tasks at once, or smaller ones."
+        }
+        TaskError::Full { .. } | TaskError::OutOfSpace { .. } => {
+            "Wait until tasks end, or cancel some."
+        }
+        TaskError::InvalidField { .. } => "Choose another value.",
+        TaskError::UnknownTask { .. } => "Check the list of tasks.",
+        TaskError::Evicted { .. } => "Read results earlier, or store them elsewhere.",
+        TaskError::NotSubmitter { .. } => {
+            "Cancel it in that session, or on a node with the role operator."
+        }
+        TaskError::NotByAuction { .. } => "Choose the strategy `auction` for the queue first.",
+        TaskError::PaysByAuction { .. } => "Wait until these tasks end, or cancel them.",
+        TaskError::TooManyQueues { .. } => "Return another queue to the default strategy.",
+    }
+}
+
+/// Returns the remedy for an error of a wake-up signal.
+pub(super) fn wake(reason: WakeError) -> &'static str {
+    match reason {
+        WakeError::Up => "No action is needed.",
+        WakeError::UnknownAddress => {
+            "Start the computer by hand: the cluster learns the address while Covey runs there."
+        }
+        WakeError::OtherNetwork => {
+            "Use a member in the same network, or start the computer by hand."
+        }
+        WakeError::TooSoon => "Wait a minute: the computer may be starting.",
+        WakeError::Unsent => "Check the log and the network connection of this node.",
+    }
+}

@@ -1,0 +1,379 @@
+//! Conversions of errors to the causes that commands return.
+
+use covey_core::{CommandError, outbox::NameError};
+use covey_raft::{ConsensusError, ProposeError, QuarantineError, RecoveryError};
+use covey_state::{
+    balancer::TaskError,
+    cluster_state::{ApplyError, KeyError},
+    coordination::CoordinationError,
+    economics::EconomicsError,
+    guard::{GuardError, QuotaError},
+    questions::QuestionError,
+    schedules::ScheduleError,
+    sessions::SessionError,
+    settings::SettingsError,
+    workflows::WorkflowError,
+};
+use covey_store::EventReadError;
+use covey_types::{agent::SpecError, certificate::Role, event::ReportError};
+
+use super::{ApiError, ErrorCode};
+use crate::{
+    archive::{ArchiveError, ReplayError},
+    decide::market::{MarketError, SealError, StoreOpeningError},
+    handle::{AskError, ChangeError, DialAddressError, SendMessageError},
+    rpc::AgentCallError,
+    settings::LocalSettingsError,
+};
+
+/// Converts errors that have one cause each.
+macro_rules! causes {
+    ($($error:ty => |$reason:ident| $cause:expr;)*) => {$(
+        impl From<$error> for ApiError {
+            fn from($reason: $error) -> Self {
+                $cause.into()
+            }
+        }
+    )*};
+}
+
+causes! {
+    ArchiveError => |error| ErrorCode::ArchiveUnreadable { reason: error.to_string() };
+    EventReadError => |error| ErrorCode::Unreadable { reason: error.to_string() };
+    SpecError => |error| ErrorCode::BadSpec { reason: error.to_string() };
+    CoordinationError => |reason| ErrorCode::CoordinationRejected { reason: Box::new(reason) };
+    EconomicsError => |reason| ErrorCode::MarketRejected { reason: Box::new(reason) };
+    GuardError => |reason| ErrorCode::GuardRejected { reason: Box::new(reason) };
+    QuestionError => |reason| ErrorCode::QuestionRejected { reason: Box::new(reason) };
+    ScheduleError => |reason| ErrorCode::ScheduleRejected { reason: Box::new(reason) };
+    SessionError => |reason| ErrorCode::SessionRejected { reason: Box::new(reason) };
+    SettingsError => |reason| ErrorCode::SettingsRejected { reason: Box::new(reason) };
+    TaskError => |reason| ErrorCode::TaskRejected { reason: Box::new(reason) };
+    WorkflowError => |reason| ErrorCode::WorkflowRejected { reason: Box::new(reason) };
+}
+
+impl From<CommandError> for ApiError {
+    fn from(error: CommandError) -> Self {
+        match error {
+            CommandError::Forbidden { required_role } => ErrorCode::Forbidden { required_role },
+            CommandError::AgentExists { name } => ErrorCode::AgentExists { name },
+            CommandError::NoAgent { name } => ErrorCode::UnknownAgent { name },
+            CommandError::CannotPlace { name, node, reasons } => {
+                ErrorCode::CannotPlace { name, node, reasons }
+            }
+            CommandError::NoQuorum { have, need } => ErrorCode::NoQuorum { have, need },
+            CommandError::NameTaken { name, owner } => ErrorCode::NameTaken { name, owner },
+            CommandError::NotRegistered { name } => ErrorCode::NotRegistered { name },
+            CommandError::Full { capacity } => ErrorCode::TooManyNames { max: capacity },
+            CommandError::Name(error) => return error.into(),
+            CommandError::NoNode { node } => ErrorCode::UnknownNode { node },
+            CommandError::Spec(error) => return error.into(),
+            CommandError::Invalid { field, value } => ErrorCode::bad_value(field, value),
+            CommandError::Pairing(reason) => ErrorCode::PairingRejected { reason },
+            CommandError::Itself => ErrorCode::OwnNode,
+            CommandError::NoSecret { name } => ErrorCode::UnknownSecret { name },
+            CommandError::TooManySecrets { max } => ErrorCode::TooManySecrets { max },
+            CommandError::NoPlan => ErrorCode::NoActiveRebalance,
+            CommandError::Frozen => ErrorCode::PlacementFrozen,
+            CommandError::Data(error) => ErrorCode::Unavailable { reason: error.to_string() },
+            CommandError::NoNetwork => ErrorCode::NoNetwork,
+            CommandError::SharedNetwork => ErrorCode::SharedNetwork,
+            CommandError::NoAlert => ErrorCode::NoActiveAlert,
+            CommandError::Report(ReportError::UnknownParent { parent }) => {
+                ErrorCode::UnknownParent { parent }
+            }
+            CommandError::Merged(error) => return error.into(),
+            CommandError::Report(error) => ErrorCode::BadEvent { reason: error.to_string() },
+            CommandError::Unconfirmed { first, count } => ErrorCode::Unconfirmed { first, count },
+            CommandError::EventsMissing => ErrorCode::Unavailable { reason: error.to_string() },
+            CommandError::ReadOnly { reason } => ErrorCode::ReadOnly { reason },
+        }
+        .into()
+    }
+}
+
+impl From<NameError> for ApiError {
+    fn from(error: NameError) -> Self {
+        match error {
+            NameError::Conflict { name, revision } => {
+                ErrorCode::RevisionConflict { name, revision }
+            }
+            NameError::NotOwner { name, owner } => ErrorCode::NotOwner { name, owner },
+            NameError::HeldHere { name, holder } => ErrorCode::NotHolder { name, holder },
+            NameError::NotRunningHere { agent } => ErrorCode::NotRunningHere { name: agent },
+            NameError::NotJoined { group, agent } => ErrorCode::NotJoined { group, agent },
+            NameError::TimedOut { name } => ErrorCode::TimedOut { name },
+            NameError::TooManyWait { capacity } => ErrorCode::TooManyWaiters { max: capacity },
+            NameError::Draining => ErrorCode::Draining,
+            NameError::NoLeader => ErrorCode::NoLeader,
+            NameError::Unknown => ErrorCode::NoAnswer,
+            NameError::Query(error) => ErrorCode::BadQuery { reason: error.to_string() },
+            NameError::Metadata(error) => ErrorCode::BadMetadata { reason: error.to_string() },
+        }
+        .into()
+    }
+}
+
+impl From<ReplayError> for ApiError {
+    fn from(error: ReplayError) -> Self {
+        match error {
+            ReplayError::Archive(error) => error.into(),
+            ReplayError::Setting(error) => error.into(),
+            ReplayError::Propose(error) => error.into(),
+            ReplayError::Ask(error) => error.into(),
+        }
+    }
+}
+
+impl From<LocalSettingsError> for ApiError {
+    fn from(error: LocalSettingsError) -> Self {
+        match error {
+            LocalSettingsError::Refused(reason) => return reason.into(),
+            LocalSettingsError::Disk(source) => ErrorCode::ReadOnly { reason: source.to_string() },
+            LocalSettingsError::Entropy(_) => ErrorCode::Unavailable { reason: error.to_string() },
+            LocalSettingsError::KeyReused { key } => {
+                ErrorCode::KeyReused { key: Some(key.as_str().to_owned()), name: None }
+            }
+        }
+        .into()
+    }
+}
+
+impl From<ChangeError> for ApiError {
+    fn from(error: ChangeError) -> Self {
+        match error {
+            ChangeError::Refused(reason) => reason.into(),
+            ChangeError::Propose(error) => error.into(),
+            ChangeError::Here(error) => error.into(),
+        }
+    }
+}
+
+impl From<ProposeError> for ApiError {
+    fn from(error: ProposeError) -> Self {
+        match error {
+            ProposeError::Refused(error) => return error.into(),
+            ProposeError::NoQuorum { have, need } => ErrorCode::NoQuorum { have, need },
+            ProposeError::NoLeader => ErrorCode::NoLeader,
+            ProposeError::Forbidden => ErrorCode::Forbidden { required_role: Role::Worker },
+            ProposeError::Unknown => ErrorCode::NoAnswer,
+            ProposeError::Stopped { reason } => ErrorCode::ReadOnly { reason },
+            ProposeError::TooLarge { max, .. } => ErrorCode::RequestTooLarge { max },
+        }
+        .into()
+    }
+}
+
+impl From<ApplyError> for ApiError {
+    fn from(error: ApplyError) -> Self {
+        match error {
+            ApplyError::Coordination(error) => return error.into(),
+            ApplyError::Economics(error) => return error.into(),
+            ApplyError::Questions(error) => return error.into(),
+            ApplyError::Schedules(error) => return error.into(),
+            ApplyError::Sessions(error) => return error.into(),
+            ApplyError::Settings(error) => return error.into(),
+            ApplyError::Tasks(error) => return error.into(),
+            ApplyError::Workflows(error) => return error.into(),
+            ApplyError::Quota(error @ QuotaError::Long { .. }) => {
+                ErrorCode::BadArguments { reason: error.to_string() }
+            }
+            ApplyError::Quota(error @ QuotaError::Full { .. }) => {
+                ErrorCode::Unavailable { reason: error.to_string() }
+            }
+            // Only nodes claim names in the log, and the node reports each refusal itself.
+            ApplyError::Names(error) => ErrorCode::Unavailable { reason: error.to_string() },
+            ApplyError::Key(KeyError::Reused { key }) => {
+                ErrorCode::KeyReused { key: Some(key.as_str().to_owned()), name: None }
+            }
+            ApplyError::Key(error @ KeyError::Full { .. }) => {
+                ErrorCode::TooManyRequests { reason: error.to_string() }
+            }
+            // The client of an abandoned proposal has stopped waiting.
+            ApplyError::Abandoned => ErrorCode::NoAnswer,
+        }
+        .into()
+    }
+}
+
+impl From<MarketError> for ApiError {
+    fn from(error: MarketError) -> Self {
+        match error {
+            MarketError::Propose(error) => error.into(),
+            MarketError::Refused(refused) => EconomicsError::from(refused).into(),
+            MarketError::Keep(error) => error.into(),
+        }
+    }
+}
+
+impl From<StoreOpeningError> for ApiError {
+    fn from(error: StoreOpeningError) -> Self {
+        match error {
+            StoreOpeningError::Disk(source) => ErrorCode::ReadOnly { reason: source.to_string() },
+            StoreOpeningError::Seal(SealError::Entropy(error)) => {
+                ErrorCode::Unavailable { reason: error.to_string() }
+            }
+            StoreOpeningError::Seal(error @ (SealError::NotAKey | SealError::Unreadable)) => {
+                ErrorCode::BadArguments { reason: error.to_string() }
+            }
+        }
+        .into()
+    }
+}
+
+impl From<RecoveryError> for ApiError {
+    fn from(error: RecoveryError) -> Self {
+        match error {
+            RecoveryError::Forbidden => ErrorCode::Forbidden { required_role: Role::Admin },
+            RecoveryError::Store(error) => generation_error(&error),
+            RecoveryError::Agrees | RecoveryError::Outside | RecoveryError::Elsewhere { .. } => {
+                ErrorCode::RecoveryImpossible { reason: error.to_string() }
+            }
+        }
+        .into()
+    }
+}
+
+impl From<QuarantineError> for ApiError {
+    fn from(error: QuarantineError) -> Self {
+        match error {
+            QuarantineError::Forbidden => ErrorCode::Forbidden { required_role: Role::Admin },
+            QuarantineError::Whole => ErrorCode::RecoveryImpossible { reason: error.to_string() },
+            QuarantineError::Store(error) => generation_error(&error),
+        }
+        .into()
+    }
+}
+
+/// Returns the cause if a new generation of the Raft group could not be written.
+fn generation_error(error: &ConsensusError) -> ErrorCode {
+    let reason = error.to_string();
+    if matches!(error, ConsensusError::Disk { .. }) {
+        ErrorCode::ReadOnly { reason }
+    } else {
+        ErrorCode::Unavailable { reason }
+    }
+}
+
+impl From<AskError> for ApiError {
+    fn from(error: AskError) -> Self {
+        match error {
+            AskError::Refused(error) => error.into(),
+            AskError::TimedOut => ErrorCode::NoAnswer.into(),
+            AskError::Stopped => ErrorCode::Stopping.into(),
+        }
+    }
+}
+
+impl From<AgentCallError> for ApiError {
+    fn from(error: AgentCallError) -> Self {
+        match error {
+            AgentCallError::Unknown { name } => ErrorCode::UnknownAgent { name },
+            AgentCallError::Stopped { name } | AgentCallError::Unreachable { name, node: None } => {
+                ErrorCode::NotRunning { name }
+            }
+            AgentCallError::Unreachable { node: Some(node), .. } => {
+                ErrorCode::Unreachable { target: format!("node {}", node.short()) }
+            }
+            AgentCallError::Lost { node } => ErrorCode::Interrupted { name: None, node },
+            AgentCallError::Crashed { name, node } => {
+                ErrorCode::Interrupted { name: Some(name), node }
+            }
+            AgentCallError::TimedOut { .. } => ErrorCode::NoAnswer,
+            AgentCallError::Busy { name } => ErrorCode::Busy { name },
+            AgentCallError::Guarded(reason) => ErrorCode::GuardRejected { reason },
+            AgentCallError::Refused => ErrorCode::Forbidden { required_role: Role::Worker },
+            AgentCallError::TooBig => ErrorCode::MessageTooLarge,
+            AgentCallError::AnswerTooBig => ErrorCode::AnswerTooLarge,
+            AgentCallError::Agent { code, message, data } => ErrorCode::AgentError {
+                rpc_code: code,
+                message,
+                data: serde_json::from_slice(&data).ok().flatten(),
+            },
+            AgentCallError::NotJson | AgentCallError::BadKey => {
+                ErrorCode::BadArguments { reason: error.to_string() }
+            }
+            AgentCallError::KeyReused { name } => {
+                ErrorCode::KeyReused { key: None, name: Some(name) }
+            }
+            AgentCallError::NodeStopped => ErrorCode::Stopping,
+        }
+        .into()
+    }
+}
+
+impl From<SendMessageError> for ApiError {
+    fn from(error: SendMessageError) -> Self {
+        match error {
+            SendMessageError::Ask(error) => error.into(),
+            SendMessageError::Query(error) => error.into(),
+            SendMessageError::TooMany | SendMessageError::Busy => {
+                ErrorCode::TooManyRequests { reason: error.to_string() }.into()
+            }
+        }
+    }
+}
+
+impl From<DialAddressError> for ApiError {
+    fn from(error: DialAddressError) -> Self {
+        match error {
+            DialAddressError::BadAddress(value) | DialAddressError::BadName(value) => {
+                ErrorCode::bad_value("address", value)
+            }
+            DialAddressError::UnknownHost(_)
+            | DialAddressError::Refused
+            | DialAddressError::Unreachable
+            | DialAddressError::NotCovey
+            | DialAddressError::Itself => ErrorCode::DialFailed { reason: error.to_string() },
+            DialAddressError::Stopped => ErrorCode::Stopping,
+        }
+        .into()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn disk_is_blamed_for_its_own_faults_alone() {
+        let propose = |denied| ApiError::from(ProposeError::Refused(denied));
+        let others = [
+            CommandError::EventsMissing.into(),
+            LocalSettingsError::Entropy(getrandom::Error::UNSUPPORTED.into()).into(),
+            propose(ApplyError::Quota(QuotaError::Full { capacity: 1 })),
+            propose(ApplyError::Quota(QuotaError::Long { capacity: 1 })),
+            propose(ApplyError::Names(covey_state::name_leases::NameLeaseError::Lapsed)),
+            RecoveryError::Store(ConsensusError::Raft("no thread".to_owned())).into(),
+        ];
+        for error in others {
+            assert!(!error.to_string().contains("disk"), "{error}");
+        }
+        let full = ApiError::from(CommandError::ReadOnly { reason: "no space left".to_owned() });
+        assert!(full.to_string().contains("disk"), "{full}");
+    }
+
+    #[test]
+    fn opening_that_was_not_stored_is_reported_with_its_reason() {
+        let unreadable = ApiError::from(StoreOpeningError::from(SealError::Unreadable));
+        let full = std::io::Error::from(std::io::ErrorKind::StorageFull);
+        let full = ApiError::from(StoreOpeningError::from(full));
+
+        assert!(matches!(unreadable.cause, ErrorCode::BadArguments { .. }), "{unreadable}");
+        assert!(matches!(full.cause, ErrorCode::ReadOnly { .. }), "{full}");
+    }
+
+    #[test]
+    fn length_of_a_key_is_named_where_a_call_has_none_that_fits() {
+        let error = ApiError::from(AgentCallError::BadKey);
+
+        assert_eq!(&*error.why, "Invalid arguments: a key has 1 to 64 bytes.");
+    }
+
+    #[test]
+    fn node_that_stops_does_not_deny_that_a_command_took_effect() {
+        let error = ApiError::from(AskError::Stopped);
+
+        assert!(!error.to_string().contains("Nothing was done"), "{error}");
+    }
+}

@@ -1,0 +1,444 @@
+//! HTTP and WebSocket endpoint on loopback, for browsers and the command line.
+//!
+//! A foreign web page cannot control the node: the page knows no token, its `Origin` is rejected,
+//! and DNS rebinding fails at the `Host` check.
+
+mod content;
+mod guard;
+mod jobs;
+mod login;
+mod loopback;
+mod mcp;
+mod panel;
+mod socket;
+
+pub use content::StoredTree;
+pub use content::streamed;
+pub(crate) use guard::is_loopback;
+
+use std::{io, net::SocketAddr, ops::RangeInclusive, sync::Arc, time::Duration};
+
+use axum::{
+    Json, Router,
+    body::Bytes,
+    extract::{DefaultBodyLimit, Path, Request, State, rejection::BytesRejection},
+    http::{StatusCode, header},
+    middleware,
+    response::{IntoResponse, Response},
+    routing::{any, get, post},
+    serve::{Listener as _, ListenerExt as _},
+};
+use covey_os::entropy::{self, EntropyError};
+use covey_state::guard::GuardError;
+use covey_types::{Name, agent::Port, ids::unhex};
+use hyper::service::Service as _;
+use hyper_util::service::TowerToHyperService;
+use serde_json::Value;
+use tokio::{sync::watch, task::JoinHandle};
+
+use self::{login::LoginCodes, loopback::LoopbackListener, mcp::OpenMcpCalls};
+use super::{
+    ApiError, ApiResult, Control, ErrorCode, Token,
+    endpoint::{EndpointFile, PersistedEndpoint},
+};
+use crate::serve::gateway::{self, Downstream, Gateway, agent_of};
+
+/// Maximum size of a request in bytes: the files of an agent take up to 1 MiB, and base64 adds a
+/// third.
+pub const MAX_BODY_LEN: usize = 2 << 20;
+
+/// Ports to try without a persistent port, in order, except that of agents on the LAN; the range
+/// follows the ports of the lobby and the fabric.
+const PORTS: RangeInclusive<u16> = 4702..=4799;
+
+/// Time for pending requests to finish after the endpoint closes.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Running HTTP endpoint.
+#[derive(Debug)]
+pub struct HttpEndpoint {
+    address: SocketAddr,
+    token: Token,
+    close: watch::Sender<bool>,
+    task: JoinHandle<()>,
+}
+
+/// State shared by all request handlers.
+struct HttpState {
+    gateway: Gateway,
+    control: Control,
+    token: Token,
+    address: SocketAddr,
+    close: watch::Receiver<bool>,
+    logins: LoginCodes,
+    mcp_calls: OpenMcpCalls,
+}
+
+type HttpContext = State<Arc<HttpState>>;
+
+impl HttpEndpoint {
+    /// Opens an endpoint for `control` at `address`, authenticated by `token`; port 0 selects a
+    /// free port.
+    ///
+    /// # Errors
+    ///
+    /// [`HttpEndpointError::NotLoopback`] for an address that other machines can reach, otherwise I/O
+    /// errors.
+    pub async fn open(
+        control: Control,
+        address: SocketAddr,
+        token: Token,
+    ) -> Result<Self, HttpEndpointError> {
+        if !address.ip().is_loopback() {
+            return Err(HttpEndpointError::NotLoopback { address });
+        }
+        let fail = |source| HttpEndpointError::Listen { address, source };
+        let listener = LoopbackListener::bind(address).await.map_err(fail)?;
+        let address = listener.local_addr().map_err(fail)?;
+        let (close, closed) = watch::channel(false);
+        let state = HttpState {
+            gateway: Gateway::new(&control.node.parts),
+            control,
+            token,
+            address,
+            close: closed,
+            logins: LoginCodes::default(),
+            mcp_calls: OpenMcpCalls::default(),
+        };
+        let gateway = state.gateway.clone();
+        let serving = serve(listener, Arc::new(state));
+        let serving = tokio::spawn(async move {
+            tokio::select! {
+                () = serving => {}
+                () = gateway.serve_containers(address.port()) => {}
+            }
+        });
+        Ok(Self { address, token, close, task: serving })
+    }
+
+    /// Opens the endpoint of the data folder `data` with the folder's persistent token, and writes
+    /// the endpoint file. Port 0 selects the folder's persistent port, or else a free port, which
+    /// becomes persistent.
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::open`]; [`HttpEndpointError::Write`] if the folder is not writable.
+    pub async fn open_in(
+        control: Control,
+        address: SocketAddr,
+        data: &std::path::Path,
+    ) -> Result<(Self, EndpointFile), HttpEndpointError> {
+        let (kept, token) = match PersistedEndpoint::read(data) {
+            Some((kept, token)) => (Some(kept), token),
+            None => (None, Token::new(entropy::bytes()?)),
+        };
+        let ports: Vec<u16> = match address.port() {
+            0 => {
+                let free = PORTS.filter(|port| *port != Port::LAN);
+                kept.iter().map(|kept| kept.port).chain(free).chain([0]).collect()
+            }
+            port => vec![port],
+        };
+        let open = |address| Self::open(control.clone(), address, token);
+        let door = first_available((address, &ports), open).await?;
+        let write = |source| HttpEndpointError::Write { source };
+        let now = PersistedEndpoint::new(door.address.port(), token);
+        let written = if kept.as_ref() == Some(&now) { Ok(()) } else { now.write(data) };
+        match written.and_then(|()| door.endpoint().post(data)) {
+            Ok(posted) => Ok((door, posted)),
+            Err(source) => {
+                door.close().await;
+                Err(write(source))
+            }
+        }
+    }
+
+    /// Returns the bound address.
+    #[must_use]
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Returns the URL `http://127.0.0.1:PORT`.
+    #[must_use]
+    pub fn url(&self) -> String {
+        format!("http://{}", self.address)
+    }
+
+    /// Returns the content of the endpoint file, for the command line.
+    #[must_use]
+    pub fn endpoint(&self) -> super::endpoint::Endpoint {
+        super::endpoint::Endpoint {
+            url: self.url(),
+            token: self.token.reveal(),
+            pid: std::process::id(),
+        }
+    }
+
+    /// Stops accepting requests, ends subscriptions, and waits up to two seconds for pending
+    /// requests.
+    pub async fn close(self) {
+        self.close.send_replace(true);
+        let mut serving = self.task;
+        if tokio::time::timeout(CLOSE_TIMEOUT, &mut serving).await.is_err() {
+            serving.abort();
+        }
+    }
+}
+
+/// Error while opening an endpoint.
+#[derive(Debug, thiserror::Error)]
+pub enum HttpEndpointError {
+    /// The address is reachable from other machines, and the endpoint has no TLS: choose 127.0.0.1.
+    #[error("{address} can be reached by other machines; the control interface stays on this one")]
+    NotLoopback { address: SocketAddr },
+    /// The port is not available: choose another port, or 0 for a free port.
+    #[error("cannot listen at {address}")]
+    Listen { address: SocketAddr, source: io::Error },
+    /// The data folder is not writable: free some space.
+    #[error("the address of the control interface could not be written to the data folder")]
+    Write { source: io::Error },
+    /// The operating system provides no random numbers: restart it.
+    #[error(transparent)]
+    Entropy(#[from] EntropyError),
+}
+
+/// Opens at the first of `ports` that this program may use.
+async fn first_available<T, F>(
+    (mut address, ports): (SocketAddr, &[u16]),
+    open: impl Fn(SocketAddr) -> F,
+) -> Result<T, HttpEndpointError>
+where
+    F: Future<Output = Result<T, HttpEndpointError>>,
+{
+    let mut last = io::Error::from(io::ErrorKind::AddrInUse);
+    for port in ports {
+        address.set_port(*port);
+        match open(address).await {
+            // Windows denies access to ports that are reserved, or held exclusively.
+            Err(HttpEndpointError::Listen { source, .. })
+                if matches!(
+                    source.kind(),
+                    io::ErrorKind::AddrInUse | io::ErrorKind::PermissionDenied
+                ) =>
+            {
+                last = source;
+            }
+            opened => return opened,
+        }
+    }
+    Err(HttpEndpointError::Listen { address, source: last })
+}
+
+fn router(shared: Arc<HttpState>) -> Router {
+    let token = middleware::from_fn_with_state(Arc::clone(&shared), guard::token);
+    let metrics = Router::new()
+        .route("/metrics", get(prometheus))
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::token));
+    let api = Router::new()
+        .route("/command/{name}", post(command))
+        .route("/login/{code}", post(login::add))
+        .route("/content/tree", post(content::put))
+        .route("/content/tree/{id}", get(content::get))
+        .route_layer(token)
+        // These handlers check the token themselves: a browser cannot set headers of a WebSocket.
+        .route("/subscribe", get(socket::open))
+        .route("/jobs", get(jobs::open))
+        .route("/mcp", get(mcp::open))
+        .route("/proof/{nonce}", get(proof))
+        .route("/{*rest}", any(no_such_route));
+    Router::new()
+        .nest("/api", api)
+        .merge(metrics)
+        // Handlers that check the keys of MCP clients.
+        .route("/mcp", any(mcp::serve))
+        .route("/mcp/{agent}", any(mcp::serve))
+        .route("/login/{code}", get(login::open))
+        .route("/v1/{*rest}", any(models))
+        .fallback(panel::serve)
+        .layer(DefaultBodyLimit::max(MAX_BODY_LEN))
+        .layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::origin))
+        .with_state(shared)
+}
+
+async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
+    let mut close = shared.close.clone();
+    let closed = async move {
+        // An error means that the endpoint was dropped.
+        let _dropped = close.wait_for(|close| *close).await.is_err();
+    };
+    // Without the option, the parts of a streamed answer wait for acknowledgements.
+    let listener = listener.tap_io(|stream| {
+        let _gone_already = stream.set_nodelay(true);
+    });
+    let targets = Arc::new((shared.gateway.clone(), TowerToHyperService::new(router(shared))));
+    let answer = move |request, client: Arc<Downstream>| {
+        let targets = Arc::clone(&targets);
+        async move { answer(&targets.0, &targets.1, request, &client).await }
+    };
+    gateway::serve(listener, gateway::MAX_STREAMS, closed, answer).await;
+}
+
+/// Passes requests for `NAME.localhost` on to the agent `NAME`, which has a separate origin, and all
+/// others to the routes of this endpoint.
+async fn answer(
+    gateway: &Gateway,
+    routes: &TowerToHyperService<Router>,
+    request: Request,
+    client: &Downstream,
+) -> Response {
+    let agent = guard::one(request.headers(), &header::HOST).and_then(agent_of);
+    match agent.map(|agent| Name::new(&agent.to_ascii_lowercase())) {
+        None => Box::pin(routes.call(request)).await.into_response(),
+        Some(Ok(agent)) => gateway.serve(&agent, request, client).await,
+        Some(Err(_)) => (StatusCode::NOT_FOUND, "No agent can have this name.\n").into_response(),
+    }
+}
+
+async fn command(
+    State(shared): HttpContext,
+    Path(name): Path<String>,
+    body: Result<Bytes, BytesRejection>,
+) -> ApiResult<Json<Value>> {
+    let body = body.ok().ok_or(ErrorCode::RequestTooLarge { max: MAX_BODY_LEN })?;
+    let arguments = if body.is_empty() { Ok(Value::Null) } else { serde_json::from_slice(&body) };
+    let arguments = arguments.map_err(|error: serde_json::Error| ErrorCode::BadArguments {
+        reason: error.to_string(),
+    })?;
+    shared.control.call(&name, arguments).await.map(Json)
+}
+
+/// Serves the models of the cluster, without a token: programs of this machine know none.
+async fn models(State(shared): HttpContext, request: Request) -> Response {
+    shared.gateway.serve_models(request, &Downstream::local()).await
+}
+
+/// Serves the metrics of this node in the text format of Prometheus, version 0.0.4.
+async fn prometheus(State(shared): HttpContext) -> Response {
+    let kind = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
+    (kind, shared.control.node.parts.monitor.prometheus()).into_response()
+}
+
+/// Proves that this node wrote the endpoint file, before a client reveals the token.
+async fn proof(State(shared): HttpContext, Path(nonce): Path<String>) -> ApiResult<String> {
+    let bad = || ErrorCode::BadArguments { reason: "a nonce has 64 hexadecimal digits".to_owned() };
+    Ok(shared.token.proof(&unhex(&nonce).ok_or_else(bad)?, shared.address.port()))
+}
+
+async fn no_such_route() -> ApiError {
+    ErrorCode::UnknownCommand { command: "of this address".to_owned() }.into()
+}
+
+impl IntoResponse for ApiError {
+    fn into_response(self) -> Response {
+        (status(&self.cause), Json(self)).into_response()
+    }
+}
+
+#[expect(clippy::too_many_lines, reason = "one arm for each status")]
+fn status(cause: &ErrorCode) -> StatusCode {
+    match cause {
+        ErrorCode::Unauthorized => StatusCode::UNAUTHORIZED,
+        ErrorCode::ForeignOrigin | ErrorCode::Forbidden { .. } => StatusCode::FORBIDDEN,
+        ErrorCode::UnknownCommand { .. }
+        | ErrorCode::UnknownTopic { .. }
+        | ErrorCode::ArchiveUnreadable { .. }
+        | ErrorCode::UnknownAgent { .. }
+        | ErrorCode::UnknownCall { .. }
+        | ErrorCode::UnknownNode { .. }
+        | ErrorCode::UnknownSecret { .. }
+        | ErrorCode::NotRegistered { .. }
+        | ErrorCode::NotJoined { .. }
+        | ErrorCode::NotRunningHere { .. } => StatusCode::NOT_FOUND,
+        ErrorCode::BadArguments { .. }
+        | ErrorCode::BadSpec { .. }
+        | ErrorCode::BadLink { .. }
+        | ErrorCode::BadQuery { .. }
+        | ErrorCode::BadMetadata { .. }
+        | ErrorCode::BadEvent { .. }
+        | ErrorCode::SettingsRejected { .. }
+        | ErrorCode::BadValue { .. } => StatusCode::BAD_REQUEST,
+        ErrorCode::RequestTooLarge { .. }
+        | ErrorCode::MessageTooLarge
+        | ErrorCode::AnswerTooLarge
+        | ErrorCode::TooManyPoints { .. } => StatusCode::PAYLOAD_TOO_LARGE,
+        ErrorCode::AgentExists { .. }
+        | ErrorCode::NameTaken { .. }
+        | ErrorCode::NotRunning { .. }
+        | ErrorCode::CannotPlace { .. }
+        | ErrorCode::WakeRejected { .. }
+        | ErrorCode::DataRejected { .. }
+        | ErrorCode::TooManyNames { .. }
+        | ErrorCode::TooManySecrets { .. }
+        | ErrorCode::RevisionConflict { .. }
+        | ErrorCode::NotOwner { .. }
+        | ErrorCode::NotHolder { .. }
+        | ErrorCode::PairingRejected { .. }
+        | ErrorCode::CoordinationRejected { .. }
+        | ErrorCode::MarketRejected { .. }
+        | ErrorCode::SessionRejected { .. }
+        | ErrorCode::UnknownParent { .. }
+        | ErrorCode::KeyReused { .. }
+        | ErrorCode::TaskRejected { .. }
+        | ErrorCode::ScheduleRejected { .. }
+        | ErrorCode::QuestionRejected { .. }
+        | ErrorCode::WorkflowRejected { .. }
+        | ErrorCode::OwnNode
+        | ErrorCode::RecoveryImpossible { .. }
+        | ErrorCode::NoActiveAlert
+        | ErrorCode::NoActiveRebalance
+        | ErrorCode::HandOverIncomplete { .. }
+        | ErrorCode::NoNetwork
+        | ErrorCode::SharedNetwork
+        | ErrorCode::DataAtRisk { .. }
+        | ErrorCode::PlacementFrozen => StatusCode::CONFLICT,
+        ErrorCode::Busy { .. }
+        | ErrorCode::TooManyWaiters { .. }
+        | ErrorCode::TooManyRequests { .. } => StatusCode::TOO_MANY_REQUESTS,
+        ErrorCode::GuardRejected { reason } => match **reason {
+            GuardError::Rate { .. } | GuardError::Bulkhead { .. } => StatusCode::TOO_MANY_REQUESTS,
+            GuardError::Breaker { .. } => StatusCode::SERVICE_UNAVAILABLE,
+        },
+        ErrorCode::AgentError { .. } => StatusCode::UNPROCESSABLE_ENTITY,
+        ErrorCode::Unreachable { .. }
+        | ErrorCode::DialFailed { .. }
+        | ErrorCode::Interrupted { .. } => StatusCode::BAD_GATEWAY,
+        ErrorCode::NoAnswer | ErrorCode::TimedOut { .. } | ErrorCode::Unconfirmed { .. } => {
+            StatusCode::GATEWAY_TIMEOUT
+        }
+        ErrorCode::ReadOnly { .. }
+        | ErrorCode::Unavailable { .. }
+        | ErrorCode::Unreadable { .. }
+        | ErrorCode::Draining
+        | ErrorCode::Stopping
+        | ErrorCode::NoQuorum { .. }
+        | ErrorCode::NoLeader => StatusCode::SERVICE_UNAVAILABLE,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::ready;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn port_that_is_taken_or_denied_is_skipped() {
+        let address = SocketAddr::from(([127, 0, 0, 1], 0));
+        let open = |address: SocketAddr| {
+            let refusal = match address.port() {
+                4_702 => io::ErrorKind::PermissionDenied,
+                4_703 => io::ErrorKind::AddrInUse,
+                port => return ready(Ok(port)),
+            };
+            ready(Err(HttpEndpointError::Listen { address, source: refusal.into() }))
+        };
+
+        let found = first_available((address, &[4_702, 4_703, 4_704]), open).await;
+        let none = first_available((address, &[4_703, 4_702]), open).await;
+
+        assert_eq!(found.unwrap(), 4_704);
+        let Err(HttpEndpointError::Listen { address, source }) = none else { panic!("{none:?}") };
+        assert_eq!((address.port(), source.kind()), (4_702, io::ErrorKind::PermissionDenied));
+    }
+}

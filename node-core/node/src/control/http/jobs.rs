@@ -1,0 +1,202 @@
+//! Socket for clients that run jobs: their jobs end with the connection, however the client ends.
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+use axum::{
+    extract::{
+        Request, State,
+        ws::{Message, WebSocket},
+    },
+    response::Response,
+};
+use covey_raft::ProposeError;
+use covey_state::balancer::{JobView, Tasks};
+use tokio::{
+    sync::mpsc,
+    task::JoinSet,
+    time::{Instant, sleep, sleep_until},
+};
+
+use super::{
+    super::{
+        ApiResult, Control, TasksSubmitted, command,
+        job::{self, FRAMES, JobReply, JobRequest},
+    },
+    HttpState, socket,
+};
+use crate::work::jobs::OutputPart;
+
+/// Maximum size of a client message in bytes: the jobs of a submission.
+const MAX_MESSAGE_LEN: usize = 256 << 10;
+/// Minimum interval between two searches for jobs that have ended: thousands may end in a second.
+const CHECK_INTERVAL: Duration = Duration::from_millis(5);
+/// Maximum number of jobs in one message: with 64 KiB for each, it has half the size that the client
+/// accepts.
+const MAX_ENDED: usize = 128;
+/// Number of attempts to cancel the jobs of a client that has gone, and the pause between them: a
+/// change of the leader takes a second, and a reboot of a voter a minute.
+const CANCEL_ATTEMPTS: (u32, Duration) = (60, Duration::from_secs(1));
+
+/// Jobs of a connected client.
+struct ClientJobs {
+    shared: Arc<HttpState>,
+    open: BTreeSet<u64>,
+    messages: mpsc::Sender<Message>,
+    /// Work for the client that takes longer.
+    tasks: JoinSet<()>,
+}
+
+/// Opens a socket for a client that sends the token among the WebSocket protocols.
+pub(super) async fn open(
+    State(shared): State<Arc<HttpState>>,
+    request: Request,
+) -> ApiResult<Response> {
+    socket::upgrade(shared, request, MAX_MESSAGE_LEN, serve).await
+}
+
+async fn serve(shared: Arc<HttpState>, socket: WebSocket) {
+    let (messages, queue) = mpsc::channel(FRAMES);
+    let (mut close, open) = (shared.close.clone(), BTreeSet::new());
+    let mut jobs = ClientJobs { shared, open, messages, tasks: JoinSet::new() };
+    tokio::select! {
+        () = jobs.run(socket, queue) => {}
+        _ = close.wait_for(|close| *close) => {}
+    }
+    jobs.cancel().await;
+}
+
+impl ClientJobs {
+    /// Serves the socket until the client closes it.
+    async fn run(&mut self, mut socket: WebSocket, mut queue: mpsc::Receiver<Message>) {
+        let Ok(mut changes) = self.shared.control.caller.workload.changes().await else { return };
+        let mut next_check = Instant::now();
+        loop {
+            let messages = tokio::select! {
+                heard = socket.recv() => match heard {
+                    Some(Ok(Message::Text(text))) => match serde_json::from_str(text.as_str()) {
+                        Ok(request) => {
+                            // Jobs of an earlier submission may be over already.
+                            changes.mark_changed();
+                            self.on_request(request).await.into_iter().collect()
+                        }
+                        Err(_) => return,
+                    },
+                    Some(Ok(Message::Ping(_) | Message::Pong(_))) => Vec::new(),
+                    Some(Ok(Message::Binary(_) | Message::Close(_)) | Err(_)) | None => return,
+                },
+                Some(message) = queue.recv() => vec![message],
+                changed = async {
+                    sleep_until(next_check).await;
+                    changes.changed().await
+                }, if !self.open.is_empty() => {
+                    if changed.is_err() {
+                        return;
+                    }
+                    next_check = Instant::now() + CHECK_INTERVAL;
+                    self.ended()
+                }
+            };
+            for message in messages {
+                if socket.send(message).await.is_err() {
+                    return;
+                }
+            }
+        }
+    }
+
+    async fn on_request(&mut self, request: JobRequest) -> Option<Message> {
+        match request {
+            JobRequest::Run(jobs) => {
+                let accepted = self.shared.control.call("job.run", command::write(&jobs)).await;
+                let accepted = accepted.and_then(command::read::<TasksSubmitted>);
+                Some(to_text(&match accepted {
+                    Ok(TasksSubmitted { tasks }) => {
+                        self.open.extend(&tasks);
+                        JobReply::Accepted(tasks)
+                    }
+                    Err(error) => JobReply::Error(error),
+                }))
+            }
+            JobRequest::Read { job, follows } => {
+                let part = if follows { OutputPart::Whole } else { OutputPart::Written };
+                let control = self.shared.control.clone();
+                self.tasks.spawn(read(control, (job, part), self.messages.clone()));
+                None
+            }
+        }
+    }
+
+    /// Returns messages about the jobs that have ended since the last ones.
+    fn ended(&mut self) -> Vec<Message> {
+        while self.tasks.try_join_next().is_some() {}
+        let ended = self.shared.control.caller.workload.ended_jobs(&self.open).unwrap_or_default();
+        for (id, _) in &ended {
+            self.open.remove(id);
+        }
+        let (fetched, ended): (Vec<JobView>, Vec<JobView>) = ended
+            .into_iter()
+            .filter_map(|(_, job)| job)
+            .partition(|job| job.result.as_ref().is_some_and(|result| result.fetched.is_some()));
+        for job in fetched {
+            self.tasks.spawn(report_fetched(
+                self.shared.control.clone(),
+                job,
+                self.messages.clone(),
+            ));
+        }
+        ended.chunks(MAX_ENDED).map(|jobs| to_text(&JobReply::Ended(jobs.to_vec()))).collect()
+    }
+
+    /// Cancels the jobs of a client that has gone.
+    async fn cancel(self) {
+        let Self { shared, open, tasks, .. } = self;
+        drop(tasks);
+        let open: Vec<u64> = open.into_iter().collect();
+        let (attempts, pause) = CANCEL_ATTEMPTS;
+        for jobs in open.chunks(Tasks::MAX_SUBMISSION) {
+            for _ in 0..attempts {
+                match shared.control.caller.workload.cancel(jobs.to_vec()).await {
+                    Ok(_) | Err(ProposeError::Refused(_)) => break,
+                    Err(error) => tracing::debug!(%error, "jobs of a former client go on"),
+                }
+                sleep(pause).await;
+            }
+        }
+    }
+}
+
+/// Reports a job once its files are on this node, from where the client gets them.
+async fn report_fetched(control: Control, job: JobView, to: mpsc::Sender<Message>) {
+    if let Some(result) = &job.result
+        && let Some(files) = result.fetched
+        && let Err(error) = control.node.parts.content.fetch(files, &[result.node]).await
+    {
+        // The client requests the files again, and gets the reason.
+        tracing::debug!(%error, job = job.job, "files of a job did not arrive");
+    }
+    drop(to.send(to_text(&JobReply::Ended(vec![job]))).await);
+}
+
+/// Sends the output of a job, and an empty message or the error after it.
+async fn read(control: Control, job: (u64, OutputPart), to: mpsc::Sender<Message>) {
+    let (frames, mut output) = mpsc::channel(FRAMES);
+    let reading = async move {
+        let read = control.node.parts.jobs.read(job, &frames).await;
+        drop(frames);
+        read
+    };
+    let sending = async {
+        while let Some(frame) = output.recv().await {
+            drop(to.send(Message::Binary(job::to_message(frame).into())).await);
+        }
+    };
+    let last = match tokio::join!(reading, sending) {
+        (Ok(()), ()) => Message::Binary(Vec::new().into()),
+        (Err(error), ()) => to_text(&JobReply::Error(error.into())),
+    };
+    drop(to.send(last).await);
+}
+
+fn to_text(reply: &JobReply) -> Message {
+    Message::Text(command::write(reply).to_string().into())
+}

@@ -1,0 +1,363 @@
+//! MCP endpoints: Streamable HTTP at `/mcp`, and a WebSocket for `covey mcp`.
+//!
+//! A client over HTTP shows a key, which it can keep in its configuration: `Token::mcp_key`.
+
+use std::{collections::BTreeMap, convert::Infallible, sync::Arc, time::Duration};
+
+use axum::{
+    body::Bytes,
+    extract::{
+        Request, State,
+        rejection::BytesRejection,
+        ws::{Message, WebSocket},
+    },
+    http::{HeaderMap, Method, StatusCode, Uri, header::CONTENT_TYPE},
+    response::{
+        IntoResponse as _, Response,
+        sse::{Event, KeepAlive, Sse},
+    },
+};
+use covey_os::entropy;
+use covey_types::{
+    ids::hex,
+    mcp::{McpLifecycle, Members, headers},
+};
+use futures::{StreamExt as _, stream};
+use parking_lot::Mutex;
+use serde_json::value::RawValue;
+use tokio::{
+    sync::mpsc,
+    task::{AbortHandle, JoinSet},
+    time::timeout,
+};
+
+use super::{
+    super::{
+        ApiResult, ErrorCode,
+        mcp::{
+            ClusterServer, McpAccess, McpMessage, McpOptions, answer, lifecycle, stated_revision,
+            status_of,
+        },
+    },
+    HttpContext, HttpState, MAX_BODY_LEN, guard, socket,
+};
+use crate::serve::mcp::{McpError, McpResult, read_answer};
+
+const REVISION: &str = "mcp-protocol-version";
+const SESSION: &str = "mcp-session-id";
+/// Messages that wait for a slow client, which slows down its own requests alone.
+const MESSAGES: usize = 16;
+/// Requests of one socket at a time: more than an assistant makes. Further ones are refused, as the socket
+/// must be read: it reports cancellations, and the end of the client.
+const MAX_CALLS: usize = 256;
+/// Time in which the first message of a response determines its status: servers refuse at once what
+/// has a status of its own. Later, the response begins without a message, which keeps it open.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+/// Answer to a client without a key.
+const NO_KEY: &str = "The key is missing or wrong. `covey mcp --key` prints the address and the key; \
+                      clients that start `covey mcp` need none.\n";
+const NO_AGENT: &str = "No agent can have this name.\n";
+
+/// Id, method and parameters of a request.
+type McpCall = (Box<RawValue>, String, Members);
+
+/// Open requests by session and id, which a notification may cancel.
+#[derive(Debug, Default)]
+pub(super) struct OpenMcpCalls(Mutex<BTreeMap<(String, String), AbortHandle>>);
+
+/// Requests of one socket, and the tasks that handle them.
+#[derive(Debug, Default)]
+struct SocketCalls {
+    open: OpenMcpCalls,
+    tasks: JoinSet<()>,
+}
+
+/// Serves a client over HTTP.
+pub(super) async fn serve(
+    State(shared): HttpContext,
+    method: Method,
+    uri: Uri,
+    headers: HeaderMap,
+    body: Result<Bytes, BytesRejection>,
+) -> Response {
+    let key = guard::bearer(&headers).unwrap_or_default();
+    let is_shown = |access: &McpAccess| shared.token.mcp_key(*access).is(key);
+    let Some(access) = [McpAccess::Read, McpAccess::Change].into_iter().find(is_shown) else {
+        return (StatusCode::UNAUTHORIZED, NO_KEY).into_response();
+    };
+    let agent = uri.path().strip_prefix("/mcp/");
+    let Some(options) = McpOptions::read(agent, uri.query().unwrap_or_default(), access) else {
+        return (StatusCode::NOT_FOUND, NO_AGENT).into_response();
+    };
+    let server = ClusterServer::new(shared.control.clone(), options);
+    match (method, body) {
+        (Method::POST, Ok(body)) => post(&shared, server, &headers, &body).await,
+        (Method::POST, Err(error)) => error.into_response(),
+        (Method::GET, _) => {
+            let (to, messages) = mpsc::channel(MESSAGES);
+            let mut tasks = JoinSet::new();
+            tasks.spawn(async move { server.notify_changes((None, &[]), &to).await });
+            events(&shared, None, messages, tasks)
+        }
+        _ => StatusCode::METHOD_NOT_ALLOWED.into_response(),
+    }
+}
+
+/// Handles a message that a client has posted.
+async fn post(
+    shared: &HttpState,
+    server: ClusterServer,
+    stated: &HeaderMap,
+    body: &[u8],
+) -> Response {
+    // Servers read lines.
+    let on_a_line = |byte: &u8| if matches!(byte, b'\n' | b'\r') { b' ' } else { *byte };
+    let text: Vec<u8> = body.iter().map(on_a_line).collect();
+    let McpMessage { id, method, params } = match McpMessage::read(&text) {
+        Ok(message) => message,
+        Err(error) => return json(RawValue::NULL.to_owned(), Err(error), 400),
+    };
+    let session = header(stated, SESSION).unwrap_or_default().to_owned();
+    let (Some(id), Some(method)) = (id, &method) else {
+        // Without a session, the id may be that of another client's request.
+        if method.as_deref() == Some(McpMessage::CANCELLED) && !session.is_empty() {
+            shared.mcp_calls.cancel(session, &params);
+        }
+        return StatusCode::ACCEPTED.into_response();
+    };
+    let lifecycle = match check_headers(&server, stated, (method, &params)) {
+        Ok(lifecycle) => lifecycle,
+        Err(error) => return json(id, Err(error), 400),
+    };
+    if matches!(&**method, "tools/call" | "subscriptions/listen") {
+        let (to, mut messages) = mpsc::channel(MESSAGES);
+        let (mut tasks, key) = (JoinSet::new(), (session, id.get().to_owned()));
+        let call = tasks.spawn(run(server, lifecycle, (id.clone(), method.clone(), params), to));
+        shared.mcp_calls.add(key, call);
+        let mut first = None;
+        if lifecycle == McpLifecycle::Stateless {
+            first = timeout(STATUS_TIMEOUT, messages.recv()).await.ok().flatten();
+            if let Some(Err(error)) = first.as_deref().and_then(read_answer) {
+                let status = status_of(&error);
+                return json(id, Err(error), status);
+            }
+        }
+        return events(shared, first, messages, tasks);
+    }
+    let unheard = mpsc::channel(1).0;
+    let result = server.handle(lifecycle, (&id, method, params), &unheard).await;
+    let status = match &result {
+        Err(error) if lifecycle == McpLifecycle::Stateless => status_of(error),
+        _ => 200,
+    };
+    let mut response = json(id, result, status);
+    // The id tells apart requests of clients that use the same numbers.
+    if method == "initialize"
+        && let Ok(id) = entropy::bytes::<16>()
+        && let Ok(id) = hex(&id).parse()
+    {
+        response.headers_mut().insert(SESSION, id);
+    }
+    response
+}
+
+/// Returns the kind of a request's revision, if its headers repeat the parts of its body that they
+/// should.
+fn check_headers(
+    server: &ClusterServer,
+    stated: &HeaderMap,
+    (method, params): (&str, &Members),
+) -> Result<McpLifecycle, McpError> {
+    let lifecycle = lifecycle(header(stated, REVISION), params)?;
+    if lifecycle == McpLifecycle::Stateless {
+        for (name, text) in headers::repeated(method, params, |tool| server.schema(tool)) {
+            if header(stated, &name).and_then(headers::decode).as_ref() != Some(&text) {
+                let message = format!("the header {name} must repeat {text:?} of the request");
+                return Err(McpError { code: headers::MISMATCH, message, data: None });
+            }
+        }
+    }
+    Ok(lifecycle)
+}
+
+fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name).and_then(|value| value.to_str().ok())
+}
+
+/// Opens a socket for `covey mcp`, which shows the token of the node. Messages have no headers there, and
+/// the query selects what a key and an address do over HTTP.
+pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiResult<Response> {
+    let query = request.uri().query().unwrap_or_default();
+    let parts = || query.split('&');
+    let agent = parts().find_map(|part| part.strip_prefix("agent="));
+    let changes = parts().any(|part| part == "changes");
+    let access = if changes { McpAccess::Change } else { McpAccess::Read };
+    let reason = || ErrorCode::BadArguments { reason: NO_AGENT.trim_end().to_owned() };
+    let options = McpOptions::read(agent, query, access).ok_or_else(reason)?;
+    let server = ClusterServer::new(shared.control.clone(), options);
+    let serve = |shared: Arc<HttpState>, socket| async move {
+        let mut close = shared.close.clone();
+        tokio::select! {
+            () = serve_socket(server, socket) => {}
+            _ = close.wait_for(|close| *close) => {}
+        }
+    };
+    socket::upgrade(shared, request, MAX_BODY_LEN, serve).await
+}
+
+/// Serves a socket until the client closes it, which ends its requests.
+async fn serve_socket(server: ClusterServer, mut socket: WebSocket) {
+    let (to, mut messages) = mpsc::channel(MESSAGES);
+    let mut calls = SocketCalls::default();
+    loop {
+        let message = tokio::select! {
+            heard = socket.recv() => match heard {
+                Some(Ok(Message::Text(text))) => {
+                    let refusal = match McpMessage::read(text.as_str().as_bytes()) {
+                        Ok(message) => on_message(&server, message, &mut calls, &to),
+                        Err(error) => Some(answer(RawValue::NULL.to_owned(), Err(error))),
+                    };
+                    let Some(refusal) = refusal else { continue };
+                    refusal
+                }
+                Some(Ok(Message::Ping(_) | Message::Pong(_))) => continue,
+                Some(Ok(Message::Binary(_) | Message::Close(_)) | Err(_)) | None => return,
+            },
+            Some(message) = messages.recv() => message,
+        };
+        if socket.send(Message::Text(message.into())).await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Begins to handle a message; returns the answer to a request that is refused.
+fn on_message(
+    server: &ClusterServer,
+    McpMessage { id, method, params }: McpMessage,
+    calls: &mut SocketCalls,
+    to: &mpsc::Sender<String>,
+) -> Option<String> {
+    let (server, to) = (server.clone(), to.clone());
+    match (id, method.as_deref()) {
+        (Some(id), Some(method)) => {
+            return match lifecycle(stated_revision(&params).as_deref(), &params) {
+                Ok(lifecycle) => {
+                    let call = (id.clone(), method.to_owned(), params);
+                    calls.begin(id, run(server, lifecycle, call, to))
+                }
+                Err(error) => Some(answer(id, Err(error))),
+            };
+        }
+        (None, Some(McpMessage::INITIALIZED)) if calls.has_room() => {
+            calls.tasks.spawn(async move { server.notify_changes((None, &[]), &to).await });
+        }
+        (None, Some(McpMessage::CANCELLED)) => calls.open.cancel(String::new(), &params),
+        // Covey has no questions to clients, so answers are none.
+        _ => {}
+    }
+    None
+}
+
+/// Handles a request, and sends the answer behind the notifications about its progress.
+async fn run(
+    server: ClusterServer,
+    lifecycle: McpLifecycle,
+    (id, method, params): McpCall,
+    to: mpsc::Sender<String>,
+) {
+    let result = server.handle(lifecycle, (&id, &method, params), &to).await;
+    // The client may have gone.
+    drop(to.send(answer(id, result)).await);
+}
+
+fn json(id: Box<RawValue>, result: McpResult, status: u16) -> Response {
+    let status = StatusCode::from_u16(status).unwrap_or_default();
+    (status, [(CONTENT_TYPE, "application/json")], answer(id, result)).into_response()
+}
+
+/// Sends messages as events. The tasks end with the response, and the response with the endpoint.
+fn events(
+    shared: &HttpState,
+    first: Option<String>,
+    messages: mpsc::Receiver<String>,
+    tasks: JoinSet<()>,
+) -> Response {
+    let mut close = shared.close.clone();
+    let state = (first, messages, tasks);
+    let events = stream::unfold(state, |(first, mut messages, tasks)| async move {
+        let message = if first.is_some() { first } else { messages.recv().await };
+        let event = Event::default().data(message?);
+        Some((Ok::<_, Infallible>(event), (None, messages, tasks)))
+    });
+    let closed = async move {
+        // An error means that the endpoint was dropped.
+        let _dropped = close.wait_for(|close| *close).await.is_err();
+    };
+    Sse::new(events.take_until(closed)).keep_alive(KeepAlive::default()).into_response()
+}
+
+impl OpenMcpCalls {
+    fn add(&self, key: (String, String), call: AbortHandle) {
+        let mut calls = self.0.lock();
+        calls.retain(|_, call| !call.is_finished());
+        calls.insert(key, call);
+    }
+
+    /// Cancels the request of a session that a notification names.
+    fn cancel(&self, session: String, params: &Members) {
+        let Some(id) = McpMessage::cancelled(params) else { return };
+        let mut calls = self.0.lock();
+        if let Some(call) = calls.remove(&(session, id.get().to_owned())) {
+            call.abort();
+        }
+    }
+}
+
+impl SocketCalls {
+    /// Returns `true` if another task may begin.
+    fn has_room(&mut self) -> bool {
+        while self.tasks.try_join_next().is_some() {}
+        self.tasks.len() < MAX_CALLS
+    }
+
+    /// Begins to handle the request `id`; returns the answer if there are too many.
+    fn begin(
+        &mut self,
+        id: Box<RawValue>,
+        call: impl Future<Output = ()> + Send + 'static,
+    ) -> Option<String> {
+        if !self.has_room() {
+            let text = format!("{MAX_CALLS} requests are open: wait for an answer, or cancel one");
+            return Some(answer(id, Err(McpError::failed(text))));
+        }
+        let call = self.tasks.spawn(call);
+        self.open.add((String::new(), id.get().to_owned()), call);
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::pending;
+
+    use covey_types::mcp::encode;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn further_request_is_refused_until_an_open_one_is_cancelled() {
+        let mut calls = SocketCalls::default();
+        for id in 0..MAX_CALLS {
+            assert_eq!(calls.begin(encode(&id), pending()), None);
+        }
+
+        let refusal = calls.begin(encode("further"), pending()).unwrap();
+        calls.open.cancel(String::new(), &Members::from([("requestId".to_owned(), encode(&7))]));
+        let cancelled = calls.tasks.join_next().await.unwrap();
+
+        assert!(refusal.contains(r#""id":"further""#), "{refusal}");
+        assert!(cancelled.unwrap_err().is_cancelled());
+        assert_eq!(calls.begin(encode("next"), pending()), None);
+    }
+}

@@ -1,0 +1,213 @@
+//! Commands about jobs, and the messages of a client that runs them.
+
+use covey_host::{JobSpool, JobStream, OutputFrame};
+use covey_state::balancer::{JobView, NewTask, TaskPhase};
+use covey_types::{Name, job::JobSpec};
+use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc;
+use ts_rs::TS;
+
+use super::{ApiError, ApiResult, Control, ErrorCode, TasksSubmitted, core::up_to};
+use crate::work::jobs::{JobOutputError, OutputPart};
+
+/// Runs commands, each once on the least busy computer. They continue without the client.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct RunJobs {
+    /// Jobs: at most 1,000, and 64 KiB in total.
+    #[ts(type = "Array<Partial<JobSpec>>")]
+    pub jobs: Vec<JobSpec>,
+    /// Name of the jobs: an equal job that succeeded under the name before is not run again, but
+    /// takes part with its result, unless files of the result were deleted.
+    pub name: Option<Name>,
+    /// Number of attempts that may end with the loss of the computer: default 1, at most 100.
+    pub attempts: Option<u32>,
+    /// Job whose program submits these jobs: they do not wait for its processor.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub parent: Option<u64>,
+}
+
+/// Lists jobs, newest first, without their output.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields, default)]
+#[ts(optional_fields)]
+pub struct ListJobs {
+    /// Upper bound of the job numbers, exclusive: for the next page.
+    pub before: Option<u64>,
+    /// Maximum number of jobs: default 100, at most 1,000.
+    pub limit: Option<u32>,
+}
+
+/// Reads a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct GetJob {
+    pub job: u64,
+}
+
+/// Reads the end of the output of a job, as far as the job has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct GetJobOutput {
+    pub job: u64,
+}
+
+/// End of the output of a job.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct JobOutputView {
+    /// Standard output and standard error in the order of the writes, at most 64 KiB.
+    pub text: String,
+    /// `true` if earlier output is left out.
+    pub is_cut: bool,
+}
+
+/// Message of a client at the socket for jobs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum JobRequest {
+    /// Runs jobs, which are cancelled when the socket closes.
+    Run(RunJobs),
+    /// Sends the output of a job, with `follows` until the job has ended. Each binary message holds
+    /// the number of a stream, 1 or 2, and output; an empty one follows the last.
+    Read { job: u64, follows: bool },
+}
+
+/// Message to a client at the socket for jobs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum JobReply {
+    /// Numbers of the jobs of a [`JobRequest::Run`], in order.
+    Accepted(Vec<u64>),
+    /// Jobs that have ended.
+    Ended(Vec<JobView>),
+    /// A request failed.
+    Error(ApiError),
+}
+
+/// Default and maximum number of listed jobs.
+const LISTED: (u32, u32) = (100, 1_000);
+/// Pieces of output on their way to a reader.
+pub(super) const FRAMES: usize = 16;
+
+pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksSubmitted> {
+    let RunJobs { jobs, name, attempts, parent } = request;
+    let workload = &control.caller.workload;
+    let level = workload.job_level(parent)?;
+    let task = |spec: JobSpec| -> ApiResult<NewTask> {
+        if spec.command.first().is_none_or(String::is_empty) {
+            return Err(ErrorCode::bad_value("command", "").into());
+        }
+        let task = NewTask::job(&spec, control.node.id()).and_then(|task| task.at_level(level));
+        let invalid = |_| ErrorCode::bad_value("needs", needs(&spec));
+        let task = task.map_err(invalid)?;
+        Ok(NewTask { attempts: attempts.unwrap_or(task.attempts), session: name.clone(), ..task })
+    };
+    let jobs: Vec<NewTask> = jobs.into_iter().map(task).collect::<Result<_, _>>()?;
+    let mut known = match &name {
+        Some(name) => workload.successful_jobs(name, &jobs)?,
+        None => vec![None; jobs.len()],
+    };
+    let successful = known.iter().flatten().copied().collect();
+    let evicted = control.node.parts.jobs.without_files(successful).await;
+    for job in &mut known {
+        *job = job.filter(|job| !evicted.contains(job));
+    }
+    let unknown = jobs.into_iter().zip(&known).filter(|(_, known)| known.is_none());
+    let unknown: Vec<NewTask> = unknown.map(|(job, _)| job).collect();
+    let are_known = unknown.is_empty() && !known.is_empty();
+    let new = if are_known { Vec::new() } else { workload.submit(unknown).await? };
+    let mut new = new.into_iter();
+    let tasks = known.into_iter().filter_map(|known| known.or_else(|| new.next())).collect();
+    Ok(TasksSubmitted { tasks })
+}
+
+pub(super) async fn list(control: &Control, request: ListJobs) -> ApiResult<Vec<JobView>> {
+    let limit = up_to("limit", request.limit.unwrap_or(LISTED.0), LISTED.1)?;
+    let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    let mut jobs = control.caller.workload.jobs(request.before, limit)?;
+    for result in jobs.iter_mut().filter_map(|job| job.result.as_mut()) {
+        (result.stdout, result.stderr) = Default::default();
+    }
+    Ok(jobs)
+}
+
+/// Returns a job; one that waits for a computer with the reason.
+pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView> {
+    let mut view = control.caller.workload.job(request.job).await?;
+    if view.state == TaskPhase::Queued
+        && view.reason.is_none()
+        && let Ok(NewTask { queue, .. }) = NewTask::job(&view.spec, view.by)
+    {
+        let able = control.caller.messages().task_candidates(vec![queue]).await?;
+        let is_busy = able.values().any(|able| !able.is_empty());
+        let reason = if is_busy {
+            "all computers that may run it are busy"
+        } else {
+            "no computer may run it: check the labels, which computers run programs of others \
+             (`covey node allow`), that one has Linux or macOS, and that the submitter is an \
+             operator"
+        };
+        view.reason = Some(reason.to_owned());
+    }
+    Ok(view)
+}
+
+pub(super) async fn output(control: &Control, request: GetJobOutput) -> ApiResult<JobOutputView> {
+    let (frames, mut output) = mpsc::channel::<OutputFrame>(FRAMES);
+    let jobs = control.node.parts.jobs.clone();
+    let reading =
+        tokio::spawn(async move { jobs.read((request.job, OutputPart::End), &frames).await });
+    let max_len = usize::try_from(JobSpool::END_LEN).unwrap_or(usize::MAX);
+    let (mut text, mut is_cut) = (Vec::new(), false);
+    while let Some(frame) = output.recv().await {
+        text.extend(frame.bytes);
+        let excess = text.len().saturating_sub(max_len);
+        is_cut |= excess > 0;
+        text.drain(..excess);
+    }
+    reading.await.map_err(|_ended| ErrorCode::Stopping)??;
+    Ok(JobOutputView { text: String::from_utf8_lossy(&text).into_owned(), is_cut })
+}
+
+impl From<JobOutputError> for ApiError {
+    fn from(error: JobOutputError) -> Self {
+        match error {
+            JobOutputError::State(error) => error.into(),
+            JobOutputError::Content(error) => error.into(),
+        }
+    }
+}
+
+fn needs(spec: &JobSpec) -> String {
+    let labels = spec.needs.iter().map(|(label, value)| format!("{label}={value}"));
+    labels.collect::<Vec<_>>().join(", ")
+}
+
+/// Returns the binary message for a piece of output.
+pub(super) fn to_message(frame: OutputFrame) -> Vec<u8> {
+    let number = match frame.stream {
+        JobStream::Stdout => 1,
+        JobStream::Stderr => 2,
+    };
+    std::iter::once(number).chain(frame.bytes).collect()
+}
+
+/// Reads a binary message; `None` at the end of the output.
+pub fn from_message(message: &[u8]) -> Option<(JobStream, &[u8])> {
+    let (number, bytes) = message.split_first()?;
+    Some((if *number == 1 { JobStream::Stdout } else { JobStream::Stderr }, bytes))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A node that still runs an older version rejects fields that it does not know.
+    #[test]
+    fn request_outside_of_a_job_names_no_parent() {
+        let request = RunJobs { jobs: Vec::new(), name: None, attempts: None, parent: None };
+
+        assert!(serde_json::to_value(request).unwrap().get("parent").is_none());
+    }
+}

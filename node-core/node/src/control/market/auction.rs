@@ -1,0 +1,297 @@
+//! Commands about auctions.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use covey_state::economics::{
+    Economics, EconomicsError, EconomicsResponse,
+    auction::{
+        AuctionCommand, AuctionError, AuctionKindView, AuctionOffer, AuctionPhase,
+        AuctionQualification, AuctionResponse, AuctionTerms, AuctionView, OfferTaken,
+    },
+};
+use covey_types::{Credits, Name, account::Account, ids::unhex};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::{
+    control::{
+        ApiResult, Control, ErrorCode, GetMarketKey, ListAuctionKinds,
+        caller::Caller,
+        core::{freshness, key, unexpected},
+    },
+    decide::market::{SealedOpening, TradingParty},
+};
+
+/// Opens an auction; the seller is this node's user or the requesting agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct CreateAuction {
+    /// Name of the kind, as listed by `auction.kinds`.
+    pub kind: String,
+    /// Description of the lot, at most 256 bytes.
+    pub lot: String,
+    /// Duration of the bidding, in milliseconds.
+    pub duration_ms: u64,
+    /// Options of the kind by name; missing options have their defaults.
+    #[serde(default)]
+    #[ts(optional, as = "Option<BTreeMap<String, u32>>")]
+    pub options: BTreeMap<String, u64>,
+    /// Capability that bidding agents must have.
+    #[ts(optional, as = "Option<String>")]
+    pub capability: Option<Name>,
+    /// Eligible bidders; default: all accounts.
+    #[serde(default)]
+    #[ts(optional, as = "Option<Vec<Account>>")]
+    pub bidders: Vec<Account>,
+    /// Makes every node ask its eligible agents for bids; default `false`.
+    #[serde(default)]
+    #[ts(optional, as = "Option<bool>")]
+    pub solicit: bool,
+    /// Idempotency key: a repeated request returns the first response.
+    #[ts(optional)]
+    pub key: Option<String>,
+}
+
+/// Opened auction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AuctionOpened {
+    pub auction: u64,
+}
+
+/// Places an open bid.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct BidInAuction {
+    pub auction: u64,
+    pub amount: Credits,
+    /// Bidding agent: runs on this node, and was started there; default: the requesting party.
+    #[ts(optional, as = "Option<String>")]
+    pub agent: Option<Name>,
+    /// Idempotency key: a repeated request returns the first response.
+    #[ts(optional)]
+    pub key: Option<String>,
+}
+
+/// Buys the lot at the current price.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct AcceptPrice {
+    pub auction: u64,
+    /// Maximum price: the price may change before the command is committed.
+    pub max_price: Credits,
+    /// Buying agent: runs on this node, and was started there; default: the requesting party.
+    #[ts(optional, as = "Option<String>")]
+    pub agent: Option<Name>,
+    /// Idempotency key: a repeated request returns the first response.
+    #[ts(optional)]
+    pub key: Option<String>,
+}
+
+/// Places a sealed bid. The client computes the commitment, so that the amount remains secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct CommitBid {
+    pub auction: u64,
+    /// Commitment, 64 hexadecimal digits.
+    pub commitment: String,
+    /// Opening of the bid, encrypted with `market.key`: this node reveals the bid automatically.
+    pub opening: Option<SealedOpening>,
+    /// Idempotency key: a repeated request returns the first response.
+    pub key: Option<String>,
+}
+
+/// Reveals a sealed bid during the reveal phase.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct RevealBid {
+    pub auction: u64,
+    pub amount: Credits,
+    /// Nonce of the commitment, 64 hexadecimal digits.
+    pub nonce: String,
+    /// Idempotency key: a repeated request returns the first response.
+    #[ts(optional)]
+    pub key: Option<String>,
+}
+
+/// Accepted bid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct BidTaken {
+    pub outcome: OfferTaken,
+}
+
+/// Ends the bidding before the deadline; sealed bids are then revealed. Reserved for the seller.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct CloseAuction {
+    pub auction: u64,
+}
+
+/// Cancels an auction without a sale, before sealed bids are revealed. Reserved for the seller.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct CancelAuction {
+    pub auction: u64,
+    /// Reason for display, at most 256 bytes.
+    #[serde(default)]
+    #[ts(optional, as = "Option<String>")]
+    pub reason: String,
+}
+
+/// Phase of an auction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AuctionPhaseNow {
+    pub phase: AuctionPhase,
+}
+
+/// Lists open auctions and the latest closed auctions, newest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct ListAuctions {
+    /// Maximum number of closed auctions: default 50; the cluster retains 1,000.
+    #[ts(optional)]
+    pub limit: Option<u32>,
+    /// Allows a stale answer from the local copy, without a quorum; default `false`.
+    #[serde(default)]
+    #[ts(optional, as = "Option<bool>")]
+    pub stale: bool,
+}
+
+/// Reads an auction with its bids and payments.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct GetAuction {
+    pub auction: u64,
+    /// Allows a stale answer from the local copy, without a quorum; default `false`.
+    #[serde(default)]
+    #[ts(optional, as = "Option<bool>")]
+    pub stale: bool,
+}
+
+/// Public key for openings of sealed bids.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct MarketKey {
+    /// Uncompressed point of P-256, 130 hexadecimal digits.
+    pub key: String,
+}
+
+pub(crate) async fn create(caller: &Caller, asked: CreateAuction) -> ApiResult<AuctionOpened> {
+    let CreateAuction { kind, lot, duration_ms, options, capability, bidders, solicit, .. } = asked;
+    let duration = Duration::from_millis(duration_ms);
+    let qualification = AuctionQualification { capability, bidders };
+    let terms = AuctionTerms { kind, lot, duration, options, qualification, solicits: solicit };
+    let act = AuctionCommand::Create { seller: caller.party.party(), terms };
+    let done = caller.market.propose(act, key(asked.key)?).await?;
+    let EconomicsResponse::Auction(AuctionResponse::Opened { auction }) = done else {
+        return Err(unexpected(&done));
+    };
+    Ok(AuctionOpened { auction })
+}
+
+pub(crate) async fn bid(caller: &Caller, asked: BidInAuction) -> ApiResult<BidTaken> {
+    let BidInAuction { auction, amount, agent, key } = asked;
+    let party = bidder(caller, agent).await?;
+    offer(caller, &party, (auction, AuctionOffer::Bid(amount)), key).await
+}
+
+pub(crate) async fn accept(caller: &Caller, asked: AcceptPrice) -> ApiResult<BidTaken> {
+    let AcceptPrice { auction, max_price, agent, key } = asked;
+    let party = bidder(caller, agent).await?;
+    offer(caller, &party, (auction, AuctionOffer::Accept(max_price)), key).await
+}
+
+/// Submits a sealed bid, and stores its encrypted opening. The node reveals sealed bids of its user;
+/// agents reveal bids themselves.
+pub(crate) async fn commit(caller: &Caller, asked: CommitBid) -> ApiResult<BidTaken> {
+    let CommitBid { auction, commitment, opening, key: text } = asked;
+    if opening.is_some() && caller.agent().is_some() {
+        let reason = "an agent reveals its bids itself, and sends no `opening`".to_owned();
+        return Err(ErrorCode::BadArguments { reason }.into());
+    }
+    let sealed = (auction, digits("commitment", &commitment)?);
+    let outcome = caller.market.commit(&caller.party, sealed, opening, key(text)?).await?;
+    Ok(BidTaken { outcome })
+}
+
+pub(crate) async fn reveal(caller: &Caller, asked: RevealBid) -> ApiResult<BidTaken> {
+    let RevealBid { auction, amount, nonce, key } = asked;
+    let nonce = digits("nonce", &nonce)?;
+    offer(caller, &caller.party, (auction, AuctionOffer::Reveal { amount, nonce }), key).await
+}
+
+async fn offer(
+    caller: &Caller,
+    party: &TradingParty,
+    offer: (u64, AuctionOffer),
+    text: Option<String>,
+) -> ApiResult<BidTaken> {
+    Ok(BidTaken { outcome: caller.market.offer(party, offer, key(text)?).await? })
+}
+
+/// Returns the party that bids: the caller, or an agent that the user of this node started.
+async fn bidder(caller: &Caller, agent: Option<Name>) -> ApiResult<TradingParty> {
+    if agent.is_none() || caller.agent().is_some() {
+        caller.name(agent)?;
+        return Ok(caller.party.clone());
+    }
+    let agent = caller.resident(agent)?;
+    let name = agent.name.clone();
+    let owner = caller.read(move |node| node.agent_owner(&name)).await?;
+    if owner != Some(caller.market.node()) {
+        let reason = format!("the credits of {} belong to the user of another node", agent.name);
+        return Err(ErrorCode::BadArguments { reason }.into());
+    }
+    Ok(TradingParty::Agent(agent))
+}
+
+pub(crate) async fn close(caller: &Caller, asked: CloseAuction) -> ApiResult<AuctionPhaseNow> {
+    let act = AuctionCommand::Close { auction: asked.auction, seller: caller.party.party() };
+    phase_after(&caller.market.propose(act, None).await?)
+}
+
+pub(crate) async fn cancel(caller: &Caller, asked: CancelAuction) -> ApiResult<AuctionPhaseNow> {
+    let CancelAuction { auction, reason } = asked;
+    let act = AuctionCommand::Cancel { auction, seller: caller.party.party(), reason };
+    phase_after(&caller.market.propose(act, None).await?)
+}
+
+pub(crate) async fn list(caller: &Caller, asked: ListAuctions) -> ApiResult<Vec<AuctionView>> {
+    /// Default number of closed auctions: a few screens.
+    const OVER: u32 = 50;
+
+    let limit = usize::try_from(asked.limit.unwrap_or(OVER)).unwrap_or(usize::MAX);
+    let look = |economics: &Economics, clock| {
+        let auctions = economics.auctions();
+        let all = auctions.open().rev().chain(auctions.closed().rev().take(limit));
+        all.map(|(number, it)| it.view(number, clock, false)).collect()
+    };
+    Ok(caller.market.read(freshness(asked.stale), look).await?)
+}
+
+pub(crate) async fn get(caller: &Caller, asked: GetAuction) -> ApiResult<AuctionView> {
+    let GetAuction { auction, stale } = asked;
+    let look = |economics: &Economics, clock| {
+        economics.auctions().get(auction).map(|it| it.view(auction, clock, true))
+    };
+    let found = caller.market.read(freshness(stale), look).await?;
+    found.ok_or_else(|| EconomicsError::from(AuctionError::UnknownAuction { auction }).into())
+}
+
+pub(crate) async fn kinds(_: &Caller, _: ListAuctionKinds) -> ApiResult<Vec<AuctionKindView>> {
+    Ok(AuctionKindView::all())
+}
+
+pub(crate) async fn key_of(control: &Control, _: GetMarketKey) -> ApiResult<MarketKey> {
+    Ok(MarketKey { key: control.caller.market.key() })
+}
+
+fn phase_after(done: &EconomicsResponse) -> ApiResult<AuctionPhaseNow> {
+    let EconomicsResponse::Auction(AuctionResponse::Proceeded { phase }) = done else {
+        return Err(unexpected(done));
+    };
+    Ok(AuctionPhaseNow { phase: *phase })
+}
+
+fn digits(field: &str, text: &str) -> ApiResult<[u8; 32]> {
+    unhex(text).ok_or_else(|| ErrorCode::bad_value(field, "").into())
+}

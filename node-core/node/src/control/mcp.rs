@@ -1,0 +1,173 @@
+//! The cluster as one MCP server, for assistants on this computer: the tools, resources and prompts of
+//! all MCP servers, and tools of Covey itself.
+//!
+//! Names of tools and prompts begin with their agent. Lists come from memory, so they never wait. The
+//! endpoints are in `http/mcp.rs`.
+
+mod own;
+mod revision;
+mod server;
+
+use covey_types::{
+    Name,
+    mcp::{Members, encode, object},
+};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::value::RawValue;
+use ts_rs::TS;
+
+use super::{ApiResult, Control};
+use crate::serve::mcp::{McpError, McpList, McpResult, McpTool, find_tools};
+
+pub(super) use revision::{lifecycle, stated_revision, status_of};
+pub(super) use server::ClusterServer;
+
+/// Lists the tools of MCP servers.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields, default)]
+#[ts(optional_fields)]
+pub struct ListTools {
+    /// Agent with the server; default: all.
+    pub name: Option<Name>,
+    /// Words of the name or the description; the best match is first.
+    pub search: Option<String>,
+}
+
+/// Tool of an MCP server. A call of the agent with the name as method runs the tool.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[ts(optional_fields)]
+pub struct ToolView {
+    pub agent: Name,
+    pub name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub description: Option<String>,
+    /// JSON Schema of the arguments, as text: the order of its members is that of a form.
+    pub schema: String,
+}
+
+/// Choice of a client.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct McpOptions {
+    pub(crate) access: McpAccess,
+    /// Agent whose server alone is offered, under its own names.
+    pub(crate) agent: Option<Name>,
+    /// `true` for two tools that find and call all others.
+    pub(crate) searches: bool,
+}
+
+impl McpOptions {
+    /// Returns the choice of a client by the agent and the query in its address; `None` if no agent can
+    /// have the name.
+    pub(super) fn read(agent: Option<&str>, query: &str, access: McpAccess) -> Option<Self> {
+        let searches = query.split('&').any(|part| part == "mode=search");
+        let agent = agent.map(Name::new).transpose().ok()?;
+        Some(Self { access, agent, searches })
+    }
+}
+
+/// Rights of a client to use Covey itself. Tools of MCP servers are open to all clients.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum McpAccess {
+    /// Reads lists, logs and events.
+    #[default]
+    Read,
+    /// Also starts, stops, moves and calls agents, and runs jobs.
+    Change,
+}
+
+/// Message of a client; the command line reads those of the node, too.
+#[derive(Debug, Deserialize)]
+pub struct McpMessage {
+    /// Absent in a notification.
+    #[serde(default)]
+    pub id: Option<Box<RawValue>>,
+    /// Absent in an answer.
+    #[serde(default)]
+    pub method: Option<String>,
+    /// Some clients write `null` instead of none.
+    #[serde(default, deserialize_with = "members_or_null")]
+    pub params: Members,
+}
+
+impl McpMessage {
+    /// Notification of a client that wants to learn about changes.
+    pub const INITIALIZED: &str = "notifications/initialized";
+    /// Notification of a client that needs no answer any more.
+    pub const CANCELLED: &str = "notifications/cancelled";
+
+    /// Parses a message.
+    ///
+    /// # Errors
+    ///
+    /// The message is no JSON, or no request; the answer has the id `null`. Lists of messages, which only
+    /// the revision 2025-03-26 has, are refused.
+    pub fn read(text: &[u8]) -> Result<Self, McpError> {
+        // The parser would take the entries of a list for the members of one message.
+        if text.trim_ascii_start().starts_with(b"[") {
+            let message = "lists of messages are not supported: send each message alone".to_owned();
+            return Err(McpError { code: McpError::INVALID_REQUEST, message, data: None });
+        }
+        serde_json::from_slice(text).map_err(|error| McpError::unreadable(&error))
+    }
+
+    /// Returns the id of the request that a [`CANCELLED`](Self::CANCELLED) notification with `params`
+    /// names.
+    pub fn cancelled(params: &Members) -> Option<&RawValue> {
+        params.get("requestId").map(|id| &**id)
+    }
+}
+
+fn members_or_null<'de, D: Deserializer<'de>>(params: D) -> Result<Members, D::Error> {
+    Ok(Option::deserialize(params)?.unwrap_or_default())
+}
+
+pub(super) async fn tools(control: &Control, request: ListTools) -> ApiResult<Vec<ToolView>> {
+    let ListTools { name, search } = request;
+    let lists = control.node.mcp.lists().borrow().clone();
+    let lists = lists.iter().filter(|(agent, _)| name.as_ref().is_none_or(|name| name == *agent));
+    let tools = lists.flat_map(|(agent, lists)| {
+        let tools = lists.get(&McpList::Tools).into_iter().flatten();
+        tools.filter_map(move |tool| Some((agent.clone(), serde_json::from_str(tool).ok()?)))
+    });
+    let found = find_tools(tools.collect(), search.as_deref().unwrap_or_default());
+    let view = |(agent, tool): (Name, McpTool)| {
+        let McpTool { name, title, description, input_schema } = tool;
+        ToolView { agent, name, title, description, schema: input_schema.get().to_owned() }
+    };
+    Ok(found.into_iter().map(view).collect())
+}
+
+/// Encodes the answer to the request `id`.
+pub fn answer(id: Box<RawValue>, result: McpResult) -> String {
+    let outcome = match result {
+        Ok(result) => ("result", result),
+        Err(error) => ("error", encode(&error)),
+    };
+    object([("jsonrpc", encode("2.0")), ("id", id), outcome]).get().to_owned()
+}
+
+/// Returns a text among the parameters of a request.
+fn text(params: &Members, name: &str) -> Result<String, McpError> {
+    let value = params.get(name).and_then(|value| serde_json::from_str(value.get()).ok());
+    value.ok_or_else(|| McpError::invalid(format!("`{name}` is missing, or no text")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn message_may_lack_parameters_and_its_error_has_the_code_of_the_fault() {
+        let code = |text: &str| McpMessage::read(text.as_bytes()).map_err(|error| error.code);
+
+        for params in ["", r#","params":null"#, r#","params":{}"#] {
+            let message = code(&format!(r#"{{"jsonrpc":"2.0","id":1,"method":"ping"{params}}}"#));
+            assert!(message.unwrap().params.is_empty(), "{params}");
+        }
+        assert_eq!(code(r#"{"id":1,"#).unwrap_err(), -32_700);
+        assert_eq!(code(r#"{"id":1,"method":"ping","params":[1]}"#).unwrap_err(), -32_600);
+        assert_eq!(code(r#" [{"jsonrpc":"2.0","id":1,"method":"ping"}]"#).unwrap_err(), -32_600);
+    }
+}

@@ -1,0 +1,347 @@
+//! Commands to read metrics of nodes and agents.
+
+mod export;
+mod latest;
+mod links;
+mod report;
+
+use std::collections::BTreeSet;
+
+use covey_core::{
+    monitor::{Metric, MetricUnit, Point, SeriesQuery, SubjectSeries},
+    node::NodeState,
+};
+use covey_os::clock;
+use covey_types::{
+    NodeId, Wall,
+    alert::{MetricSubject, Subject},
+};
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+pub use export::*;
+pub use latest::*;
+pub use links::*;
+pub use report::*;
+
+use super::{ApiError, ApiResult, Control, ErrorCode, ListMetrics};
+use crate::observe::monitor::{MetricAnswer, MetricQuestion, SeriesSubjects};
+
+/// Metric.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct MetricRow {
+    pub metric: Metric,
+    pub subject_kind: MetricSubject,
+    pub unit: MetricUnit,
+    /// Description of one sentence.
+    pub description: String,
+}
+
+/// Reads time series of a node or an agent. Series of an agent combine all nodes that ran the
+/// agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct GetMetrics {
+    /// Node or agent.
+    pub subject: Subject,
+    /// Metrics to read; default: all metrics of the subject's kind, and those that the agent reports
+    /// itself.
+    pub metrics: Option<Vec<Metric>>,
+    /// Time span in seconds, up to now: default 900, at most 86,400.
+    pub span_s: Option<u32>,
+    /// Length of a step in seconds: by default, a span has about 180 steps. Spans above 900 seconds
+    /// require whole minutes.
+    pub step_s: Option<u32>,
+}
+
+/// Time series of the requested metrics.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+pub struct MetricsRead {
+    /// Start of the first step, in milliseconds since the Unix epoch.
+    pub from: Wall,
+    /// Length of a step in seconds.
+    pub step_s: u32,
+    /// One series for each requested metric.
+    pub series: Vec<SeriesView>,
+    /// Nodes that did not reply.
+    pub silent: Vec<NodeId>,
+}
+
+/// Time series with one value for each step; `null` marks steps without a measurement.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+pub struct SeriesView {
+    pub metric: Metric,
+    /// Minimum of each step.
+    pub min: Vec<Option<f32>>,
+    /// Mean of each step.
+    pub mean: Vec<Option<f32>>,
+    /// Maximum of each step.
+    pub max: Vec<Option<f32>>,
+}
+
+/// Reads one metric of every node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct GetHeat {
+    /// Metric of nodes.
+    pub metric: Metric,
+    /// See [`GetMetrics::span_s`].
+    pub span_s: Option<u32>,
+    /// See [`GetMetrics::step_s`].
+    pub step_s: Option<u32>,
+}
+
+/// One metric of every member.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+pub struct HeatView {
+    pub metric: Metric,
+    /// Start of the first step, in milliseconds since the Unix epoch.
+    pub from: Wall,
+    /// Length of a step in seconds.
+    pub step_s: u32,
+    pub steps: u32,
+    /// Members, ordered by name.
+    pub rows: Vec<HeatRow>,
+}
+
+/// Values of a member.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+pub struct HeatRow {
+    pub node: NodeId,
+    pub name: String,
+    /// `true` if the member replied.
+    pub answered: bool,
+    /// Mean of each step, `null` without a measurement; empty if the member did not reply.
+    pub values: Vec<Option<f32>>,
+}
+
+/// Steps to read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct MetricsWindow {
+    from: u64,
+    step: u32,
+    count: u32,
+}
+
+impl MetricsWindow {
+    /// Longest span: the retention of metrics.
+    const MAX_SPAN: u32 = 86_400;
+    const DEFAULT_SPAN: u32 = 900;
+    /// Default number of steps, chosen for charts.
+    const STEPS: u32 = 180;
+    const MINUTE: u32 = 60;
+
+    fn new(now: Wall, span: Option<u32>, step: Option<u32>) -> ApiResult<Self> {
+        let invalid =
+            |field, value: u32| ApiError::from(ErrorCode::bad_value(field, value.to_string()));
+        let span = span.unwrap_or(Self::DEFAULT_SPAN);
+        if !(1..=Self::MAX_SPAN).contains(&span) {
+            return Err(invalid("span_s", span));
+        }
+        let live = span <= Self::DEFAULT_SPAN;
+        let fitting = span.div_ceil(Self::STEPS);
+        let fitting = if live { fitting } else { fitting.next_multiple_of(Self::MINUTE) };
+        let step = step.unwrap_or(fitting);
+        let whole = live || step.is_multiple_of(Self::MINUTE);
+        if step == 0 || step > span || !whole {
+            return Err(invalid("step_s", step));
+        }
+        let count = span / step;
+        let until = now.0 / 1_000 / u64::from(step) * u64::from(step);
+        Ok(Self { from: until.saturating_sub(u64::from(step) * u64::from(count)), step, count })
+    }
+
+    fn read(self, metrics: Vec<Metric>) -> SeriesQuery {
+        SeriesQuery { from: self.from, step: self.step, count: self.count, metrics, own: false }
+    }
+
+    fn begin(self) -> Wall {
+        Wall(self.from.saturating_mul(1_000))
+    }
+}
+
+pub(super) async fn list(control: &Control, _: ListMetrics) -> ApiResult<Vec<MetricRow>> {
+    let now = now(control, GetMetricsNow::default()).await?;
+    let values = now.iter().flat_map(|row| &row.values).map(|value| value.metric);
+    let own: BTreeSet<Metric> = values.filter(|metric| matches!(metric, Metric::Own(_))).collect();
+    let row = |metric: Metric| MetricRow {
+        metric,
+        subject_kind: metric.of(),
+        unit: metric.unit(),
+        description: metric.doc().to_owned(),
+    };
+    Ok(Metric::ALL.iter().copied().chain(own).map(row).collect())
+}
+
+/// Returns the chosen metrics, or else all metrics of the kind of subject.
+fn chosen(metrics: Option<Vec<Metric>>, of: MetricSubject) -> ApiResult<Vec<Metric>> {
+    let all = || Metric::ALL.iter().copied().filter(|metric| metric.of() == of).collect();
+    let metrics: Vec<Metric> = metrics.unwrap_or_else(all);
+    if let Some(other) = metrics.iter().find(|metric| metric.of() != of) {
+        return Err(ErrorCode::bad_value("metrics", other.name()).into());
+    }
+    Ok(metrics)
+}
+
+pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<MetricsRead> {
+    let GetMetrics { subject, metrics, span_s, step_s } = request;
+    let window = MetricsWindow::new(clock::wall(), span_s, step_s)?;
+    let of = if subject.node().is_some() { MetricSubject::Node } else { MetricSubject::Agent };
+    let own = metrics.is_none();
+    let metrics = chosen(metrics, of)?;
+    let (nodes, which) = match &subject {
+        Subject::Node(node) => (vec![*node], SeriesSubjects::Node),
+        Subject::Agent(name) => {
+            let nodes = present(control).await?.into_iter().map(|(node, _)| node).collect();
+            (nodes, SeriesSubjects::Agent(name.clone()))
+        }
+        Subject::Schedule(_) | Subject::Cluster(_) => {
+            return Err(ErrorCode::bad_value("subject", subject.kind()).into());
+        }
+    };
+    let read = SeriesQuery { own, ..window.read(metrics.clone()) };
+    let question = MetricQuestion::Series(which, read);
+    let answers = query_nodes(control, &nodes, &question).await?;
+    let silent = answers.iter().filter(|(_, answer)| answer.is_none());
+    let silent = silent.map(|(node, _)| *node).collect();
+    let series = answers.into_iter().filter_map(|(_, answer)| answer).flat_map(series_in);
+    let merged = merge(series, &metrics, window.count);
+    let series = merged.iter().map(|(metric, points)| SeriesView {
+        metric: *metric,
+        min: map_points(points, |point| point.min),
+        mean: map_points(points, |point| point.mean),
+        max: map_points(points, |point| point.max),
+    });
+    let series = series.collect();
+    Ok(MetricsRead { from: window.begin(), step_s: window.step, series, silent })
+}
+
+pub(super) async fn heat(control: &Control, request: GetHeat) -> ApiResult<HeatView> {
+    let GetHeat { metric, span_s, step_s } = request;
+    if metric.of() != MetricSubject::Node {
+        return Err(ErrorCode::bad_value("metric", metric.name()).into());
+    }
+    let window = MetricsWindow::new(clock::wall(), span_s, step_s)?;
+    let question = MetricQuestion::Series(SeriesSubjects::Node, window.read(vec![metric]));
+    let views = control.view_now().await?;
+    let nodes: Vec<NodeId> = views.nodes.iter().map(|node| node.id).collect();
+    let answers = query_nodes(control, &nodes, &question).await?;
+    let row = |(node, answer): (NodeId, Option<MetricAnswer>)| {
+        let name = views.nodes.iter().find(|view| view.id == node);
+        let answered = answer.is_some();
+        let points = merge(answer.into_iter().flat_map(series_in), &[metric], window.count);
+        let points = points.first().map(|(_, points)| map_points(points, |point| point.mean));
+        let values = points.filter(|_| answered).unwrap_or_default();
+        let name = name.map_or_else(|| node.short(), |view| view.name.clone());
+        HeatRow { node, name, answered, values }
+    };
+    let mut rows: Vec<HeatRow> = answers.into_iter().map(row).collect();
+    rows.sort_by(|a, b| (&a.name, a.node).cmp(&(&b.name, b.node)));
+    let (from, step_s, steps) = (window.begin(), window.step, window.count);
+    Ok(HeatView { metric, from, step_s, steps, rows })
+}
+
+/// Returns the id and the name of every member that is up.
+pub(super) async fn present(control: &Control) -> ApiResult<Vec<(NodeId, String)>> {
+    let views = control.view_now().await?;
+    let up = views.nodes.iter().filter(|node| {
+        matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming)
+    });
+    Ok(up.map(|node| (node.id, node.name.clone())).collect())
+}
+
+/// Queries all nodes concurrently; `None` marks a node without a reply.
+///
+/// # Errors
+///
+/// [`ErrorCode::TooManyPoints`] if a node reports the limit.
+pub(super) async fn query_nodes(
+    control: &Control,
+    nodes: &[NodeId],
+    question: &MetricQuestion,
+) -> ApiResult<Vec<(NodeId, Option<MetricAnswer>)>> {
+    let asked = nodes
+        .iter()
+        .map(|node| async { (*node, control.node.measured(*node, question.clone()).await) });
+    let answers = join_all(asked).await;
+    for (_, answer) in &answers {
+        if let Some(MetricAnswer::TooMuch { points, max }) = answer {
+            return Err(ErrorCode::TooManyPoints { points: *points, max: *max }.into());
+        }
+    }
+    Ok(answers)
+}
+
+fn series_in(answer: MetricAnswer) -> Vec<SubjectSeries> {
+    if let MetricAnswer::Series(series) = answer { series } else { Vec::new() }
+}
+
+/// Merges series by metric. If several nodes measured the same step, the first node counts.
+fn merge(
+    series: impl IntoIterator<Item = SubjectSeries>,
+    metrics: &[Metric],
+    count: u32,
+) -> Vec<(Metric, Vec<Option<Point>>)> {
+    let empty = vec![None; usize::try_from(count).unwrap_or_default()];
+    let mut merged: Vec<(Metric, Vec<Option<Point>>)> =
+        metrics.iter().map(|metric| (*metric, empty.clone())).collect();
+    for (metric, points) in series.into_iter().flat_map(|of| of.series) {
+        let Some((_, held)) = merged.iter_mut().find(|(held, _)| *held == metric) else {
+            merged.push((metric, points));
+            continue;
+        };
+        for (held, point) in held.iter_mut().zip(points) {
+            *held = held.or(point);
+        }
+    }
+    merged
+}
+
+fn map_points(points: &[Option<Point>], of: impl Fn(&Point) -> f32) -> Vec<Option<f32>> {
+    points.iter().map(|point| point.as_ref().map(&of)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quarter_of_an_hour_is_read_in_steps_of_five_seconds() {
+        let window = MetricsWindow::new(Wall(1_700_000_003_999), None, None).unwrap();
+
+        assert_eq!(window, MetricsWindow { from: 1_699_999_100, step: 5, count: 180 });
+    }
+
+    #[test]
+    fn a_day_is_read_in_whole_minutes() {
+        let window = MetricsWindow::new(Wall(1_700_000_003_999), Some(86_400), None).unwrap();
+
+        assert_eq!((window.step, window.count), (480, 180));
+        assert_eq!(window.from % 60, 0);
+        assert!(
+            MetricsWindow::new(Wall(0), Some(86_400), Some(30)).is_err(),
+            "half a minute is not kept"
+        );
+    }
+
+    #[test]
+    fn gaps_of_one_node_are_filled_by_the_other() {
+        let of = |points: Vec<Option<f32>>| SubjectSeries {
+            subject: Subject::Agent("adder".parse().unwrap()),
+            series: vec![(
+                Metric::AgentCpu,
+                points.into_iter().map(|value| value.map(Point::of)).collect(),
+            )],
+        };
+        let before = of(vec![Some(1.0), Some(2.0), None, None]);
+        let after = of(vec![None, Some(9.0), Some(3.0), None]);
+
+        let merged = merge([before, after], &[Metric::AgentCpu], 4);
+
+        let means = map_points(&merged[0].1, |point| point.mean);
+        assert_eq!(means, [Some(1.0), Some(2.0), Some(3.0), None]);
+    }
+}

@@ -1,0 +1,70 @@
+//! Reads latest values and short averages of all metrics.
+
+use covey_core::monitor::Metric;
+use covey_types::{NodeId, alert::Subject};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{ApiResult, Control, ErrorCode, present, query_nodes};
+use crate::observe::monitor::{MetricAnswer, MetricQuestion, MetricValue};
+
+/// Reads the latest value of every metric of every node and agent.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct GetMetricsNow {
+    /// Node whose values are read; default: all members that are up.
+    pub node: Option<NodeId>,
+    /// Reads averages over so many seconds instead, with their change since the preceding time span
+    /// of equal length; at most 450.
+    pub average_s: Option<u32>,
+}
+
+impl GetMetricsNow {
+    /// Maximum of `average_s`: half of the time for which nodes keep every second.
+    const MAX_AVERAGE: u32 = 450;
+}
+
+/// Latest values of a subject, as measured by a node.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+pub struct MetricsNow {
+    /// Node that measured the values.
+    pub node: NodeId,
+    /// Node or agent that the values describe.
+    pub subject: Subject,
+    /// Measured values; metrics without a measurement are absent.
+    pub values: Vec<MetricValue>,
+}
+
+pub(crate) async fn now(control: &Control, request: GetMetricsNow) -> ApiResult<Vec<MetricsNow>> {
+    let question = match request.average_s {
+        None => MetricQuestion::Latest,
+        Some(seconds @ 1..=GetMetricsNow::MAX_AVERAGE) => MetricQuestion::Averages(seconds),
+        Some(other) => {
+            return Err(ErrorCode::bad_value("average_s", other.to_string()).into());
+        }
+    };
+    let nodes: Vec<NodeId> = match request.node {
+        Some(node) => vec![node],
+        None => present(control).await?.into_iter().map(|(node, _)| node).collect(),
+    };
+    let answers = query_nodes(control, &nodes, &question).await?;
+    let rows = answers.into_iter().flat_map(|(node, answer)| {
+        let row = move |(subject, values)| MetricsNow { node, subject, values };
+        subjects_in(answer).into_iter().map(row)
+    });
+    Ok(rows.collect())
+}
+
+fn subjects_in(answer: Option<MetricAnswer>) -> Vec<(Subject, Vec<MetricValue>)> {
+    let latest = match answer {
+        Some(MetricAnswer::Averages(averages)) => return averages,
+        Some(MetricAnswer::Latest(latest)) => latest,
+        Some(_) | None => return Vec::new(),
+    };
+    let value = |(metric, value): (Metric, f32)| MetricValue { metric, value, change: None };
+    let row = |(subject, values): (Subject, Vec<(Metric, f32)>)| {
+        (subject, values.into_iter().map(value).collect())
+    };
+    latest.into_iter().map(row).collect()
+}

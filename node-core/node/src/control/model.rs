@@ -1,0 +1,171 @@
+//! Commands about models.
+
+use axum::{
+    body::{Body, to_bytes},
+    http::{Request, header},
+};
+use covey_types::{
+    Name, NodeId,
+    agent::{AgentSpec, PlacementStrategy, Port, PortProtocol, Runtime},
+};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use ts_rs::TS;
+
+use super::{ApiError, ApiResult, Control, ErrorCode, ListModels, to_json};
+use crate::serve::{
+    gateway::{Downstream, Gateway},
+    models::{FoundServer, ModelUsage, ModelUser},
+};
+
+/// Models of the cluster, as this node knows them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ModelCatalog {
+    /// Models, each as often as servers have it.
+    pub models: Vec<ModelRow>,
+    /// Requests since the start of their nodes.
+    pub uses: Vec<ModelUse>,
+    /// Servers on this computer that no agent shares.
+    pub offers: Vec<ModelOffer>,
+}
+
+/// Model of a server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ModelRow {
+    pub model: String,
+    /// Agent of the server, or the replica.
+    pub agent: Name,
+    /// Node of the server; `None` while the server is unreachable.
+    pub node: Option<NodeId>,
+    /// Requests in flight.
+    pub in_flight: u32,
+    /// Average speed of the answers; `None` without a measurement.
+    pub tokens_per_s: Option<u64>,
+    /// `true` if the server has used up its tokens of today.
+    pub is_used_up: bool,
+}
+
+/// Requests of a program to a model.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ModelUse {
+    /// Node of the program.
+    pub node: NodeId,
+    pub user: ModelUser,
+    pub usage: ModelUsage,
+}
+
+/// Model server on this computer that `agent.start` with `spec` shares with the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ModelOffer {
+    /// Program that usually listens at the port.
+    pub software: String,
+    pub port: u16,
+    pub models: Vec<String>,
+    pub spec: AgentSpec,
+}
+
+/// Sends a chat to a model, and waits for the whole answer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct ChatWithModel {
+    pub model: String,
+    /// Messages of the chat, the oldest first.
+    pub messages: Vec<ChatMessage>,
+}
+
+/// Message of a chat.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct ChatMessage {
+    /// `system`, `user` or `assistant`.
+    pub role: String,
+    pub content: String,
+}
+
+/// Maximum length of the answer to a chat, in bytes: a book.
+const MAX_ANSWER_LEN: usize = 1 << 20;
+
+pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCatalog> {
+    let (me, known) = (control.node.id(), control.node.parts.monitor.models());
+    let reports = known.reports().into_iter().chain([(me, known.report())]);
+    let uses = reports.flat_map(|(node, report)| {
+        report.uses.into_iter().map(move |(user, usage)| ModelUse { node, user, usage })
+    });
+    let uses = uses.collect();
+    let mut models = Vec::new();
+    for (model, (_, agents)) in known.list() {
+        models.extend(agents.into_iter().map(|agent| {
+            let usage = known.usage(&agent, &model);
+            ModelRow {
+                model: model.clone(),
+                node: control.node.lookup(&agent).map(|route| route.node),
+                is_used_up: known.is_used_up(&agent),
+                agent,
+                in_flight: usage.in_flight,
+                tokens_per_s: usage.tokens_per_s(),
+            }
+        }));
+    }
+    let views = control.view_now().await?;
+    let is_taken = |name: &Name| {
+        let mut names =
+            views.agents.iter().map(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id));
+        names.any(|taken| taken == name)
+    };
+    let found = known.find(&control.node.parts.host).await;
+    let offers = found.into_iter().filter_map(|server| offer(server, is_taken));
+    Ok(ModelCatalog { models, uses, offers: offers.collect() })
+}
+
+/// Describes the agent that shares a server, under the first free name.
+fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelOffer> {
+    let FoundServer { software, port, models } = server;
+    let numbered = (2..=AgentSpec::MAX_REPLICAS).map(|number| format!("{software}-{number}"));
+    let mut names = [software.to_owned()].into_iter().chain(numbered);
+    let name = names.find_map(|name| Name::new(&name).ok().filter(|name| !is_taken(name)))?;
+    let mut spec = AgentSpec::new(name, Runtime::Endpoint { port, url: None });
+    spec.ports.push(Port { speaks: PortProtocol::Openai, ..Port::default() });
+    spec.placement.strategy = PlacementStrategy::Pinned;
+    let models = models.into_iter().map(|model| model.id).collect();
+    Some(ModelOffer { software: software.to_owned(), port, models, spec })
+}
+
+pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<String> {
+    let failed = |reason: String| ApiError::from(ErrorCode::Unavailable { reason });
+    let request = Request::post("/v1/chat/completions")
+        .header(header::HOST, "localhost")
+        .header(header::USER_AGENT, "Covey")
+        .header(header::CONTENT_TYPE, "application/json")
+        .body(Body::from(to_json(&chat).to_string()))
+        .map_err(|error| failed(error.to_string()))?;
+    let answer =
+        Gateway::new(&control.node.parts).serve_models(request, &Downstream::local()).await;
+    let answer = to_bytes(answer.into_body(), MAX_ANSWER_LEN).await;
+    let answer = answer.map_err(|error| failed(error.to_string()))?;
+    let answer: Value =
+        serde_json::from_slice(&answer).map_err(|error| failed(error.to_string()))?;
+    let text = |place| answer.pointer(place).and_then(Value::as_str).map(str::to_owned);
+    let refusal = || text("/error/message").unwrap_or_else(|| "the answer has no text".to_owned());
+    text("/choices/0/message/content").ok_or_else(|| failed(refusal()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::serve::models::ServedModel;
+
+    #[test]
+    fn server_is_offered_under_a_free_name() {
+        let server = FoundServer {
+            software: "ollama",
+            port: 11_434,
+            models: vec![ServedModel { id: "llama".to_owned(), created: 0 }],
+        };
+
+        let offered = offer(server, |name| name.as_str() == "ollama").unwrap();
+
+        assert_eq!(offered.spec.name.as_str(), "ollama-2");
+        assert_eq!(offered.spec.check(), Ok(()));
+        assert_eq!(offered.models, ["llama"]);
+    }
+}

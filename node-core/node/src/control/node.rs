@@ -1,0 +1,205 @@
+//! Commands about this node and about members.
+
+use std::collections::BTreeMap;
+
+use covey_core::{
+    Command,
+    node::{AgentView, FailoverTargetView, NodeView},
+    problems::Operation,
+};
+use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{ApiResult, Control, ErrorCode, departure, precondition};
+use crate::{
+    observe::monitor::{MetricAnswer, MetricQuestion},
+    serve::wake::WakeTarget,
+};
+
+/// Revokes the membership of a node permanently.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct RevokeMember {
+    pub node: NodeId,
+    /// `true` proceeds even if data would be lost or stranded; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub force: bool,
+}
+
+/// Stops this node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct StopNode {
+    /// `true` proceeds even if data would be lost or stranded; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub force: bool,
+}
+
+/// Changes the role of a member.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct SetRole {
+    pub node: NodeId,
+    pub role: Role,
+}
+
+/// Reads a member with its agents.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct GetNode {
+    /// Name or id of the node; a name that several members share needs the id.
+    pub node: String,
+}
+
+/// Member with its agents.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+pub struct MemberDetails {
+    /// State of the member, as this node sees it.
+    pub node: NodeView,
+    pub agents: Vec<AgentView>,
+}
+
+pub(super) async fn get(control: &Control, request: GetNode) -> ApiResult<MemberDetails> {
+    let views = control.view_now().await?;
+    let named = |node: &&NodeView| node.name == request.node || node.id.to_string() == request.node;
+    let mut found = views.nodes.iter().filter(named);
+    let (Some(node), None) = (found.next(), found.next()) else {
+        return Err(ErrorCode::bad_value("node", request.node).into());
+    };
+    let agents = views.agents.iter().filter(|agent| agent.node == Some(node.id));
+    Ok(MemberDetails { node: node.clone(), agents: agents.cloned().collect() })
+}
+
+/// Previews the fail-over targets of the agents of a node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct WhatIfLost {
+    pub node: NodeId,
+}
+
+/// Reads the newest log lines of a node, since its start.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct ReadNodeLog {
+    pub node: NodeId,
+    /// Maximum number of lines; default: all that the node keeps.
+    pub lines: Option<u32>,
+    /// Text that the lines contain, regardless of case; default: all lines.
+    pub search: Option<String>,
+}
+
+/// Renames this node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct RenameNode {
+    /// New name, 1 to 40 characters.
+    pub name: String,
+}
+
+/// Replaces the labels of this node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct LabelNode {
+    /// New labels: at most 32, with keys and values of at most 40 characters.
+    pub labels: BTreeMap<String, String>,
+}
+
+/// Sets which users' programs this node runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct SetPrograms {
+    pub programs: ProgramPolicy,
+}
+
+/// Declares this computer portable or fixed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct SetPortable {
+    /// `true` for a computer that is carried around; default: `true` if it has a battery.
+    pub portable: Option<bool>,
+}
+
+/// Names the current network as a home of this computer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct SetHome {
+    /// `false` to forget the network.
+    pub home: bool,
+}
+
+/// Sends a wake-up signal to a member that is not up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct WakeNode {
+    pub node: NodeId,
+}
+
+pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResult<()> {
+    precondition::check(control, Operation::Retire(request.node), request.force).await?;
+    precondition::handed_over(departure::drain(control, request.node).await, request.force)?;
+    control.done(Command::Revoke { node: request.node }).await
+}
+
+pub(super) async fn set_role(control: &Control, request: SetRole) -> ApiResult<()> {
+    control.done(Command::SetRole { node: request.node, role: request.role }).await
+}
+
+pub(super) async fn rename(control: &Control, request: RenameNode) -> ApiResult<()> {
+    control.done(Command::Rename { name: request.name }).await
+}
+
+pub(super) async fn label(control: &Control, request: LabelNode) -> ApiResult<()> {
+    control.done(Command::SetLabels { labels: request.labels }).await
+}
+
+pub(super) async fn programs(control: &Control, request: SetPrograms) -> ApiResult<()> {
+    control.done(Command::SetPrograms { programs: request.programs }).await
+}
+
+pub(super) async fn portable(control: &Control, request: SetPortable) -> ApiResult<()> {
+    control.done(Command::SetPortable { portable: request.portable }).await
+}
+
+pub(super) async fn home(control: &Control, request: SetHome) -> ApiResult<()> {
+    control.done(Command::SetHome { home: request.home }).await
+}
+
+pub(super) async fn stop(control: &Control, request: StopNode) -> ApiResult<()> {
+    precondition::check(control, Operation::Stop, request.force).await?;
+    control.request_stop();
+    Ok(())
+}
+
+pub(super) async fn wake(control: &Control, request: WakeNode) -> ApiResult<()> {
+    let node = request.node;
+    let found = control.node.read(move |known| WakeTarget::find(known, node)).await?;
+    let target = found.ok_or(ErrorCode::UnknownNode { node })?;
+    let sent = control.node.parts.wake.wake(&target).await;
+    sent.map_err(|reason| ErrorCode::WakeRejected { reason }.into())
+}
+
+/// Returns log lines, oldest first.
+pub(super) async fn log(control: &Control, request: ReadNodeLog) -> ApiResult<Vec<String>> {
+    let ReadNodeLog { node, lines, search } = request;
+    let (lines, search) = (lines.unwrap_or(u32::MAX), search.unwrap_or_default());
+    let answer = control.node.measured(node, MetricQuestion::Log { lines, search }).await;
+    if let Some(MetricAnswer::Log(lines)) = answer {
+        return Ok(lines);
+    }
+    let reason = format!("node {} did not answer", node.short());
+    Err(ErrorCode::Unavailable { reason }.into())
+}
+
+pub(super) async fn what_if(
+    control: &Control,
+    request: WhatIfLost,
+) -> ApiResult<Vec<FailoverTargetView>> {
+    let lost = request.node;
+    let targets = control.node.read(move |node| node.failover_targets(lost)).await?;
+    targets.ok_or_else(|| ErrorCode::UnknownNode { node: lost }.into())
+}

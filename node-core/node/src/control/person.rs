@@ -1,0 +1,219 @@
+//! Commands about questions to people.
+
+use std::time::Duration;
+
+use covey_raft::{PROPOSE_TIMEOUT, Primitives, ProposeError};
+use covey_state::{
+    cluster_state::{ApplyResponse, ClusterState, StatePart},
+    questions::{
+        AnswerForm, PersonQuestion, QuestionCommand, QuestionError, QuestionPlan, QuestionResponse,
+        QuestionState, QuestionView,
+    },
+};
+use covey_types::{ClusterId, NodeId, certificate::Role};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use tokio::time::sleep;
+use ts_rs::TS;
+
+use super::{ApiResult, Control, ErrorCode, caller::Caller, core::key};
+use crate::work::balancer::Check;
+
+/// Asks people, and waits for an answer or the deadline. Without `options` and `schema` the answer is
+/// `true` to approve, or `false` to reject.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct AskPerson {
+    /// Text of the question, at most 1,024 bytes.
+    pub question: String,
+    /// Options to choose from, 2 to 10.
+    pub options: Option<Vec<String>>,
+    /// JSON Schema of a form: an object whose properties are texts, numbers or booleans, at most
+    /// 4 KiB.
+    #[ts(optional, type = "unknown")]
+    pub schema: Option<Value>,
+    /// Answer that counts after the deadline; default: none.
+    #[ts(optional, type = "unknown")]
+    pub default: Option<Value>,
+    /// Time for an answer in milliseconds: default 3,600,000, at most 2,592,000,000.
+    pub timeout_ms: Option<u64>,
+    /// Only node whose user may answer; default: any.
+    pub node: Option<NodeId>,
+    /// Least role of the nodes whose users may answer; default `operator`, or `worker` with `node`.
+    pub role: Option<Role>,
+    /// Idempotency key: a repeated request returns the answer to the first one.
+    pub key: Option<String>,
+}
+
+/// Answers a question as the user of this node; the first answer counts.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct AnswerQuestion {
+    pub question: u64,
+    /// Answer in the requested form: `true` or `false`, an option, or an object.
+    #[ts(type = "unknown")]
+    pub answer: Value,
+}
+
+/// Lists the questions to people: open ones, then recent ones, latest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct ListQuestions {
+    /// Only question to list; default: all.
+    pub question: Option<u64>,
+}
+
+/// Default time for an answer: people are not always at a computer.
+const ANSWER_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
+/// Maximum time between two checks of an open question: a forced recovery replaces the Raft group.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<QuestionView> {
+    let key = key(request.key.clone())?;
+    let act = QuestionCommand::Ask(Box::new(plan(caller, request).await?));
+    let primitives = &caller.primitives.consensus;
+    let group = primitives.open_group().await?;
+    let done = group.propose(act, key, PROPOSE_TIMEOUT).await?;
+    let ApplyResponse::Questions(QuestionResponse::Asked { question }) = done else {
+        return Err(ProposeError::Unknown.into());
+    };
+    wait_for_end(primitives, (group.cluster(), question)).await
+}
+
+pub(super) async fn answer(control: &Control, request: AnswerQuestion) -> ApiResult<()> {
+    let AnswerQuestion { question, answer } = request;
+    let group = control.node.primitives().open_group().await?;
+    let find = |agreed: &ClusterState| {
+        agreed.questions().get(question).map(|question| question.plan.clone())
+    };
+    let (plan, _) = group.read_linearizable(PROPOSE_TIMEOUT, find).await?;
+    let plan = plan.ok_or_else(|| unknown(question))?;
+    control.authorise(plan.role).await?;
+    let answer = answer.to_string();
+    if let AnswerForm::Fields { schema } = &plan.form {
+        let schema: Value = serde_json::from_str(schema).unwrap_or_default();
+        let fits = Check::new(&schema).and_then(|check| check.fits(&answer));
+        fits.map_err(|reason| ErrorCode::BadArguments { reason })?;
+    }
+    let act = QuestionCommand::Answer { question, role: plan.role, answer };
+    group.propose(act, None, PROPOSE_TIMEOUT).await?;
+    // The answer is committed, even if this node does not apply it in time.
+    drop(group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await);
+    Ok(())
+}
+
+pub(super) async fn questions(
+    control: &Control,
+    request: ListQuestions,
+) -> ApiResult<Vec<QuestionView>> {
+    let group = control.node.primitives().open_group().await?;
+    let views = |agreed: &ClusterState| {
+        let questions = agreed.questions();
+        let questions = questions.iter_open().chain(questions.iter_ended());
+        let is_wanted =
+            |asked: &&PersonQuestion| request.question.is_none_or(|wanted| asked.id == wanted);
+        questions.filter(is_wanted).map(QuestionView::from).collect()
+    };
+    Ok(group.read_local(views).0)
+}
+
+/// Waits for the end of a question, on whichever node a person answers.
+async fn wait_for_end(
+    primitives: &Primitives,
+    (cluster, id): (ClusterId, u64),
+) -> ApiResult<QuestionView> {
+    loop {
+        let group = primitives.open_group().await?;
+        // In another cluster, the number belongs to another question.
+        if group.cluster() != cluster {
+            return Err(ErrorCode::NoAnswer.into());
+        }
+        let mut changes = group.follow(StatePart::Questions);
+        let find = |agreed: &ClusterState| {
+            let questions = agreed.questions();
+            (questions.get(id).map(QuestionView::from), questions.was_asked(id))
+        };
+        match group.read_local(find).0 {
+            (Some(view), _) if view.state != QuestionState::Open => return Ok(view),
+            (None, true) => return Err(unknown(id).into()),
+            // This node may not have applied the question yet.
+            (Some(_), _) | (None, false) => {}
+        }
+        tokio::select! {
+            _ = changes.changed() => {}
+            () = sleep(CHECK_INTERVAL) => {}
+        }
+    }
+}
+
+async fn plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPlan> {
+    let AskPerson { question: text, options, schema, default, timeout_ms, node, role, .. } =
+        request;
+    let invalid = |reason| ErrorCode::BadArguments { reason };
+    let form = match (options, schema) {
+        (None, None) => AnswerForm::Approval,
+        (Some(options), None) => AnswerForm::Choice { options },
+        (None, Some(schema)) => {
+            check_fields(&schema, default.as_ref()).map_err(invalid)?;
+            AnswerForm::Fields { schema: schema.to_string() }
+        }
+        (Some(_), Some(_)) => {
+            return Err(invalid("either options or a schema".to_owned()).into());
+        }
+    };
+    if let Some(node) = node
+        && caller.view_now().await?.nodes.iter().all(|member| member.id != node)
+    {
+        return Err(ErrorCode::UnknownNode { node }.into());
+    }
+    let anyone = if node.is_none() { Role::Operator } else { Role::Worker };
+    Ok(QuestionPlan {
+        text,
+        form,
+        agent: caller.agent().map(|agent| agent.name.clone()),
+        role: role.unwrap_or(anyone),
+        node,
+        timeout_ms: timeout_ms.unwrap_or(ANSWER_TIMEOUT_MS),
+        default: default.map(|answer| answer.to_string()),
+    })
+}
+
+/// Checks that a form can show all properties of a JSON Schema, and that the default answer fits.
+fn check_fields(schema: &Value, default: Option<&Value>) -> Result<(), String> {
+    const TYPES: [&str; 4] = ["boolean", "integer", "number", "string"];
+    let check = Check::new(schema)?;
+    let properties = schema.get("properties").and_then(Value::as_object);
+    let properties = properties.ok_or("the schema describes no object with properties")?;
+    let is_simple = |property: &Value| {
+        let kind = property.get("type").and_then(Value::as_str);
+        kind.is_some_and(|kind| TYPES.contains(&kind))
+    };
+    if let Some((name, _)) = properties.iter().find(|(_, property)| !is_simple(property)) {
+        return Err(format!("the type of the property {name} is none of {}", TYPES.join(", ")));
+    }
+    default.map_or(Ok(()), |answer| check.fits(&answer.to_string()))
+}
+
+fn unknown(question: u64) -> ProposeError {
+    ProposeError::Refused(QuestionError::Unknown { question }.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn form_has_fields_that_people_can_fill_in_and_a_default_that_fits() {
+        let port = json!({ "properties": { "port": { "type": "integer", "maximum": 9 } } });
+        let nested = json!({ "properties": { "ports": { "type": "array" } } });
+
+        assert_eq!(check_fields(&port, Some(&json!({ "port": 7 }))), Ok(()));
+        assert!(check_fields(&port, Some(&json!({ "port": 10 }))).is_err());
+        assert!(check_fields(&nested, None).unwrap_err().contains("ports"));
+        assert!(check_fields(&json!({ "type": "string" }), None).is_err());
+    }
+}

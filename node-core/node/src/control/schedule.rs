@@ -1,0 +1,191 @@
+//! Commands about schedules.
+
+use covey_os::clock;
+use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
+use covey_state::{
+    balancer::{NewTask, QueueError},
+    cluster_state::{ApplyResponse, ClusterState},
+    schedules::{
+        AloneRule, MissedRule, OverlapRule, Schedule, ScheduleCommand, SchedulePlan,
+        ScheduleResponse, ScheduledRun,
+    },
+};
+use covey_types::{Name, NodeId, Wall, job::JobSpec};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{
+    ApiResult, Control, ErrorCode, ListSchedules, requests::requests_with, task::NewTaskRequest,
+};
+use crate::work::schedules::Calendar;
+
+/// Adds a schedule, whose work starts at each planned time.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct AddSchedule {
+    pub name: Name,
+    /// Cron line: minute, hour, day of the month, month, day of the week; optionally seconds first.
+    pub cron: String,
+    /// Name of the time zone, such as `Europe/Berlin`; default: that of this computer.
+    pub zone: Option<String>,
+    /// Rule for runs that no node could start at their time.
+    #[serde(default)]
+    #[ts(as = "Option<MissedRule>", optional)]
+    pub missed: MissedRule,
+    /// Rule for runs whose predecessor has not ended.
+    #[serde(default)]
+    #[ts(as = "Option<OverlapRule>", optional)]
+    pub overlap: OverlapRule,
+    /// Rule for the computer without a majority, when the other of two is lost.
+    #[serde(default)]
+    #[ts(as = "Option<AloneRule>", optional)]
+    pub alone: AloneRule,
+    pub work: ScheduledWork,
+}
+
+/// Work of a schedule.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ScheduledWork {
+    /// Command, without standard input. A run whose computer is lost starts again on another one.
+    Job(JobSpec),
+    /// Task for an agent, without key and payment.
+    Task(NewTaskRequest),
+}
+
+/// Added schedule.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ScheduleAdded {
+    /// First planned time.
+    pub next: Wall,
+    pub zone: String,
+}
+
+requests_with! {
+    { pub name: Name }
+    /// Removes a schedule; its current run continues.
+    RemoveSchedule
+    /// Starts the work of a schedule at once, besides the planned times.
+    RunSchedule
+}
+
+/// Started run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ScheduleStarted {
+    pub task: u64,
+}
+
+/// Schedule.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ScheduleView {
+    pub name: Name,
+    pub cron: String,
+    pub zone: String,
+    pub missed: MissedRule,
+    pub overlap: OverlapRule,
+    pub alone: AloneRule,
+    /// Time after which a run is ended, in milliseconds; `None`: 30 days.
+    pub timeout_ms: Option<u64>,
+    /// Command line of the job, or method and capabilities of the task.
+    pub work: String,
+    /// Node whose user added the schedule.
+    pub owner: NodeId,
+    /// Next planned time.
+    pub next: Option<Wall>,
+    /// Latest runs, oldest first, at most 30.
+    pub runs: Vec<ScheduledRun>,
+}
+
+pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<ScheduleAdded> {
+    let AddSchedule { name, cron, zone, missed, overlap, alone, work } = request;
+    // A system without a time zone uses UTC.
+    let local = || iana_time_zone::get_timezone().unwrap_or_else(|_| "UTC".to_owned());
+    let (zone, now) = (zone.unwrap_or_else(local), clock::wall());
+    let next = Calendar::new(&cron, &zone).and_then(|calendar| calendar.next(now));
+    let next = next.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    let task = match work {
+        ScheduledWork::Job(job) => job_task(&job, control.node.id(), alone)?,
+        ScheduledWork::Task(task) => task.task(None, &control.caller)?,
+    };
+    let task = NewTask { session: Some(name.clone()), ..task };
+    let plan = Box::new(SchedulePlan { cron, zone: zone.clone(), missed, overlap, task, alone });
+    propose(control, ScheduleCommand::Add { name, plan, after: now }).await?;
+    Ok(ScheduleAdded { next, zone })
+}
+
+pub(super) async fn list(control: &Control, _: ListSchedules) -> ApiResult<Vec<ScheduleView>> {
+    let group = control.node.primitives().open_group().await?;
+    let now = clock::wall();
+    let views = |agreed: &ClusterState| {
+        agreed.schedules().iter().map(|(name, schedule)| view(name, schedule, now)).collect()
+    };
+    Ok(group.read_tasks(views))
+}
+
+pub(super) async fn remove(control: &Control, request: RemoveSchedule) -> ApiResult<()> {
+    propose(control, ScheduleCommand::Remove { name: request.name }).await?;
+    Ok(())
+}
+
+pub(super) async fn run(control: &Control, request: RunSchedule) -> ApiResult<ScheduleStarted> {
+    match propose(control, ScheduleCommand::Start { name: request.name }).await? {
+        ScheduleResponse::Started { task } => Ok(ScheduleStarted { task }),
+        ScheduleResponse::Done => Err(ProposeError::Unknown.into()),
+    }
+}
+
+/// Proposes a change, and waits until this node has applied it.
+async fn propose(control: &Control, act: ScheduleCommand) -> ApiResult<ScheduleResponse> {
+    let group = control.node.primitives().open_group().await?;
+    let ApplyResponse::Schedules(done) = group.propose(act, None, PROPOSE_TIMEOUT).await? else {
+        return Err(ProposeError::Unknown.into());
+    };
+    // The change is committed, even if this node does not apply it in time.
+    if !group.has_overlay() {
+        drop(group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await);
+    }
+    Ok(done)
+}
+
+/// Returns the task that runs a job, on another computer if the first one is lost.
+fn job_task(job: &JobSpec, owner: NodeId, alone: AloneRule) -> ApiResult<NewTask> {
+    if job.command.is_empty() || job.stdin.is_some() || job.arguments.is_some() {
+        let reason =
+            "the job of a schedule has a command, and neither standard input nor stored arguments"
+                .to_owned();
+        return Err(ErrorCode::BadArguments { reason }.into());
+    }
+    let invalid = |error: QueueError| ErrorCode::BadArguments { reason: error.to_string() };
+    Ok(NewTask::job(job, owner).and_then(|task| task.scheduled(alone)).map_err(invalid)?)
+}
+
+fn view(name: &Name, schedule: &Schedule, now: Wall) -> ScheduleView {
+    let Schedule { plan, owner, last, runs } = schedule;
+    let SchedulePlan { cron, zone, missed, overlap, task, alone } = plan;
+    let next = Calendar::new(cron, zone).and_then(|calendar| calendar.next(now.max(*last)));
+    ScheduleView {
+        name: name.clone(),
+        cron: cron.clone(),
+        zone: zone.clone(),
+        missed: *missed,
+        overlap: *overlap,
+        alone: *alone,
+        timeout_ms: task.stated_timeout_ms(),
+        work: work_text(task),
+        owner: *owner,
+        next: next.ok(),
+        runs: runs.iter().cloned().collect(),
+    }
+}
+
+fn work_text(task: &NewTask) -> String {
+    let job = || serde_json::from_str::<JobSpec>(&task.params).ok();
+    match task.queue.is_job().then(job).flatten() {
+        Some(job) => {
+            let words = job.command.iter().map(String::as_str);
+            shlex::try_join(words).unwrap_or_else(|_| job.command.join(" "))
+        }
+        None => format!("{} ({})", task.method, task.queue),
+    }
+}

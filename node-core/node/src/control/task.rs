@@ -1,0 +1,249 @@
+//! Commands about tasks, and about their distribution to agents.
+
+mod balancer;
+
+use std::time::Duration;
+
+use covey_state::{
+    balancer::{
+        NewTask, Pay, Queue, TaskCommand, TaskFilter, TaskPage, TaskPhase, TaskView, Tasks,
+        TasksWaited,
+    },
+    request_key::{IdempotencyKey, RequestKey},
+};
+use covey_types::{Credits, Name, agent::TaskPriority, trace::TraceContext};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{
+    ApiResult, Control, ErrorCode,
+    caller::Caller,
+    core::{up_to, wait_time},
+    message::open_method,
+};
+use crate::work::balancer::Check;
+
+pub use balancer::*;
+
+/// Submits tasks, all or none.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct SubmitTasks {
+    /// Tasks: at most 1,000, and 64 KiB in total.
+    pub tasks: Vec<NewTaskRequest>,
+    /// Submitting client; agents that submit for themselves may omit the name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub session: Option<Name>,
+    /// Trace context of W3C; default: that of the call that the submitting agent handles.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub traceparent: Option<TraceContext>,
+}
+
+/// Task to submit.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct NewTaskRequest {
+    /// Capabilities that the agent must have, at most eight.
+    pub capabilities: Vec<String>,
+    pub method: String,
+    /// Parameters of the method, at most 32 KiB.
+    #[serde(default)]
+    #[ts(type = "unknown")]
+    pub params: serde_json::Value,
+    /// Priority of the task; default `normal`.
+    #[serde(default)]
+    #[ts(as = "Option<TaskPriority>", optional)]
+    pub priority: TaskPriority,
+    /// Time until an unfinished task expires, in milliseconds; default: never.
+    pub ttl_ms: Option<u64>,
+    /// Time limit for an attempt, from its start by the agent, in milliseconds: default 120,000, at
+    /// most 2,592,000,000.
+    pub timeout_ms: Option<u64>,
+    /// Number of attempts that may fail by the loss of the agent or a missing answer: default 5, at
+    /// most 100.
+    pub attempts: Option<u32>,
+    /// Idempotency key, at most 64 bytes: within ten minutes, or while the task is open, a repeated
+    /// submission by the same caller returns the same task.
+    #[ts(optional, type = "string")]
+    pub key: Option<IdempotencyKey>,
+    /// Maximum payment in credits, for the owner of the node whose agent completes the task;
+    /// default: none. The amount is held from the submission on, and the price is set by auction,
+    /// so the queue requires the strategy `auction`.
+    pub pay: Option<Credits>,
+    /// JSON Schema for the answer, without references, at most 32 KiB. An invalid answer fails the
+    /// attempt.
+    #[ts(optional, type = "unknown")]
+    pub check: Option<serde_json::Value>,
+}
+
+/// Accepted tasks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct TasksSubmitted {
+    /// Task numbers in the order of the submission.
+    pub tasks: Vec<u64>,
+}
+
+/// Reads a task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct GetTask {
+    pub task: u64,
+}
+
+/// Lists tasks, newest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields, default)]
+#[ts(optional_fields)]
+pub struct ListTasks {
+    /// Queue: capabilities joined by `+`.
+    #[ts(optional, type = "string")]
+    pub queue: Option<Queue>,
+    pub state: Option<TaskPhase>,
+    /// Upper bound of the task numbers, exclusive: for the next page.
+    pub before: Option<u64>,
+    /// Maximum number of tasks: default 100, at most 1,000.
+    pub limit: Option<u32>,
+}
+
+/// Waits until tasks have ended; reports tasks whose results are no longer retained.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct WaitForTasks {
+    /// Task numbers, at most 1,000.
+    pub tasks: Vec<u64>,
+    /// Time to wait in milliseconds, at most 600,000. The reply includes the state of unfinished
+    /// tasks.
+    pub wait_ms: u64,
+}
+
+/// Cancels tasks of this node; with the role `operator`, also tasks of other nodes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct CancelTasks {
+    /// Task numbers, at most 1,000.
+    pub tasks: Vec<u64>,
+}
+
+/// Cancelled tasks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct TasksCancelled {
+    /// Numbers of the tasks that were open.
+    pub tasks: Vec<u64>,
+}
+
+/// Longest wait for tasks.
+const MAX_WAIT: Duration = Duration::from_mins(10);
+/// Default and maximum number of listed tasks.
+const LISTED: (u32, u32) = (100, 1_000);
+
+/// Submits tasks; the caller pays.
+pub(super) async fn submit(caller: &Caller, request: SubmitTasks) -> ApiResult<TasksSubmitted> {
+    let SubmitTasks { tasks, session, traceparent } = request;
+    let (session, trace) = (caller.name(session)?, traceparent.or(caller.trace));
+    // Set after the key, whose repetition may belong to another trace.
+    let task = |wish: NewTaskRequest| -> ApiResult<NewTask> {
+        Ok(NewTask { trace, ..wish.task(session.clone(), caller)? })
+    };
+    let tasks: ApiResult<Vec<NewTask>> = tasks.into_iter().map(task).collect();
+    Ok(TasksSubmitted { tasks: caller.workload.submit(tasks?).await? })
+}
+
+pub(super) async fn get(caller: &Caller, request: GetTask) -> ApiResult<TaskView> {
+    Ok(caller.workload.task(request.task).await?)
+}
+
+pub(super) async fn list(control: &Control, request: ListTasks) -> ApiResult<TaskPage> {
+    let ListTasks { queue, state, before, limit } = request;
+    let limit = up_to("limit", limit.unwrap_or(LISTED.0), LISTED.1)?;
+    let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    Ok(control.caller.workload.list(&TaskFilter { queue, state, before, limit })?)
+}
+
+pub(super) async fn wait(caller: &Caller, request: WaitForTasks) -> ApiResult<TasksWaited> {
+    let WaitForTasks { tasks, wait_ms } = request;
+    let wait = wait_time("wait_ms", wait_ms, MAX_WAIT)?;
+    Ok(caller.workload.wait(check_task_count(tasks)?, wait).await?)
+}
+
+/// Cancels tasks; an agent cancels only tasks that it submitted.
+pub(super) async fn cancel(caller: &Caller, request: CancelTasks) -> ApiResult<TasksCancelled> {
+    let tasks = check_task_count(request.tasks)?;
+    let tasks = match caller.agent() {
+        Some(agent) => caller.workload.cancel_own(&agent.name, tasks).await?,
+        None => caller.workload.cancel(tasks).await?,
+    };
+    Ok(TasksCancelled { tasks })
+}
+
+fn check_task_count(tasks: Vec<u64>) -> ApiResult<Vec<u64>> {
+    if (1..=Tasks::MAX_SUBMISSION).contains(&tasks.len()) {
+        return Ok(tasks);
+    }
+    Err(ErrorCode::bad_value("tasks", tasks.len().to_string()).into())
+}
+
+impl NewTaskRequest {
+    pub(super) fn task(self, session: Option<Name>, caller: &Caller) -> ApiResult<NewTask> {
+        let Self {
+            capabilities,
+            method,
+            params,
+            priority,
+            ttl_ms,
+            timeout_ms,
+            attempts,
+            key,
+            pay,
+            check,
+        } = self;
+        let (agent, key) = (caller.agent(), key.as_ref().map(checked).transpose()?);
+        let queue = queue(&capabilities)?;
+        if queue.is_job() {
+            // Agents submit tasks, but start no programs.
+            let reason = "a task is no job: `job.run` and `schedule.add` run commands".to_owned();
+            return Err(ErrorCode::BadArguments { reason }.into());
+        }
+        let task = NewTask {
+            queue,
+            method: open_method(method)?,
+            // `null` becomes empty.
+            params: if params.is_null() { String::new() } else { params.to_string() },
+            priority,
+            ttl_ms,
+            timeout_ms: timeout_ms.unwrap_or(NewTask::TIMEOUT_MS),
+            attempts: attempts.unwrap_or(NewTask::ATTEMPTS),
+            key: None,
+            session,
+            pay: pay
+                .map(|max| Pay { max, by: agent.map(|agent| (agent.name.clone(), agent.epoch)) }),
+            check: check.as_ref().map(schema).transpose()?,
+            trace: None,
+        };
+        let by = (caller.primitives.consensus.node(), agent.map(|agent| &agent.name));
+        let key = key
+            .map(|key| RequestKey::new(key, by, &TaskCommand::Submit(vec![task.clone()]).into()));
+        Ok(NewTask { key, ..task })
+    }
+}
+
+/// Validates a JSON Schema and returns its text.
+fn schema(check: &serde_json::Value) -> ApiResult<String> {
+    let text = check.to_string();
+    Check::new(check)
+        .map(|_check| text)
+        .map_err(|reason| ErrorCode::bad_value("check", reason).into())
+}
+
+/// Validates the length of a key, 1 to 64 bytes: deserialisation does not.
+fn checked(key: &IdempotencyKey) -> ApiResult<IdempotencyKey> {
+    IdempotencyKey::new(key.as_str())
+        .ok_or_else(|| ErrorCode::bad_value("key", key.as_str()).into())
+}
+
+fn queue(capabilities: &[String]) -> ApiResult<Queue> {
+    Queue::of(capabilities).map_err(|_none: covey_state::balancer::QueueError| {
+        ErrorCode::bad_value("capabilities", capabilities.join("+")).into()
+    })
+}

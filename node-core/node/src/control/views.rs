@@ -1,0 +1,55 @@
+//! Commands that read the current view.
+
+use covey_core::{
+    node::{AgentView, NodeView, StatusView},
+    pairing::PairingView,
+};
+use covey_types::agent::{Container, Program, Runtime};
+
+use super::{
+    ApiResult, Control, GetPairing, GetStatus, ListAgents, ListNodes, RunDoctor, caller::Caller,
+};
+use crate::observe::doctor::DoctorReport;
+
+pub(super) async fn status(control: &Control, _: GetStatus) -> ApiResult<StatusView> {
+    Ok(control.view_now().await?.status.clone())
+}
+
+pub(super) async fn nodes(control: &Control, _: ListNodes) -> ApiResult<Vec<NodeView>> {
+    Ok(control.view_now().await?.nodes.clone())
+}
+
+pub(super) async fn agents(caller: &Caller, _: ListAgents) -> ApiResult<Vec<AgentView>> {
+    let mut agents = caller.view_now().await?.agents.clone();
+    if caller.agent().is_some() {
+        agents.iter_mut().for_each(remove_private);
+    }
+    Ok(agents)
+}
+
+/// Removes the parts of a view that may contain secrets of the agent.
+fn remove_private(agent: &mut AgentView) {
+    match &mut agent.runtime {
+        Runtime::Program(Program { command, env, .. }) => {
+            command.clear();
+            env.clear();
+        }
+        Runtime::Container(Container { command, entrypoint, env, .. }) => {
+            command.clear();
+            entrypoint.clear();
+            env.clear();
+        }
+        Runtime::Builtin { .. } | Runtime::Endpoint { .. } => {}
+    }
+    if let Some(exit) = &mut agent.last_exit {
+        exit.tail.clear();
+    }
+}
+
+pub(super) async fn doctor(control: &Control, _: RunDoctor) -> ApiResult<DoctorReport> {
+    Ok(control.node.doctor().await?)
+}
+
+pub(super) async fn pairing(control: &Control, _: GetPairing) -> ApiResult<PairingView> {
+    Ok(control.view_now().await?.pairing.clone())
+}

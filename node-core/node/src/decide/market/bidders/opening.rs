@@ -1,0 +1,144 @@
+//! Reveals of sealed bids: from stored openings for the user, and by request for agents.
+
+use std::time::Duration;
+
+use covey_host::{AgentIdentity, Host};
+use covey_state::economics::{
+    Economics, Party,
+    auction::{AuctionCommand, AuctionOffer, AuctionPhase},
+};
+use covey_types::{NodeId, account::Account, ids::unhex};
+use futures::future::join_all;
+use tokio::time::sleep;
+
+use super::answer::{self, BidQuestion, BidderYou, OPEN, RevealReply};
+use crate::decide::market::Market;
+
+/// Timeout for the response of an agent.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Pause before remaining bids are tried again.
+const RETRY: Duration = Duration::from_millis(200);
+
+/// Reveals all sealed bids of this node during the reveal phase.
+pub(super) async fn open_all(market: Market, host: Host, auction: u64) {
+    let unrevealed = || {
+        let agents = host.residents();
+        let find = |economics: &Economics, clock| {
+            unrevealed_bids(economics, (auction, clock), (market.node(), agents))
+        };
+        market.read_local(find).flatten()
+    };
+    while let Some(unopened) = unrevealed() {
+        let asked = unopened.iter().map(|one| reveal(&market, &host, auction, one));
+        let offers: Vec<(Party, AuctionOffer)> =
+            join_all(asked).await.into_iter().flatten().collect();
+        for offers in offers.chunks(AuctionCommand::MOST) {
+            let act = AuctionCommand::Offer { auction, offers: offers.to_vec() };
+            if let Err(error) = market.propose(act, None).await {
+                tracing::debug!(auction, %error, "bids are not opened yet");
+            }
+        }
+        sleep(RETRY).await;
+    }
+}
+
+/// Unrevealed bid.
+struct UnrevealedBid {
+    /// Bidding agent; `None` for the user of this node.
+    agent: Option<AgentIdentity>,
+    commitment: [u8; 32],
+    question: BidQuestion,
+}
+
+/// Returns the unrevealed bids of the user of `node` and of the agents there; `None` after the reveal
+/// phase. An agent may restart or arrive during the phase, so an empty list may not be the last.
+fn unrevealed_bids(
+    economics: &Economics,
+    (number, clock): (u64, u64),
+    (node, agents): (NodeId, Vec<AgentIdentity>),
+) -> Option<Vec<UnrevealedBid>> {
+    let auction = economics.auctions().get(number)?;
+    if auction.phase != AuctionPhase::Revealing {
+        return None;
+    }
+    let of = |agent: Option<AgentIdentity>| {
+        let account = match &agent {
+            Some(agent) => Account::Agent(agent.name.clone()),
+            None => Account::Owner(node),
+        };
+        let commitment = auction.unrevealed_commitment(&account)?;
+        let balance = economics.ledger().balance(&account);
+        let auction = auction.view(number, clock, true);
+        let question = BidQuestion { auction, you: BidderYou { account, balance } };
+        Some(UnrevealedBid { agent, commitment, question })
+    };
+    let bidders = std::iter::once(None).chain(agents.into_iter().map(Some));
+    Some(bidders.filter_map(of).collect())
+}
+
+async fn reveal(
+    market: &Market,
+    host: &Host,
+    auction: u64,
+    one: &UnrevealedBid,
+) -> Option<(Party, AuctionOffer)> {
+    let Some(agent) = &one.agent else {
+        let kept = market.sealed_bids().opening((market.cluster()?, auction), &one.commitment)?;
+        let offer = AuctionOffer::Reveal { amount: kept.amount, nonce: unhex(&kept.nonce)? };
+        return Some((Party::Owner, offer));
+    };
+    let opened: RevealReply =
+        answer::call_agent(host, agent, (OPEN, &one.question), RESPONSE_TIMEOUT).await?;
+    let party = Party::Agent { name: agent.name.clone(), epoch: agent.epoch };
+    Some((party, opened.offer()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use covey_state::economics::{
+        EconomicsCommand, ProposalOrigin,
+        auction::{AuctionQualification, AuctionTerms},
+        ledger::LedgerCommand,
+    };
+    use covey_types::{Credits, Epoch, Name, Wall};
+
+    use super::*;
+
+    #[test]
+    fn agent_that_arrives_during_the_reveal_phase_reveals_its_bid() {
+        let (node, name, epoch) = (NodeId([1; 32]), Name::new("a").unwrap(), Epoch(1));
+        let terms = AuctionTerms {
+            kind: "vickrey".to_owned(),
+            lot: "a chair".to_owned(),
+            duration: Duration::from_secs(1),
+            options: BTreeMap::new(),
+            qualification: AuctionQualification::default(),
+            solicits: false,
+        };
+        let (to, seller) = (Account::Agent(name.clone()), Party::Owner);
+        let bidder = Party::Agent { name: name.clone(), epoch };
+        let offers = vec![(bidder, AuctionOffer::Commit([7; 32]))];
+        let acts: [EconomicsCommand; 4] = [
+            LedgerCommand::Issue { to, amount: Credits::ONE }.into(),
+            AuctionCommand::Create { seller: seller.clone(), terms }.into(),
+            AuctionCommand::Offer { auction: 1, offers }.into(),
+            AuctionCommand::Close { auction: 1, seller }.into(),
+        ];
+        let mut economics = Economics::default();
+        for act in acts {
+            let origin = ProposalOrigin { number: 1, by: node, at: Wall(1), clock: 1 };
+            economics.apply(&origin, act, &mut Vec::new()).unwrap();
+        }
+
+        let count = |agents| {
+            let unrevealed = unrevealed_bids(&economics, (1, 1), (node, agents));
+            unrevealed.map(|unrevealed| unrevealed.len())
+        };
+
+        assert_eq!(count(Vec::new()), Some(0));
+        let agent = AgentIdentity { name, epoch, capabilities: [].into() };
+        assert_eq!(count(vec![agent]), Some(1));
+    }
+}

@@ -1,0 +1,82 @@
+//! Steward of auctions and holds: proposes reveal phases, auction ends and hold releases at their
+//! deadlines.
+//!
+//! The steward is stateless: deadlines are read from the replicated state, which also decides
+//! whether a deadline has passed. A successor therefore continues after a failure, and concurrent
+//! stewards repeat no action.
+
+use std::time::Duration;
+
+use covey_host::Host;
+use covey_raft::ProposeError;
+use covey_state::{
+    cluster_state::{ApplyError, Proposal},
+    economics::{EconomicsCommand, EconomicsError, auction, ledger},
+};
+use futures::{StreamExt as _, stream};
+use tokio::time::{Instant, sleep_until};
+
+use super::{Market, bidders::AuctionBidder};
+use crate::base::stewardship::Stewardship;
+
+/// Delay that batches further changes into one check.
+const BATCH_DELAY: Duration = Duration::from_millis(5);
+/// Pause before a failed proposal is repeated.
+const RETRY: Duration = Duration::from_millis(100);
+/// Maximum number of concurrent proposals, which can share a commit.
+const MAX_CONCURRENT: usize = 64;
+
+/// Runs the steward until the node stops.
+pub(crate) async fn run(mut stewardship: Stewardship, market: Market, host: Host) {
+    let mut bidders = AuctionBidder::new(market, host);
+    loop {
+        let looked = Instant::now();
+        bidders.update_rounds();
+        let next = propose_due(&stewardship).await;
+        // A burst of changes takes a single check.
+        sleep_until(looked + BATCH_DELAY).await;
+        tokio::select! {
+            runs = stewardship.changed() => if !runs { return },
+            () = sleep_until(looked + next) => {}
+        }
+    }
+}
+
+/// Makes the due proposals, and returns the time until the next check.
+async fn propose_due(stewardship: &Stewardship) -> Duration {
+    /// Maximum time between checks.
+    const LATER: Duration = Duration::from_secs(60);
+
+    let clock = stewardship.clock();
+    let due = stewardship.read_local(|agreed| agreed.economics().due(clock)).unwrap_or_default();
+    let mine = due.acts.into_iter().filter(|(key, _)| stewardship.is_steward(key));
+    let failed = stream::iter(mine)
+        .map(|(_, act)| propose(stewardship, act))
+        .buffer_unordered(MAX_CONCURRENT)
+        .any(|said| async move { !said })
+        .await;
+    if failed {
+        return RETRY;
+    }
+    due.next.map_or(LATER, |at| Duration::from_nanos(at.saturating_sub(clock)).min(LATER))
+}
+
+/// Returns `false` if the proposal must be repeated.
+async fn propose(stewardship: &Stewardship, act: EconomicsCommand) -> bool {
+    let told = format!("{act:?}");
+    match stewardship.propose(Proposal::Economics(act), None).await {
+        Ok(_) => true,
+        Err(ProposeError::Refused(ApplyError::Economics(refused))) => {
+            tracing::debug!(act = told, %refused, "what was due is refused");
+            !matches!(
+                refused,
+                EconomicsError::Auction(auction::AuctionError::TooEarly { .. })
+                    | EconomicsError::Ledger(ledger::LedgerError::TooEarly { .. })
+            )
+        }
+        Err(error) => {
+            tracing::debug!(act = told, %error, "what is due cannot be agreed on");
+            false
+        }
+    }
+}

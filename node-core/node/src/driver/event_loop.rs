@@ -1,0 +1,464 @@
+//! The event loop.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    sync::Arc,
+    time::Duration,
+};
+
+use covey_core::{
+    Command, CommandError, CommandOutcome, Input, Node, membership::Loss, message::Message,
+    migration::Migration,
+};
+use covey_net::{DuplicateIdentity, PeerAddresses};
+use covey_os::clock::Clock;
+use covey_raft::{MembershipSnapshot, PeerLoss, PeerProgress};
+use covey_state::cluster_state::LeaseUpdate;
+use covey_store::StoreEvent;
+use covey_types::{
+    Name, NodeId, Ticket, certificate::Role, lease::LockKey, node_summary::MachineLoad,
+};
+use tokio::{
+    sync::{mpsc, oneshot, watch},
+    time::Instant,
+};
+
+use super::{
+    DriverRequest, NodeParts, StopCause, adapters,
+    inputs::{DriverInput, DriverInputs, InputSource},
+    lease_tasks::LeaseTasks,
+    names::NameLeaseFollower,
+    problems::ShellProblems,
+    route_requests::{RouteRequests, is_useful, may_run},
+    uplink::UplinkProbes,
+    views::{ViewChange, ViewPublisher},
+};
+use crate::{
+    Views,
+    rpc::{RouteError, RouteRequest},
+    serve::{
+        gateway::{Gateway, LanServices, PortClients, TcpListeners},
+        wake,
+    },
+};
+
+/// State of the event loop.
+#[derive(Debug)]
+pub(super) struct Driver {
+    pub(super) node: Node,
+    pub(super) clock: Clock,
+    pub(super) parts: NodeParts,
+    pub(super) views: ViewPublisher,
+    problems: ShellProblems,
+    /// Queue for results of short tasks.
+    pub(super) results: mpsc::Sender<Input>,
+    pub(super) replies: HashMap<Ticket, oneshot::Sender<Result<CommandOutcome, CommandError>>>,
+    pub(super) tickets: u64,
+    /// Pending commands that originate from the settings file.
+    pub(super) profile_commands: BTreeSet<Ticket>,
+    pub(super) route_requests: RouteRequests,
+    pub(super) lease_tasks: LeaseTasks,
+    pub(super) connected: BTreeSet<NodeId>,
+    /// Nodes admitted to the fabric.
+    pub(super) allowed: BTreeSet<NodeId>,
+    /// Last saved address book, and the time of that save.
+    saved: (Vec<PeerAddresses>, Instant),
+    pub(super) lobby: watch::Sender<Vec<String>>,
+    pub(super) leaving: Option<LeaveProgress>,
+    pub(super) listeners: TcpListeners,
+    /// Operations of the host on the data of agents; they end with the event loop.
+    pub(super) data_tasks: tokio::task::JoinSet<()>,
+    pub(super) container_listeners: TcpListeners,
+    pub(super) lan_services: LanServices,
+    pub(super) uplink_probes: UplinkProbes,
+}
+
+/// Graceful leave in progress.
+#[derive(Debug)]
+pub(super) struct LeaveProgress {
+    pub(super) reason: String,
+    pub(super) ticket: Ticket,
+    /// Deadline, after which the event loop ends regardless of pending work.
+    pub(super) until: Instant,
+}
+
+impl Driver {
+    pub(super) fn new(
+        node: Node,
+        clock: Clock,
+        parts: NodeParts,
+        (views, lobby): (ViewPublisher, watch::Sender<Vec<String>>),
+        found: mpsc::Sender<Input>,
+    ) -> Self {
+        let lease_tasks = LeaseTasks::new(&parts);
+        lease_tasks.watch_voters(found.clone());
+        let names = NameLeaseFollower { me: node.id(), lease_tasks: lease_tasks.clone() };
+        drop(tokio::spawn(names.follow(parts.consensus.clone(), found.clone())));
+        let gateway = Gateway::new(&parts);
+        let driver = Self {
+            node,
+            clock,
+            parts,
+            views,
+            problems: ShellProblems::default(),
+            results: found,
+            replies: HashMap::new(),
+            tickets: 0,
+            profile_commands: BTreeSet::new(),
+            route_requests: RouteRequests::default(),
+            lease_tasks,
+            connected: BTreeSet::new(),
+            allowed: BTreeSet::new(),
+            saved: (Vec::new(), Instant::now()),
+            lobby,
+            leaving: None,
+            listeners: TcpListeners::new(gateway.clone(), PortClients::Programs),
+            container_listeners: TcpListeners::new(gateway.clone(), PortClients::Containers),
+            lan_services: LanServices::new(gateway),
+            data_tasks: tokio::task::JoinSet::new(),
+            uplink_probes: UplinkProbes::default(),
+        };
+        driver.set_callers();
+        driver
+    }
+
+    /// Rounds of queued inputs handled before the event loop checks its timers.
+    const BATCH: usize = 64;
+    /// Interval for sampling the machine.
+    const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+    /// Interval for saving a changed address book, which is only a hint.
+    const ADDRESSES_INTERVAL: Duration = Duration::from_secs(10);
+    /// Interval for checking pending route requests.
+    const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(50);
+    /// Time limit of a graceful leave: hand-offs, and the last exchange with the members. The longest
+    /// stop timeout of the agents adds to it.
+    const LEAVE_TIMEOUT: Duration = Migration::LEAVE_TIMEOUT.saturating_add(Duration::from_secs(6));
+    /// Time for the last messages to reach the network.
+    pub(super) const SHUTDOWN_GRACE: Duration = Duration::from_millis(100);
+
+    /// Executes the commands from the settings, runs until the node must stop, and returns the
+    /// cause.
+    pub(super) async fn run(
+        &mut self,
+        mut inlets: DriverInputs,
+        wishes: Vec<Command>,
+    ) -> StopCause {
+        let mut sample_at = Instant::now();
+        let mut seek_at = Instant::now();
+        self.drain().await;
+        self.report_networks().await;
+        for command in wishes {
+            let (ticket, actor) = (self.ticket(), self.node.id());
+            self.profile_commands.insert(ticket);
+            self.handle(Input::Command { ticket, actor, command }).await;
+        }
+        loop {
+            let due = self.due(sample_at, seek_at);
+            let mut arrivals = vec![inlets.next(due).await];
+            let mut rounds = 0;
+            while !arrivals.is_empty() {
+                for arrival in arrivals {
+                    if let Some(cause) = self.on_input(arrival).await {
+                        return cause;
+                    }
+                }
+                self.on_timeout().await;
+                rounds += 1;
+                arrivals = if rounds < Self::BATCH { inlets.waiting() } else { Vec::new() };
+            }
+            let now = Instant::now();
+            if sample_at <= now {
+                self.sample().await;
+                sample_at = now + Self::SAMPLE_INTERVAL;
+            }
+            if seek_at <= now && !self.route_requests.is_empty() {
+                self.fail_unroutable_requests();
+                seek_at = now + Self::ROUTE_CHECK_INTERVAL;
+            }
+            if self.views.due().is_some_and(|at| at <= now) {
+                self.views.current_views(&self.node);
+            }
+            if let Some(left) = self.leaving.take_if(|leaving| leaving.until <= now) {
+                return StopCause::Asked { reason: left.reason };
+            }
+        }
+    }
+
+    /// Returns the time of the next timer.
+    fn due(&self, sample_at: Instant, seek_at: Instant) -> Instant {
+        [
+            self.node.poll_timeout().map(|at| self.clock.deadline(at)),
+            self.views.due(),
+            self.leaving.as_ref().map(|leaving| leaving.until),
+            (!self.route_requests.is_empty()).then_some(seek_at),
+        ]
+        .into_iter()
+        .flatten()
+        .fold(sample_at, Instant::min)
+    }
+
+    /// Handles the node's timeout if due.
+    async fn on_timeout(&mut self) {
+        let now = self.clock.now();
+        if self.node.poll_timeout().is_some_and(|at| at <= now.at) {
+            self.views.changed(ViewChange::Measures);
+            self.node.handle_timeout(now);
+            self.drain().await;
+            self.update_membership();
+        }
+    }
+
+    /// Passes the current members and their liveness to consensus.
+    fn update_membership(&self) {
+        let me = self.node.id();
+        let (mut members, mut alive) = (BTreeMap::new(), BTreeSet::new());
+        for (node, role, state) in self.node.members() {
+            members.insert(node, role);
+            if node != me && state.is_present() {
+                alive.insert(node);
+            }
+        }
+        let mut membership = MembershipSnapshot {
+            members,
+            alive,
+            portable: self.node.portable_members().collect(),
+            founder: self.node.is_founder(),
+            progress: match (self.node.is_resuming(), self.node.is_settled()) {
+                (true, _) => PeerProgress::Waking,
+                (false, false) => PeerProgress::Starting,
+                (false, true) => PeerProgress::Compared,
+            },
+            generation: self.node.generation(),
+            peer_loss: PeerLoss::Unconfirmed,
+        };
+        // A computer that is away runs no schedules in place of the one at home.
+        if let Some(peer) = membership.only_peer(me).filter(|_| !self.node.is_away()) {
+            membership.peer_loss = match self.node.loss(peer) {
+                Some(Loss::Announced | Loss::Seen { .. }) => PeerLoss::Seen,
+                Some(Loss::Unseen) if self.node.has_stayed_away(peer) => PeerLoss::Presumed,
+                Some(Loss::Unseen) | None => PeerLoss::Unconfirmed,
+            };
+        }
+        self.parts.consensus.update_membership(self.node.cluster(), membership);
+    }
+
+    async fn on_input(&mut self, arrival: DriverInput) -> Option<StopCause> {
+        self.release_expired_names().await;
+        match arrival {
+            // A duplicate identity does harm from its first message on.
+            DriverInput::Net(Err(DuplicateIdentity { address, later: true, .. })) => {
+                return Some(StopCause::DuplicateIdentity { address });
+            }
+            DriverInput::Net(Err(duplicate)) => {
+                self.problems.set_duplicate_identity(duplicate.address);
+            }
+            DriverInput::Net(Ok(input)) => {
+                self.note_connections(&input);
+                self.handle(input).await;
+            }
+            DriverInput::Store(StoreEvent::Appended { ticket }) => {
+                self.handle(Input::Appended { ticket }).await;
+            }
+            DriverInput::Store(StoreEvent::Failed { ticket, reason }) => {
+                self.handle(Input::AppendFailed { ticket, reason }).await;
+            }
+            DriverInput::Store(StoreEvent::Mended) => self.handle(Input::StoreMended).await,
+            DriverInput::Store(StoreEvent::Overrun) => return Some(StopCause::Disk),
+            DriverInput::Store(StoreEvent::Dropped { firsts, more }) => {
+                self.handle(Input::EventsDropped { firsts, more }).await;
+            }
+            DriverInput::Store(StoreEvent::Grown) => self.handle(Input::EventsGrown).await,
+            DriverInput::Host(event) => {
+                tracing::debug!(?event, "host told");
+                self.handle(adapters::to_input(event)).await;
+            }
+            DriverInput::Request(request) => return self.requested(request).await,
+            DriverInput::Seek(seek) => self.on_route_request(seek),
+            DriverInput::Found(input) => self.handle(input).await,
+            DriverInput::Time => {}
+            DriverInput::Ended(InputSource::Handles) => {
+                self.leave("nobody holds the node any more".to_owned()).await;
+            }
+            DriverInput::Ended(part) => return Some(StopCause::Ended { part }),
+        }
+        None
+    }
+
+    pub(super) async fn handle(&mut self, input: Input) {
+        #[expect(clippy::wildcard_enum_match_arm, reason = "all others may change what users see")]
+        let change = match &input {
+            Input::Message { message: Message::Detect(_), .. }
+            | Input::Sampled(_)
+            | Input::Data { .. }
+            | Input::Uplink(_)
+            | Input::Networks(_)
+            | Input::Measured(_) => ViewChange::Measures,
+            Input::AlertNotified(_)
+            | Input::Appended { .. }
+            | Input::EventsLoaded { .. }
+            | Input::EventsDropped { .. }
+            | Input::EventsGrown
+            | Input::AgentWarm { .. }
+            | Input::AgentSnapshot { .. }
+            | Input::LanAddresses(_)
+            | Input::Lease { lease_update: LeaseUpdate::Granted { .. }, .. } => ViewChange::Nothing,
+            _ => ViewChange::Facts,
+        };
+        self.views.changed(change);
+        self.node.handle(self.clock.now(), input);
+        self.drain().await;
+    }
+
+    /// Releases names with an expired lease, even if the monotonic clock stood still.
+    async fn release_expired_names(&mut self) {
+        if let Some(claim) = self.parts.name_lease.take_expired() {
+            self.lease_tasks.release(claim);
+            let (lock, lease_update) =
+                (LockKey::names(self.node.id()), LeaseUpdate::Over { holder: None });
+            self.handle(Input::Lease { lock, claim, lease_update }).await;
+        }
+    }
+
+    /// Records connected members and the addresses of the lobby, and reads changed interfaces.
+    fn note_connections(&mut self, input: &Input) {
+        if let Input::Connected { peer } = input {
+            self.connected.insert(*peer);
+            self.route_requests.connected(*peer);
+        } else if let Input::Disconnected { peer } = input {
+            self.connected.remove(peer);
+            self.parts.rpc.disconnected(*peer);
+        } else if let Input::LobbyListening { addresses } = input {
+            drop(self.lobby.send_replace(addresses.clone()));
+        } else if let Input::Listening { .. } = input {
+            drop(tokio::spawn(wake::report_addresses(self.results.clone())));
+        }
+    }
+
+    async fn requested(&mut self, request: DriverRequest) -> Option<StopCause> {
+        match request {
+            DriverRequest::Command { actor, command, reply } => {
+                let ticket = self.ticket();
+                self.replies.insert(ticket, reply);
+                self.handle(Input::Command { ticket, actor, command }).await;
+            }
+            DriverRequest::Look(look) => {
+                // After a suspension, the node may not have processed the expiry of its lease on
+                // names.
+                self.on_timeout().await;
+                (look.0)(&self.node);
+            }
+            DriverRequest::View { reply } => drop(reply.send(self.view())),
+            DriverRequest::Watched => {}
+            DriverRequest::Stop { reason } => self.leave(reason).await,
+            DriverRequest::Kill => return Some(StopCause::Killed),
+            #[cfg(test)]
+            DriverRequest::Break => panic!("a rule is broken"),
+        }
+        None
+    }
+
+    fn view(&mut self) -> Arc<Views> {
+        self.views.current_views(&self.node)
+    }
+
+    /// Starts a graceful leave, unless already in progress.
+    async fn leave(&mut self, reason: String) {
+        if self.leaving.is_some() {
+            return;
+        }
+        tracing::info!(reason, "node is leaving");
+        let ticket = self.ticket();
+        let until = Instant::now() + Self::LEAVE_TIMEOUT + self.node.longest_stop_grace();
+        self.leaving = Some(LeaveProgress { reason, ticket, until });
+        let actor = self.node.id();
+        self.handle(Input::Command { ticket, actor, command: Command::Leave }).await;
+    }
+
+    pub(super) fn ticket(&mut self) -> Ticket {
+        self.tickets += 1;
+        Ticket(self.tickets)
+    }
+
+    async fn sample(&mut self) {
+        self.set_callers();
+        let messages_per_s = self.views.count(self.parts.host.handled(), self.parts.rpc.counts());
+        self.save_addresses().await;
+        self.report_problems().await;
+        self.report_networks().await;
+        if let Some(load) = self.parts.monitor.load() {
+            self.handle(Input::Sampled(MachineLoad { messages_per_s, ..load })).await;
+        }
+        self.handle(Input::Measured(self.parts.monitor.breaches())).await;
+    }
+
+    /// Reports the local networks: the system announces no change of a router.
+    async fn report_networks(&mut self) {
+        self.handle(Input::Networks(covey_net::local_networks())).await;
+    }
+
+    /// Reports the problems of the shell to the node, and faults of the disk to the other members.
+    async fn report_problems(&mut self) {
+        let before = self.problems.disk_state();
+        let Some(problems) = self.problems.poll(self.node.id(), &self.parts) else { return };
+        self.handle(Input::Problems(problems)).await;
+        let disk = self.problems.disk_state();
+        if disk != before {
+            self.handle(Input::Disk(disk)).await;
+        }
+    }
+
+    /// Saves a changed address book at limited intervals.
+    async fn save_addresses(&mut self) {
+        if self.saved.1.elapsed() < Self::ADDRESSES_INTERVAL {
+            return;
+        }
+        self.saved.1 = Instant::now();
+        let book = self.parts.net.address_book();
+        if book != self.saved.0 {
+            self.saved.0.clone_from(&book);
+            self.parts.store.save_addresses(adapters::to_store(book)).await;
+        }
+    }
+
+    /// Updates the nodes whose role allows agent calls.
+    pub(super) fn set_callers(&self) {
+        let me = self.node.id();
+        let may_call = |node: &NodeId| self.node.role_of(*node) >= Some(Role::Worker);
+        let callers = self.allowed.iter().copied().chain([me]).filter(may_call).collect();
+        self.parts.rpc.set_callers(&callers);
+    }
+
+    pub(super) fn is_reachable(&self, node: NodeId) -> bool {
+        node == self.node.id() || self.connected.contains(&node)
+    }
+
+    fn on_route_request(&mut self, seek: RouteRequest) {
+        if let Some(route) = self.parts.rpc.routes().get(&seek.name)
+            && is_useful(route, seek.after, self.is_reachable(route.node))
+        {
+            seek.answer(Ok(route));
+        } else if let Some(why) = self.unroutable_reason(&seek.name) {
+            seek.answer(Err(why));
+        } else {
+            self.route_requests.push(seek);
+        }
+    }
+
+    /// Rejects requests for agents that were removed or stopped meanwhile.
+    fn fail_unroutable_requests(&mut self) {
+        self.route_requests.prune();
+        for name in self.route_requests.names() {
+            if let Some(why) = self.unroutable_reason(&name) {
+                self.route_requests.fail(&name, why);
+            }
+        }
+    }
+
+    /// Returns why `name` will have no route; `None` if one may appear.
+    fn unroutable_reason(&self, name: &Name) -> Option<RouteError> {
+        match self.node.agent(name) {
+            None => Some(RouteError::Unknown),
+            Some(agent) => (!may_run(&agent)).then_some(RouteError::Stopped),
+        }
+    }
+}

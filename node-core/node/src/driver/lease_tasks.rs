@@ -1,0 +1,291 @@
+//! Leases of this node: requests them from the Raft group for exclusive agents and for the node's
+//! names, and renews them.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use covey_core::Input;
+use covey_host::Host;
+use covey_os::clock::{self, Clock};
+use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
+use covey_state::{
+    cluster_state::{ApplyError, ApplyResponse, LeaseUpdate, NameCommandError, Voters},
+    coordination::{CoordinationCommand, CoordinationError, CoordinationResponse},
+    name_leases,
+};
+use covey_types::{
+    Epoch, Name, Ticket,
+    lease::{LeaseHolder, LockKey, LockKind},
+};
+use parking_lot::Mutex;
+use tokio::{
+    sync::{mpsc, oneshot},
+    time::Instant,
+};
+
+use super::{NodeParts, name_lease_clock::NameLeaseClock};
+use crate::base::ticks::Ticks;
+
+/// Claims of this node on exclusive agents and on its names.
+#[derive(Clone, Debug)]
+pub(super) struct LeaseTasks {
+    consensus: ConsensusHandle,
+    host: Host,
+    name_lease: NameLeaseClock,
+    /// Dropping a sender releases its claim.
+    claims: Arc<Mutex<BTreeMap<Epoch, oneshot::Sender<()>>>>,
+}
+
+/// Request for a lease.
+#[derive(Clone, Debug)]
+pub(super) struct LeaseClaim {
+    pub(super) lock: LockKey,
+    pub(super) claim: Epoch,
+    pub(super) lease: Duration,
+}
+
+/// Task that acquires and renews one lease.
+struct LeaseTask {
+    claim: LeaseClaim,
+    consensus: ConsensusHandle,
+    host: Host,
+    name_lease: NameLeaseClock,
+    clock: Clock,
+    inputs: mpsc::Sender<Input>,
+    until: Instant,
+}
+
+impl LeaseTasks {
+    /// Interval for checking reachable voters; the failure detector takes 100 ms.
+    const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+    pub(super) fn new(parts: &NodeParts) -> Self {
+        let (consensus, host) = (parts.consensus.clone(), parts.host.clone());
+        Self { consensus, host, name_lease: parts.name_lease.clone(), claims: Arc::default() }
+    }
+
+    /// Reports the number of reachable voters to the node, until the node stops.
+    pub(super) fn watch_voters(&self, inputs: mpsc::Sender<Input>) {
+        let consensus = self.consensus.clone();
+        drop(tokio::spawn(async move {
+            let mut ticks = Ticks::new(Self::CHECK_INTERVAL, &inputs);
+            let mut told = Voters::default();
+            while ticks.next().await {
+                let seen = consensus.group().map(|group| group.voters()).unwrap_or_default();
+                if seen != told && inputs.send(Input::Voters(seen)).await.is_err() {
+                    return;
+                }
+                told = seen;
+            }
+        }));
+    }
+
+    /// Acquires a lease, and renews it until the claim is released.
+    pub(super) fn claim(&self, asked: LeaseClaim, clock: Clock, inputs: &mpsc::Sender<Input>) {
+        let (give_back, given_back) = oneshot::channel();
+        self.claims.lock().insert(asked.claim, give_back);
+        let held = Arc::clone(&self.claims);
+        let Self { consensus, host, name_lease, .. } = self.clone();
+        let (inputs, until) = (inputs.clone(), Instant::now());
+        let task = LeaseTask { claim: asked, consensus, host, name_lease, clock, inputs, until };
+        drop(tokio::spawn(async move {
+            let claim = task.claim.claim;
+            task.run(given_back).await;
+            held.lock().remove(&claim);
+        }));
+    }
+
+    /// Releases a claim.
+    pub(super) fn release(&self, claim: Epoch) {
+        // The task observes the dropped sender.
+        drop(self.claims.lock().remove(&claim));
+    }
+
+    /// Returns `true` if the holder of a lock is an active claim of this node.
+    pub(super) fn holds_claim(&self, holder: &LeaseHolder) -> bool {
+        self.claims.lock().keys().any(|claim| session(*claim).as_ref() == Some(&holder.session))
+    }
+
+    /// Proposes a change of name holders, and reports the result to the node.
+    pub(super) fn propose_name_lease(
+        &self,
+        ticket: Ticket,
+        act: name_leases::NameLeaseCommand,
+        inputs: &mpsc::Sender<Input>,
+    ) {
+        let (consensus, inputs) = (self.consensus.clone(), inputs.clone());
+        drop(tokio::spawn(async move {
+            let result = propose_name_command(&consensus, act).await;
+            // A closed queue means that the node has stopped.
+            drop(inputs.send(Input::NamesAgreed { ticket, result }).await);
+        }));
+    }
+}
+
+impl LeaseTask {
+    /// Interval that allows four renewals before the lease is lost, so that two may fail.
+    const RENEW_INTERVAL: Duration = Duration::from_millis(1_250);
+    /// Time limit of one proposal: longer than a leader election takes.
+    const TRY_TIMEOUT: Duration = Duration::from_millis(1_000);
+    /// Pause after a failed attempt.
+    const PAUSE: Duration = Duration::from_millis(100);
+    /// Time limit for acquiring the lease. An earlier lease that a dead leader still tracked
+    /// expires meanwhile.
+    const ASK_TIMEOUT: Duration = Duration::from_secs(3);
+    /// Margin before the end of a lease at which the guard kills a program that could not be
+    /// stopped.
+    const GUARD_MARGIN: Duration = Duration::from_millis(500);
+
+    async fn run(mut self, mut given_back: oneshot::Receiver<()>) {
+        let Some(token) = self.acquire().await else { return };
+        let mut pause = Self::RENEW_INTERVAL;
+        let lock = self.claim.lock.clone();
+        loop {
+            tokio::select! {
+                () = tokio::time::sleep(pause) => {}
+                _ = &mut given_back => return self.release_lease(lock, token).await,
+                () = self.inputs.closed() => return,
+            }
+            let renew = CoordinationCommand::Renew { lock: lock.clone(), token };
+            pause = match self.propose(renew).await {
+                Ok(_) => Self::RENEW_INTERVAL,
+                Err(ProposeError::Refused(_) | ProposeError::Forbidden) => {
+                    return self.report(LeaseUpdate::Over { holder: None }).await;
+                }
+                Err(_) if self.until <= Instant::now() => {
+                    return self.report(LeaseUpdate::Over { holder: None }).await;
+                }
+                Err(_) => Self::PAUSE,
+            };
+        }
+    }
+
+    /// Acquires the lease and returns its fencing token; `None` if refused.
+    async fn acquire(&mut self) -> Option<u64> {
+        let LeaseClaim { lock, claim, lease } = self.claim.clone();
+        let me = self.host.node();
+        let session = session(claim)?;
+        let names = lock.kind == LockKind::Names;
+        let act = CoordinationCommand::Acquire {
+            lock,
+            holder: LeaseHolder::session(me, session),
+            permits: 1,
+            lease,
+            wait: false,
+        };
+        let deadline = Instant::now() + Self::ASK_TIMEOUT;
+        loop {
+            match self.propose(act.clone()).await {
+                Ok(token) => return Some(token),
+                // An earlier claim of this node, from this run or a previous one, is about to end.
+                Err(ProposeError::Refused(ApplyError::Coordination(CoordinationError::Held {
+                    ..
+                }))) if names && Instant::now() < deadline => {
+                    tokio::time::sleep(Self::PAUSE).await;
+                }
+                Err(ProposeError::Refused(ApplyError::Coordination(CoordinationError::Held {
+                    holder,
+                    ..
+                }))) => {
+                    self.report(LeaseUpdate::Over { holder: Some(holder.node) }).await;
+                    return None;
+                }
+                // The result is unknown: repeating the same claim yields the same response.
+                Err(ProposeError::Unknown) if Instant::now() < deadline => {
+                    tokio::time::sleep(Self::PAUSE).await;
+                }
+                Err(error) => {
+                    tracing::debug!(lock = %self.claim.lock, %error, "a lease was not granted");
+                    self.report(LeaseUpdate::Over { holder: None }).await;
+                    return None;
+                }
+            }
+        }
+    }
+
+    /// Proposes a grant or renewal, and reports the new lease to the node.
+    async fn propose(&mut self, act: CoordinationCommand) -> Result<u64, ProposeError> {
+        let lease = self.claim.lease;
+        // Read before the proposal: the Raft group counts the lease from no earlier moment.
+        let (asked, at, up) = (Instant::now(), self.clock.now().at, clock::uptime());
+        let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
+        let granted = group.propose(act, None, Self::TRY_TIMEOUT).await?;
+        let ApplyResponse::Coordination(CoordinationResponse::Held { token }) = granted else {
+            return Err(ProposeError::Unknown);
+        };
+        self.until = asked + lease;
+        let LeaseClaim { lock, claim, .. } = &self.claim;
+        if lock.kind == LockKind::Names {
+            self.name_lease.extend_lease(*claim, (asked, up), lease);
+        } else {
+            let kill_at = (up + lease).saturating_sub(Self::GUARD_MARGIN);
+            self.host.extend_lease(&lock.name, kill_at).await;
+        }
+        self.report(LeaseUpdate::Granted { token, until: at + lease }).await;
+        Ok(token)
+    }
+
+    /// Releases the lease after its agent or names have ended here, so that other nodes need not
+    /// wait for its expiry.
+    async fn release_lease(self, lock: LockKey, token: u64) {
+        match lock.kind {
+            LockKind::Names => self.name_lease.end(self.claim.claim),
+            LockKind::Agent | LockKind::Lock | LockKind::Election | LockKind::Semaphore => {
+                self.host.drop_lease(&lock.name);
+            }
+        }
+        while Instant::now() < self.until {
+            let Some(group) = self.consensus.group() else { return };
+            let release = CoordinationCommand::Release { lock: lock.clone(), token };
+            match group.propose(release, None, Self::TRY_TIMEOUT).await {
+                Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden) => return,
+                Err(_) => tokio::time::sleep(Self::PAUSE).await,
+            }
+        }
+    }
+
+    async fn report(&self, lease_update: LeaseUpdate) {
+        let LeaseClaim { lock, claim, .. } = self.claim.clone();
+        // A closed queue means that the node has stopped.
+        drop(self.inputs.send(Input::Lease { lock, claim, lease_update }).await);
+    }
+}
+
+/// Returns the unique session name of a claim, so that the end of one claim never releases another.
+fn session(claim: Epoch) -> Option<Name> {
+    Name::new(&format!("claim-{}", claim.0)).ok()
+}
+
+/// Proposes a change of name holders under one proposal id, so that retries apply it only once.
+async fn propose_name_command(
+    consensus: &ConsensusHandle,
+    act: name_leases::NameLeaseCommand,
+) -> Result<name_leases::NameLeaseResponse, NameCommandError> {
+    let deadline = Instant::now() + PROPOSE_TIMEOUT;
+    let mut number = None;
+    loop {
+        let group = consensus.open_group().await.or(Err(NameCommandError::NoLeader))?;
+        let number = number.get_or_insert_with(|| group.number());
+        let left = deadline.saturating_duration_since(Instant::now());
+        let proposed = group.propose_as(number, (None, act.clone().into()), None, left).await;
+        let undone = match proposed {
+            Ok(ApplyResponse::Names(done)) => return Ok(done),
+            Err(ProposeError::Refused(ApplyError::Names(refused))) => {
+                NameCommandError::Refused(refused)
+            }
+            Err(ProposeError::NoQuorum { have, need }) => {
+                NameCommandError::NoQuorum(Voters { have, need })
+            }
+            Err(
+                ProposeError::NoLeader | ProposeError::Forbidden | ProposeError::Stopped { .. },
+            ) => NameCommandError::NoLeader,
+            Ok(_)
+            | Err(
+                ProposeError::Unknown | ProposeError::Refused(_) | ProposeError::TooLarge { .. },
+            ) => NameCommandError::Unknown,
+        };
+        if undone != NameCommandError::Unknown || deadline <= Instant::now() {
+            return Err(undone);
+        }
+        tokio::time::sleep(LeaseTask::PAUSE).await;
+    }
+}

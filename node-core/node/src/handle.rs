@@ -1,0 +1,316 @@
+//! API of a running node, for programs and for the control interface.
+
+mod archive;
+mod crdt;
+mod event_feeds;
+mod guard;
+mod jobs;
+mod logs;
+mod messages;
+mod monitor;
+mod requests;
+mod sessions;
+mod settings;
+mod tasks;
+mod workflows;
+
+use std::{sync::Arc, time::Duration};
+
+use covey_core::{
+    Command, CommandError, CommandOutcome, Node,
+    monitor::AlertView,
+    node::{AgentView, NodeView, PlacementView, StatusView},
+    outbox::{NameOutcome, NameOwner, Route},
+    pairing::PairingView,
+    registry::NameCommand,
+};
+use covey_net::MulticastFailure;
+use covey_store::{EventReadError, StoreEventPage, StoreEventQuery};
+use covey_types::{Name, NodeId};
+use tokio::{
+    sync::{mpsc, watch},
+    time::timeout,
+};
+
+use crate::{
+    driver::{DriverRequest, NodeParts, StopCause},
+    observe::doctor::{self, DoctorReport},
+    rpc::{AgentCallError, CallReply, RpcCall},
+    serve::mcp::McpServers,
+    settings::NodeSettings,
+};
+
+pub use covey_net::DialAddressError;
+pub use crdt::{Named, ScopedPrimitives};
+pub(crate) use event_feeds::EventFeed;
+pub use messages::{Messages, SendMessageError};
+pub(crate) use requests::RequestQueue;
+pub use sessions::Convener;
+pub use settings::{ChangeError, SettingRequest, SettingsChanged};
+pub use tasks::Workload;
+
+/// Handle of a running node; cheap to clone.
+///
+/// Dropping the last handle makes the node leave gracefully and stop.
+#[derive(Clone, Debug)]
+pub struct NodeHandle {
+    pub(crate) id: NodeId,
+    pub(crate) requests: mpsc::Sender<DriverRequest>,
+    pub(crate) parts: NodeParts,
+    pub(crate) mcp: McpServers,
+    pub(crate) views: watch::Sender<Arc<Views>>,
+    pub(crate) names: watch::Receiver<u64>,
+    pub(crate) lobby: watch::Receiver<Vec<String>>,
+    pub(crate) settings: NodeSettings,
+    pub(crate) messages: Messages,
+    pub(crate) doctor_config: Arc<doctor::DoctorConfig>,
+    pub(crate) stopped: watch::Receiver<Option<Arc<StopCause>>>,
+}
+
+/// All views of the node after one step; replaced as a whole.
+#[derive(Clone, Debug)]
+pub struct Views {
+    /// This node and its cluster.
+    pub status: StatusView,
+    /// Every member.
+    pub nodes: Vec<NodeView>,
+    /// All agents, sorted by name.
+    pub agents: Vec<AgentView>,
+    /// Pairing with other clusters.
+    pub pairing: PairingView,
+    /// The newest events of all nodes, oldest first, at most 500.
+    pub events: Vec<Arc<covey_types::event::EventRecord>>,
+    /// Agent messages between this node and the others.
+    pub traffic: Vec<TrafficView>,
+    /// The latest alert of each rule and subject in the cluster.
+    pub alerts: Vec<AlertView>,
+}
+
+/// Agent messages between this node and another node in the last second.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, ts_rs::TS)]
+pub struct TrafficView {
+    /// Id of the other node.
+    pub id: NodeId,
+    /// Messages sent per second.
+    pub sent_per_s: u32,
+    /// Messages received per second.
+    pub received_per_s: u32,
+}
+
+/// Error of a request to a node.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AskError {
+    /// The node refused the command; nothing changed.
+    #[error(transparent)]
+    Refused(#[from] CommandError),
+    /// The request timed out; the outcome is unknown.
+    #[error("the node did not answer in time")]
+    TimedOut,
+    /// The node has stopped; the outcome is unknown.
+    #[error("the node has stopped")]
+    Stopped,
+}
+
+impl NodeHandle {
+    /// Timeout of a command: the store writes within milliseconds, so a slower disk counts as
+    /// failed.
+    pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
+
+    /// Returns the id of the node.
+    #[must_use]
+    pub fn id(&self) -> NodeId {
+        self.id
+    }
+
+    /// Executes a command on behalf of `actor`'s user; all changes are durable on return.
+    ///
+    /// If the future is dropped, the command may still be executed.
+    ///
+    /// # Errors
+    ///
+    /// See [`AskError`].
+    pub async fn command(
+        &self,
+        actor: NodeId,
+        command: Command,
+    ) -> Result<CommandOutcome, AskError> {
+        // A node that cannot store the departure stays a member, with its vote.
+        if command == Command::LeaveCluster && self.view_now().await?.status.writable {
+            self.transfer_vote().await;
+        }
+        self.messages.request_queue().command(actor, command).await
+    }
+
+    /// Subscribes to the views, which are updated at most twenty times a second while something
+    /// changes; the first value may be stale.
+    pub fn views(&self) -> watch::Receiver<Arc<Views>> {
+        let views = self.views.subscribe();
+        // A full queue wakes the loop as well; a closed queue means that no update follows.
+        drop(self.requests.try_send(DriverRequest::Watched));
+        views
+    }
+
+    /// Returns the current views.
+    ///
+    /// # Errors
+    ///
+    /// [`AskError::Stopped`].
+    pub async fn view_now(&self) -> Result<Arc<Views>, AskError> {
+        self.messages.request_queue().view_now().await
+    }
+
+    /// Explains the placement of the agent `name`; `None` if no such agent exists.
+    ///
+    /// # Errors
+    ///
+    /// [`AskError::Stopped`].
+    pub async fn explain(&self, name: Name) -> Result<Option<PlacementView>, AskError> {
+        self.read(move |node| node.explain(&name)).await
+    }
+
+    /// Waits until any node registers `name`, and returns the owner.
+    ///
+    /// If the future is dropped, the node keeps the request until `limit` elapses.
+    ///
+    /// # Errors
+    ///
+    /// [`AskError::Refused`] with [`NameError::TimedOut`](covey_core::outbox::NameError) after
+    /// `limit`; see [`AskError`].
+    pub async fn wait_for(&self, name: Name, limit: Duration) -> Result<NameOwner, AskError> {
+        let (actor, wish) = (self.id, NameCommand::WaitFor { name, timeout: limit });
+        let command = Command::Name(wish);
+        let request = |reply| DriverRequest::Command { actor, command, reply };
+        let asked = self.messages.request_queue().request(request);
+        match timeout(limit.saturating_add(Self::COMMAND_TIMEOUT), asked).await {
+            Ok(outcome) => match outcome?? {
+                CommandOutcome::Name(NameOutcome::Owner(owner)) => Ok(owner),
+                CommandOutcome::Done
+                | CommandOutcome::Invite { .. }
+                | CommandOutcome::Names(_)
+                | CommandOutcome::Name(_)
+                | CommandOutcome::Merged(_)
+                | CommandOutcome::Reported(_) => Err(AskError::TimedOut),
+            },
+            Err(_) => Err(AskError::TimedOut),
+        }
+    }
+
+    /// Runs `look` on the node between two steps: names are in [`Node::registry`], namespaces in
+    /// [`Node::namespaces`]. `look` must be short, as the node waits for it.
+    ///
+    /// # Errors
+    ///
+    /// [`AskError::Stopped`].
+    pub async fn read<T: Send + 'static>(
+        &self,
+        look: impl FnOnce(&Node) -> T + Send + 'static,
+    ) -> Result<T, AskError> {
+        self.messages.request_queue().read(look).await
+    }
+
+    /// Queries the stored events of all nodes.
+    ///
+    /// # Errors
+    ///
+    /// See [`EventReadError`].
+    pub async fn query_events(
+        &self,
+        query: &StoreEventQuery,
+    ) -> Result<StoreEventPage, EventReadError> {
+        self.parts.store.query_events(query).await
+    }
+
+    /// Calls an agent on any node; waits for a fail-over within the timeout of the call.
+    ///
+    /// If the future is dropped, the call may still be executed.
+    ///
+    /// # Errors
+    ///
+    /// See [`AgentCallError`], which states whether the agent may have executed the call.
+    pub async fn call(&self, call: RpcCall) -> Result<CallReply, AgentCallError> {
+        self.parts.rpc.call(call).await
+    }
+
+    /// Returns the route to the agent `name` from this node's table, without network traffic.
+    #[must_use]
+    pub fn lookup(&self, name: &Name) -> Option<Route> {
+        let route = self.parts.rpc.routes().get(name)?;
+        // An exclusive agent of this node is reachable only during its lease.
+        let mine = route.token.is_some() && route.node == self.id;
+        (!mine || self.parts.name_lease.is_valid()).then_some(route)
+    }
+
+    /// Dials `address` in the lobby and returns the id of the node there.
+    ///
+    /// # Errors
+    ///
+    /// See [`DialAddressError`].
+    pub async fn dial_address(&self, address: &str) -> Result<NodeId, DialAddressError> {
+        self.parts.net.lobby_dial(address).await
+    }
+
+    /// Checks for reasons why nodes cannot discover or reach each other; takes about five seconds
+    /// if a check times out.
+    ///
+    /// # Errors
+    ///
+    /// [`AskError::Stopped`].
+    pub async fn doctor(&self) -> Result<DoctorReport, AskError> {
+        let evidence = self.parts.net.evidence().await;
+        let views = self.view_now().await?;
+        let ports = evidence.ports.clone();
+        let peers: Vec<_> = evidence.peers.iter().filter_map(|peer| peer.address).collect();
+        let mut links = evidence.multicast.iter().flatten();
+        let deaf = links.any(|check| check.receive_error == Some(MulticastFailure::PortTaken));
+        let look = move || doctor::collect_evidence(&ports, &peers, deaf);
+        let machine = tokio::task::spawn_blocking(look).await.unwrap_or_default();
+        let facts = doctor::DoctorFacts {
+            evidence: &evidence,
+            views: &views,
+            config: &self.doctor_config,
+            machine: &machine,
+        };
+        Ok(doctor::examine(&facts))
+    }
+
+    /// Timeout for passing this node's vote and leadership to other members.
+    const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
+
+    /// Stops the node with a graceful leave, so that other nodes take over its agents at once.
+    ///
+    /// Returns once everything is closed and the data folder is free.
+    pub async fn stop(&self, reason: &str) -> Arc<StopCause> {
+        self.transfer_vote().await;
+        let stop = DriverRequest::Stop { reason: reason.to_owned() };
+        // A closed queue means that the node is already stopping.
+        drop(self.requests.send(stop).await);
+        self.stopped().await
+    }
+
+    /// Passes this node's vote and leadership in the Raft group to other members, if possible.
+    async fn transfer_vote(&self) {
+        if let Some(group) = self.parts.consensus.group() {
+            group.leave_for_a_while(Self::LEAVE_TIMEOUT).await;
+        }
+    }
+
+    /// Stops the node without a graceful leave, like a crash, but also ends its agents.
+    ///
+    /// Returns once everything is closed and the data folder is free.
+    pub async fn kill(&self) -> Arc<StopCause> {
+        // See `stop`.
+        drop(self.requests.send(DriverRequest::Kill).await);
+        self.stopped().await
+    }
+
+    /// Waits until the node has stopped and returns the cause; does not keep the node running.
+    pub fn stopped(&self) -> impl Future<Output = Arc<StopCause>> + Send + use<> {
+        let mut stopped = self.stopped.clone();
+        async move {
+            let cause = stopped.wait_for(Option::is_some).await;
+            let cause = cause.ok().and_then(|cause| cause.clone());
+            let gone = || StopCause::Broken { message: "its runtime was shut down".to_owned() };
+            cause.unwrap_or_else(|| Arc::new(gone()))
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! Messages to agents.
+
+use std::time::Duration;
+
+use covey_core::{
+    Command,
+    outbox::NameError,
+    registry::{MemberView, NameCommand, NameQuery, NameTerm},
+};
+use covey_host::Host;
+use covey_os::entropy;
+use covey_types::{Name, NodeId};
+use futures::future::join_all;
+use tokio::sync::mpsc;
+
+use super::{AskError, NodeHandle, event_feeds::EventFeeds, requests::RequestQueue};
+use crate::{
+    driver::{DriverRequest, NodeRpc},
+    observe::traces::{OpenSpan, Traces},
+    rpc::{AgentCallError, AsyncCalls, AsyncHandle, AsyncResult, CallReply, RpcCall},
+};
+
+/// Sends messages to agents from this node; cheap to clone, and does not keep the node running.
+#[derive(Clone, Debug)]
+pub struct Messages {
+    pub(super) me: NodeId,
+    pub(super) rpc: NodeRpc,
+    pub(super) requests: RequestQueue,
+    async_calls: AsyncCalls,
+    traces: Traces,
+    event_feeds: EventFeeds,
+}
+
+/// Error of selecting targets or of submitting a call.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SendMessageError {
+    /// The node could not resolve the targets.
+    #[error(transparent)]
+    Ask(#[from] AskError),
+    /// The capabilities are not a valid query.
+    #[error(transparent)]
+    Query(#[from] NameError),
+    /// More than [`Messages::MAX_TARGETS`] targets.
+    #[error("a message goes to at most {} agents", Messages::MAX_TARGETS)]
+    TooMany,
+    /// Too many submitted calls are pending; retry after some have ended.
+    #[error("too many calls are running")]
+    Busy,
+}
+
+impl NodeHandle {
+    /// Returns the messaging interface.
+    #[must_use]
+    pub fn messages(&self) -> Messages {
+        self.messages.clone()
+    }
+}
+
+impl Messages {
+    /// Maximum number of targets of one message, as the response lists every target.
+    pub const MAX_TARGETS: usize = 10_000;
+
+    pub(crate) fn new(
+        me: NodeId,
+        (rpc, traces): (NodeRpc, Traces),
+        requests: mpsc::WeakSender<DriverRequest>,
+    ) -> Self {
+        let (async_calls, event_feeds) = Default::default();
+        Self { me, rpc, requests: RequestQueue::new(requests), async_calls, traces, event_feeds }
+    }
+
+    /// Returns the id of this node.
+    pub(crate) fn node(&self) -> NodeId {
+        self.me
+    }
+
+    /// Returns the agents on this node.
+    pub(crate) fn host(&self) -> &Host {
+        self.rpc.agents()
+    }
+
+    /// Returns the deliveries of events to agents on this node.
+    pub(crate) fn event_feeds(&self) -> &EventFeeds {
+        &self.event_feeds
+    }
+
+    /// Returns the request queue of the node.
+    pub(crate) fn request_queue(&self) -> &RequestQueue {
+        &self.requests
+    }
+
+    /// Calls an agent; see [`NodeHandle::call`]. A call with a trace context becomes a span.
+    ///
+    /// # Errors
+    ///
+    /// See [`AgentCallError`].
+    pub fn call(
+        &self,
+        call: RpcCall,
+    ) -> impl Future<Output = Result<CallReply, AgentCallError>> + Send {
+        self.call_named(call, |call| {
+            let verb = if call.answered { "agent.call" } else { "agent.notify" };
+            format!("{verb} {}", call.method)
+        })
+    }
+
+    /// Calls an agent like [`Self::call`]; `name` returns the name of the span.
+    pub(crate) async fn call_named(
+        &self,
+        mut call: RpcCall,
+        name: impl FnOnce(&RpcCall) -> String + Send,
+    ) -> Result<CallReply, AgentCallError> {
+        let span = call.trace.and_then(OpenSpan::below).map(|span| {
+            call.trace = Some(span.context);
+            (span, name(&call), call.name.clone())
+        });
+        let result = self.rpc.call(call).await;
+        if let Some((span, name, agent)) = span {
+            let known = || self.rpc.routes().get(&agent).map_or(self.me, |route| route.node);
+            let node = result.as_ref().map_or_else(|_| known(), |reply| reply.node);
+            let error = result.as_ref().err().map(ToString::to_string);
+            self.traces.end(span, name, (agent, node), error);
+        }
+        result
+    }
+
+    /// Executes all calls concurrently and returns their results in the same order. A slow agent
+    /// delays no other call.
+    pub async fn call_all(&self, calls: Vec<RpcCall>) -> Vec<Result<CallReply, AgentCallError>> {
+        join_all(calls.into_iter().map(|call| self.call(call))).await
+    }
+
+    /// Submits a call whose result is available through [`Self::wait_for_result`] for ten minutes
+    /// after the answer.
+    ///
+    /// # Errors
+    ///
+    /// [`SendMessageError::Busy`], also if no random handle can be generated.
+    pub fn submit(&self, call: RpcCall) -> Result<AsyncHandle, SendMessageError> {
+        let handle = AsyncHandle(entropy::bytes().ok().ok_or(SendMessageError::Busy)?);
+        let ends = self.async_calls.begin(handle).ok_or(SendMessageError::Busy)?;
+        let messages = self.clone();
+        drop(tokio::spawn(async move { ends.store(messages.call(call).await) }));
+        Ok(handle)
+    }
+
+    /// Waits at most `wait` for the result of a submitted call; `None` if this node does not know
+    /// the handle.
+    pub async fn wait_for_result(
+        &self,
+        handle: AsyncHandle,
+        wait: Duration,
+    ) -> Option<AsyncResult> {
+        self.async_calls.wait_for_result(handle, wait).await
+    }
+
+    /// Returns the agents with all of these capabilities.
+    ///
+    /// # Errors
+    ///
+    /// See [`SendMessageError`].
+    pub async fn capable(&self, capabilities: Vec<String>) -> Result<Vec<Name>, SendMessageError> {
+        let terms = vec![NameTerm::Capabilities { all: capabilities }];
+        let mut query = NameQuery { terms, after: None, limit: Some(NameQuery::MAX_LIMIT) };
+        let mut names = Vec::new();
+        loop {
+            let asked = query.clone();
+            let page =
+                self.requests.read(move |node| node.registry().index().search(&asked)).await?;
+            let page = page.map_err(NameError::from)?;
+            names.extend(page.names.into_iter().map(|name| name.id));
+            if names.len() > Self::MAX_TARGETS {
+                return Err(SendMessageError::TooMany);
+            }
+            match page.next {
+                Some(next) => query.after = Some(next),
+                None => return Ok(names),
+            }
+        }
+    }
+
+    /// Returns the members of a name group.
+    ///
+    /// # Errors
+    ///
+    /// [`AskError::Stopped`].
+    pub async fn members(&self, group: Name) -> Result<Vec<MemberView>, AskError> {
+        self.requests.read(move |node| node.registry().members(&group)).await
+    }
+
+    /// Adds an agent of this node to a name group, or removes it.
+    ///
+    /// # Errors
+    ///
+    /// See [`AskError`].
+    pub async fn change_group(&self, command: NameCommand) -> Result<(), AskError> {
+        self.requests.command(self.me, Command::Name(command)).await.map(drop)
+    }
+}

@@ -1,0 +1,24 @@
+//! Covey node: networks, storage, processes and interfaces around the pure logic of `covey_core`.
+//!
+//! The driver opens the data folder, starts the networks ([`covey_net`]), the store
+//! ([`covey_store`]) and the agent runtimes ([`covey_host`]), and runs the event loop ([`driver`])
+//! that feeds a [`covey_core::Node`] and executes its effects. [`NodeHandle`] is the API of a
+//! running node; [`control`] exposes it as typed commands over HTTP and over the desktop's IPC.
+
+pub mod archive;
+pub mod base;
+mod content;
+pub mod control;
+pub mod decide;
+pub mod driver;
+mod guard;
+pub mod handle;
+pub mod observe;
+mod power;
+pub mod rpc;
+pub mod serve;
+pub mod settings;
+pub mod work;
+
+pub use base::options::StartOptions;
+pub use handle::{NodeHandle, Views};

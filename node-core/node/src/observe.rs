@@ -1,0 +1,7 @@
+//! Observation of the cluster: metrics, alerts, traces, copies of logs, and diagnosis.
+
+pub(crate) mod change_events;
+pub mod doctor;
+pub(crate) mod log_copies;
+pub mod monitor;
+pub mod traces;

@@ -1,0 +1,110 @@
+//! Facts for the checks.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+use covey_core::pairing::KeyMatch;
+use covey_net::{Evidence, SourceKind, SourceReport, SourceState};
+use covey_types::NodeId;
+
+use super::machine::{Firewall, MachineEvidence};
+use crate::{Views, base::options::UnusableSetting};
+
+/// Configuration relevant to the checks.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct DoctorConfig {
+    /// A join key is configured.
+    pub(crate) join_key: bool,
+    /// Settings that were ignored.
+    pub(crate) unusable: Vec<UnusableSetting>,
+    /// Addresses to listen on; empty: all.
+    pub(crate) listen: Vec<IpAddr>,
+}
+
+/// All facts for the checks.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DoctorFacts<'a> {
+    pub(crate) evidence: &'a Evidence,
+    pub(crate) views: &'a Views,
+    /// Configuration of the node.
+    pub(crate) config: &'a DoctorConfig,
+    pub(crate) machine: &'a MachineEvidence,
+}
+
+impl DoctorFacts<'_> {
+    /// Returns the name of a node, or the start of its id.
+    pub(super) fn name(&self, node: NodeId) -> String {
+        let member = self.views.nodes.iter().find(|row| row.id == node).map(|row| &row.name);
+        let nearby = || self.views.pairing.nearby.iter().find(|row| row.node == node);
+        let name = member.or_else(|| nearby().map(|row| &row.name));
+        let short = || node.to_string().chars().take(8).collect();
+        name.filter(|name| !name.is_empty()).map_or_else(short, |name| format!("“{name}”"))
+    }
+
+    /// Reports the state of each discovery source, and of the join key among nearby nodes.
+    pub(super) fn sources(&self) -> Vec<SourceReport> {
+        let mut sources = self.evidence.sources.clone();
+        let same = |key: &KeyMatch| *key == KeyMatch::Same;
+        let found = self.views.pairing.nearby.iter().filter(|near| same(&near.join_key)).count();
+        sources.push(SourceReport {
+            kind: SourceKind::JoinKey,
+            target: String::new(),
+            state: match (self.config.join_key, found) {
+                (false, _) => SourceState::Off,
+                (true, 0) => SourceState::NoneFound,
+                (true, _) => SourceState::Found,
+            },
+            tried_ms_ago: None,
+            found: u32::try_from(found).unwrap_or(u32::MAX),
+            error: None,
+        });
+        sources
+    }
+
+    /// Returns the network or address of this machine that `peer` sees, and the address to add to
+    /// `listen`; `None` if this node listens there, as far as known.
+    pub(super) fn left_out(&self, peer: IpAddr) -> Option<(String, IpAddr)> {
+        let listen = &self.config.listen;
+        if !listen.is_empty() && !listen.iter().any(|own| own.is_ipv4() == peer.is_ipv4()) {
+            return Some(match peer {
+                IpAddr::V4(_) => ("IPv4".to_owned(), Ipv4Addr::UNSPECIFIED.into()),
+                IpAddr::V6(_) => ("IPv6".to_owned(), Ipv6Addr::UNSPECIFIED.into()),
+            });
+        }
+        let own = self.machine.sources.get(&peer).copied().filter(|own| !self.listens_on(*own))?;
+        Some((own.to_string(), own))
+    }
+
+    /// Returns `true` if this node listens on `ip`, an address of this machine.
+    pub(super) fn listens_on(&self, ip: IpAddr) -> bool {
+        let covers =
+            |own: &IpAddr| *own == ip || own.is_unspecified() && own.is_ipv4() == ip.is_ipv4();
+        self.config.listen.is_empty() || self.config.listen.iter().any(covers)
+    }
+
+    /// Formats the ports of the lobby and the fabric: the bound ones, otherwise the configured
+    /// ones.
+    pub(super) fn ports(&self) -> String {
+        let ports = self.evidence.ports.iter().map(|port| port.has.unwrap_or(port.wanted));
+        ports.map(|port| port.to_string()).collect::<Vec<_>>().join(" and ")
+    }
+
+    /// Formats the commands that open ports in this machine's firewall.
+    pub(super) fn firewall_commands(&self, protocol: &str, ports: &str) -> String {
+        let each = |order: &dyn Fn(&str) -> String| {
+            let orders: Vec<_> = ports.split(" and ").map(order).collect();
+            orders.join(" and ")
+        };
+        match self.machine.firewall {
+            Some(Firewall::Ufw) => {
+                format!(": {}", each(&|port| format!("`sudo ufw allow {port}/{protocol}`")))
+            }
+            Some(Firewall::Firewalld) => {
+                let order = |port: &str| {
+                    format!("`sudo firewall-cmd --permanent --add-port={port}/{protocol}`")
+                };
+                format!(": {}, then `sudo firewall-cmd --reload`", each(&order))
+            }
+            None => String::new(),
+        }
+    }
+}

@@ -1,0 +1,626 @@
+//! Each cause is named, and nothing is called well that was not seen.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+use covey_core::{
+    message::DiscoveryMethod,
+    node::{NodeState, NodeView, StatusView},
+    pairing::{KeyMatch, NearbyView, PairingView},
+    problems::{ProblemKind, ProblemView},
+};
+use covey_net::{
+    CheckFailure, DuplicateIdentity, Evidence, InterfaceAddress, MulticastCheck, MulticastFailure,
+    Network, PeerAnswer, PeerCheck, PortReport, ProbeResult, SourceKind, SourceReport, SourceState,
+};
+use covey_types::{ClusterId, NodeId, Wall, agent::ProgramPolicy, certificate::Role};
+
+use super::{machine::Firewall, *};
+use crate::{Views, base::options::UnusableSetting};
+
+const OTHER: NodeId = NodeId([2; 32]);
+const LAN: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
+
+/// What is known of a healthy pair; each test breaks one thing.
+struct Case {
+    evidence: Evidence,
+    views: Views,
+    asked: DoctorConfig,
+    machine: MachineEvidence,
+}
+
+impl Case {
+    fn examine(&self) -> DoctorReport {
+        let Self { evidence, views, asked, machine } = self;
+        examine(&DoctorFacts { evidence, views, config: asked, machine })
+    }
+
+    /// The check that a broken thing must show in; all others are as well as before.
+    #[track_caller]
+    fn only(&self, kind: CheckKind, verdict: Verdict) -> CheckView {
+        let report = self.examine();
+        // Copies of the identity are noticed by multicast.
+        let deaf = !self.evidence.multicast.iter().flatten().any(|check| check.received);
+        for check in &report.checks {
+            let expected = if check.kind == kind {
+                verdict
+            } else if deaf && check.kind == CheckKind::Identity {
+                Verdict::Unknown
+            } else {
+                Verdict::Ok
+            };
+            assert_eq!(check.verdict, expected, "{check:#?}");
+        }
+        let check = report.checks.into_iter().find(|check| check.kind == kind).unwrap();
+        let bad = verdict > Verdict::Ok;
+        assert_eq!(check.fix.is_some(), bad, "what is wrong can be mended: {check:#?}");
+        assert!(!bad || !check.evidence.is_empty(), "and was seen: {check:#?}");
+        check.fix.iter().for_each(|fix| assert_usable(fix));
+        assert_eq!(report.verdict, verdict.max(Verdict::Ok));
+        check
+    }
+
+    fn peer(&mut self) -> &mut PeerCheck {
+        &mut self.evidence.peers[0]
+    }
+
+    fn answer(&mut self) -> &mut PeerAnswer {
+        self.peer().result.as_mut().unwrap()
+    }
+}
+
+/// Commands of Covey and settings that an advice quotes are understood as they stand.
+#[track_caller]
+fn assert_usable(advice: &str) {
+    for quoted in advice.split('`').skip(1).step_by(2) {
+        if let Some(line) = quoted.strip_prefix("covey ") {
+            assert!(covey_cli::is_valid_command(line), "{quoted}");
+        } else if quoted.contains(" = ") {
+            assert!(toml::from_str::<crate::StartOptions>(quoted).is_ok(), "{quoted}");
+        }
+    }
+}
+
+#[test]
+fn healthy_pair_is_well() {
+    for check in healthy().examine().checks {
+        assert_eq!((check.verdict, &check.fix), (Verdict::Ok, &None), "{check:#?}");
+    }
+}
+
+#[test]
+fn lone_node_knows_what_it_cannot_know() {
+    let mut case = healthy();
+    case.evidence.peers.clear();
+    case.views.nodes.truncate(1);
+
+    let report = case.examine();
+
+    assert_eq!(report.verdict, Verdict::Ok);
+    let unknown = [CheckKind::Firewall, CheckKind::OneWay, CheckKind::Members, CheckKind::Version]
+        .into_iter()
+        .chain([CheckKind::Clock]);
+    for kind in unknown {
+        let check = report.checks.iter().find(|check| check.kind == kind).unwrap();
+        assert_eq!(check.verdict, Verdict::Unknown, "{check:#?}");
+    }
+}
+
+#[test]
+fn unplugged_cable_is_named() {
+    let mut case = healthy();
+    case.evidence.interfaces[0].up = false;
+
+    let check = case.only(CheckKind::Interface, Verdict::Fail);
+
+    assert_eq!(check.evidence, ["eth0 is down or unplugged."]);
+}
+
+#[test]
+fn blocked_multicast_is_named_with_its_interface() {
+    let mut case = healthy();
+    let other = MulticastCheck {
+        interface: "wlan0".to_owned(),
+        received: false,
+        send_error: Some("operation not permitted".to_owned()),
+        ..multicast()
+    };
+    case.evidence.multicast.as_mut().unwrap().push(other);
+
+    let some = case.only(CheckKind::Multicast, Verdict::Warn);
+    case.evidence.multicast.as_mut().unwrap().remove(0);
+    let all = case.only(CheckKind::Multicast, Verdict::Fail);
+
+    assert!(some.evidence[0].contains("wlan0") && some.evidence[0].contains("not permitted"));
+    assert_eq!(some.evidence, all.evidence);
+}
+
+#[test]
+fn program_that_keeps_multicast_to_itself_is_named_and_no_firewall_blamed() {
+    let mut case = healthy();
+    let deaf = MulticastCheck {
+        received: false,
+        receive_error: Some(MulticastFailure::PortTaken),
+        ..multicast()
+    };
+    case.evidence.multicast = Some(vec![deaf]);
+    case.machine.multicast_holder = Some("mdnsd (process 12)".to_owned());
+
+    let check = case.only(CheckKind::Multicast, Verdict::Fail);
+
+    let text = "eth0 (10.0.0.1): mdnsd (process 12) holds UDP port 5353 and does not share it.";
+    assert_eq!(check.evidence, [text]);
+    assert!(!check.fix.unwrap().contains("firewall"));
+}
+
+#[test]
+fn interface_on_which_one_address_family_passes_is_well() {
+    let mut case = healthy();
+    let v6 = MulticastCheck { ip: "fe80::1".parse().unwrap(), received: false, ..multicast() };
+    case.evidence.multicast.as_mut().unwrap().push(v6);
+
+    case.only(CheckKind::Multicast, Verdict::Ok);
+}
+
+#[test]
+fn multicast_that_comes_from_nobody_is_named() {
+    let mut case = healthy();
+    case.peer().announced = None;
+
+    let check = case.only(CheckKind::Multicast, Verdict::Warn);
+
+    assert!(check.fix.unwrap().contains("isolation"));
+}
+
+#[test]
+fn multicast_that_is_off_is_wrong_only_where_nothing_else_looks() {
+    let mut case = healthy();
+    case.evidence.multicast = None;
+    case.only(CheckKind::Multicast, Verdict::Warn);
+
+    case.evidence.sources.push(source(SourceKind::Dns, "nodes.lan", SourceState::Found));
+
+    case.only(CheckKind::Multicast, Verdict::Unknown);
+}
+
+#[test]
+fn taken_port_is_named_with_its_holder() {
+    let mut case = healthy();
+    case.evidence.ports[0].has = Some(40_000);
+    case.machine.holders = vec![(4_700, "nginx (process 12)".to_owned())];
+
+    let check = case.only(CheckKind::Port, Verdict::Warn);
+
+    assert_eq!(
+        check.evidence[0],
+        "Port 4700 is taken by nginx (process 12), so the lobby listens on port 40000."
+    );
+}
+
+#[test]
+fn firewall_of_this_machine_is_named_with_the_order_that_opens_it() {
+    let mut case = healthy();
+    case.answer().reached = Some((ProbeResult::Open, ProbeResult::Silent));
+    case.machine.firewall = Some(Firewall::Ufw);
+
+    let check = case.only(CheckKind::Firewall, Verdict::Fail);
+
+    assert_eq!(check.evidence, ["“heron” got no answer from TCP port 4701 (fabric)."]);
+    assert!(check.fix.unwrap().contains("`sudo ufw allow 4701/tcp`"));
+    case.machine.firewall = Some(Firewall::Firewalld);
+    let check = case.only(CheckKind::Firewall, Verdict::Fail);
+    let order = "`sudo firewall-cmd --permanent --add-port=4701/tcp`";
+    assert!(check.fix.as_ref().unwrap().contains(order), "{check:?}");
+}
+
+#[test]
+fn one_way_path_is_named() {
+    let mut case = healthy();
+    case.views.nodes.truncate(1);
+    case.peer().result = Err(CheckFailure::Unreachable);
+
+    let report = case.examine();
+
+    let check = report.checks.iter().find(|check| check.kind == CheckKind::OneWay).unwrap();
+    assert_eq!(check.verdict, Verdict::Fail);
+    assert_eq!(
+        check.evidence,
+        ["02020202 is announced by multicast at 10.0.0.2, but unreachable."]
+    );
+}
+
+/// All other computers lost power: what they announced before says nothing of a firewall.
+#[test]
+fn member_that_fell_silent_is_gone_and_not_behind_a_firewall() {
+    for failure in [CheckFailure::Unreachable, CheckFailure::Silent] {
+        let mut case = healthy();
+        case.views.nodes[1].state = NodeState::Down;
+        (case.peer().result, case.peer().announced) = (Err(failure), None);
+
+        let report = case.examine();
+
+        let worse: Vec<_> =
+            report.checks.iter().filter(|check| check.verdict > Verdict::Ok).collect();
+        assert_eq!(worse.len(), 1, "{worse:#?}");
+        assert_eq!(worse[0].evidence, ["“heron” is offline."]);
+    }
+}
+
+#[test]
+fn member_that_announces_itself_and_is_not_reached_is_behind_a_firewall() {
+    let mut case = healthy();
+    case.views.nodes[1].state = NodeState::Down;
+    case.peer().result = Err(CheckFailure::Unreachable);
+
+    let report = case.examine();
+
+    let check = report.checks.iter().find(|check| check.kind == CheckKind::Members).unwrap();
+    assert!(check.fix.as_ref().unwrap().contains("firewalls"), "{check:?}");
+}
+
+/// A machine with many bridges is heard at its LAN address, and was tried at those of the bridges.
+#[test]
+fn node_that_was_tried_only_where_it_was_not_heard_is_behind_no_firewall() {
+    for failure in [CheckFailure::Unreachable, CheckFailure::Silent] {
+        let mut case = healthy();
+        case.views.nodes[1].state = NodeState::Down;
+        case.peer().result = Err(failure);
+        case.peer().address = Some(IpAddr::from([172, 17, 0, 1]));
+
+        let report = case.examine();
+
+        let blaming = |check: &&CheckView| {
+            check.fix.as_ref().is_some_and(|fix| fix.contains("firewall"))
+                || check.verdict == Verdict::Fail
+        };
+        assert_eq!(report.checks.iter().find(blaming), None);
+        let check = report.checks.iter().find(|check| check.kind == CheckKind::OneWay).unwrap();
+        assert_eq!(check.verdict, Verdict::Unknown);
+        let text = "“heron” is announced by multicast at 10.0.0.2, and was not checked there yet.";
+        assert_eq!(check.evidence, [text]);
+    }
+}
+
+/// With `--listen ::`, a node that is connected by IPv4 is refused there, and hears no question.
+#[test]
+fn address_family_left_out_of_listen_is_named_and_neither_firewall_nor_access_point_blamed() {
+    let mut case = healthy();
+    case.asked.listen = vec![Ipv6Addr::UNSPECIFIED.into()];
+    let v6 =
+        InterfaceAddress { ip: "fe80::1".parse().unwrap(), ..case.evidence.interfaces[0].clone() };
+    case.evidence.interfaces.push(v6);
+    case.answer().reached = Some((ProbeResult::Refused, ProbeResult::Refused));
+    case.peer().announced = None;
+
+    let check = case.only(CheckKind::Firewall, Verdict::Unknown);
+
+    assert!(check.evidence[0].contains("`--listen 0.0.0.0`"), "{check:?}");
+    case.asked.listen.push(Ipv4Addr::UNSPECIFIED.into());
+    let report = case.examine();
+    let check = report.checks.iter().find(|check| check.kind == CheckKind::Firewall).unwrap();
+    assert_eq!(check.verdict, Verdict::Fail);
+}
+
+/// A machine on two networks, which listens on the other one.
+#[test]
+fn network_left_out_of_listen_is_named_and_neither_firewall_nor_access_point_blamed() {
+    let mut case = healthy();
+    let other = InterfaceAddress {
+        interface: "eth1".to_owned(),
+        ip: IpAddr::from([192, 168, 0, 5]),
+        up: true,
+    };
+    case.asked.listen = vec![other.ip];
+    case.evidence.interfaces.push(other);
+    case.machine.sources.insert(IpAddr::from([10, 0, 0, 2]), LAN.into());
+    case.answer().reached = Some((ProbeResult::Refused, ProbeResult::Refused));
+    case.peer().announced = None;
+
+    let check = case.only(CheckKind::Firewall, Verdict::Unknown);
+
+    assert!(check.evidence[0].contains("`--listen 10.0.0.1`"), "{check:?}");
+}
+
+/// `--listen ::` on a machine that has only IPv4.
+#[test]
+fn node_that_listens_on_no_network_of_its_machine_is_told_of_the_setting() {
+    let mut case = healthy();
+    case.asked.listen = vec![Ipv6Addr::UNSPECIFIED.into()];
+    case.evidence.peers.clear();
+    case.views.nodes.truncate(1);
+
+    let checks = case.examine().checks;
+
+    let check = checks.iter().find(|check| check.kind == CheckKind::Port).unwrap();
+    assert_eq!(check.verdict, Verdict::Fail);
+    assert_eq!(check.evidence, ["eth0 has 10.0.0.1, which `listen` leaves out."]);
+    assert!(check.fix.as_ref().unwrap().contains("--listen"), "{check:?}");
+}
+
+#[test]
+fn member_behind_a_closed_fabric_port_is_named() {
+    let mut case = healthy();
+    case.views.nodes[1].state = NodeState::Down;
+
+    let check = case.only(CheckKind::Members, Verdict::Fail);
+
+    assert!(check.evidence[0].contains("“heron” responds in the lobby"));
+}
+
+/// Who is in another cluster, or has another key, is not connected, and is told why.
+#[test]
+fn other_clusters_and_other_keys_are_named() {
+    let mut case = healthy();
+    case.views.pairing.nearby.push(nearby(KeyMatch::None));
+    case.only(CheckKind::OtherCluster, Verdict::Ok);
+    case.views.pairing.nearby.push(nearby(KeyMatch::Other));
+
+    let check = case.only(CheckKind::OtherCluster, Verdict::Warn);
+
+    assert!(check.evidence[1].contains("join key differs"), "{check:?}");
+}
+
+/// Only a node without other members may ask.
+#[test]
+fn node_with_another_key_is_asked_from_the_side_that_can_join() {
+    let advice = |this_alone: bool, members| {
+        let mut case = healthy();
+        if this_alone {
+            case.views.nodes.truncate(1);
+        }
+        case.views.pairing.nearby.push(NearbyView { members, ..nearby(KeyMatch::Other) });
+        let checks = case.examine().checks;
+        let check = checks.into_iter().find(|check| check.kind == CheckKind::OtherCluster);
+        let fix = check.unwrap().fix.unwrap();
+        assert_usable(&fix);
+        fix
+    };
+
+    assert!(advice(true, 3).contains("`covey node ask NAME` here"));
+    assert!(advice(false, 1).contains("`covey node ask NAME` there"));
+    assert!(advice(false, 3).contains("`covey node leave`"));
+}
+
+#[test]
+fn lone_node_beside_a_cluster_is_told_to_ask() {
+    let mut case = healthy();
+    case.views.nodes.truncate(1);
+    case.views.pairing.nearby.push(nearby(KeyMatch::None));
+
+    let report = case.examine();
+
+    let check = report.checks.iter().find(|check| check.kind == CheckKind::OtherCluster).unwrap();
+    assert_eq!(check.verdict, Verdict::Warn);
+    assert!(check.fix.as_ref().unwrap().contains("covey node ask"));
+}
+
+#[test]
+fn versions_that_differ_and_those_too_far_apart_are_told_apart() {
+    let mut case = healthy();
+    case.answer().version = "0.9.0".to_owned();
+    case.views.nodes[1].version = "0.9.0".to_owned();
+    case.only(CheckKind::Version, Verdict::Warn);
+
+    case.evidence.other_versions.push(OTHER);
+
+    case.only(CheckKind::Version, Verdict::Fail);
+}
+
+#[test]
+fn clock_that_is_off_is_named_and_our_own_if_all_others_agree() {
+    let mut case = healthy();
+    case.answer().clock_ms = -8_000;
+    let check = case.only(CheckKind::Clock, Verdict::Warn);
+    assert_eq!(check.evidence, ["The clock of “heron” is 8 s behind this one."]);
+
+    case.answer().clock_ms = 300_000;
+    let second = case.evidence.peers[0].clone();
+    case.evidence.peers.push(PeerCheck { node: NodeId([3; 32]), ..second });
+    let check = case.only(CheckKind::Clock, Verdict::Fail);
+
+    assert_eq!(check.title, "The clock of this machine is wrong");
+}
+
+#[test]
+fn node_whose_events_are_dated_ahead_is_named() {
+    let mut case = healthy();
+    let subject = covey_types::alert::Subject::Node(OTHER);
+    let problem = ProblemView::new(ProblemKind::ClockAhead, subject, "Clock out of sync");
+    case.views.status.problems.push(problem);
+
+    case.only(CheckKind::Clock, Verdict::Fail);
+}
+
+#[test]
+fn second_machine_with_our_identity_is_named() {
+    let mut case = healthy();
+    let address = "10.0.0.9:4700".to_owned();
+    case.evidence.duplicate = Some(DuplicateIdentity { address, up_ms: 600_000, later: false });
+
+    let check = case.only(CheckKind::Identity, Verdict::Fail);
+
+    assert!(check.evidence[0].contains("10.0.0.9:4700") && check.evidence[0].contains("10 min"));
+}
+
+#[test]
+fn setting_that_was_left_out_is_named() {
+    let mut case = healthy();
+    let (key, reason) = ("peers".to_owned(), "it is no list".to_owned());
+    case.asked.unusable.push(UnusableSetting { key, reason });
+
+    case.only(CheckKind::Settings, Verdict::Warn);
+}
+
+/// A seed that leads nowhere is told of.
+#[test]
+fn seed_that_leads_nowhere_is_named() {
+    let mut case = healthy();
+    let mut seed = source(SourceKind::Address, "nowhere.lan", SourceState::Failing);
+    seed.error = Some("the name is not known".to_owned());
+    case.evidence.sources.push(seed);
+
+    let check = case.only(CheckKind::Source, Verdict::Warn);
+
+    assert_eq!(check.evidence, ["nowhere.lan: the name is not known."]);
+}
+
+#[test]
+fn folder_of_this_machine_that_cannot_be_used_is_named() {
+    let mut case = healthy();
+    let mut folder = source(SourceKind::SameMachine, "/tmp/covey-1", SourceState::Failing);
+    folder.error = Some("it is not a folder".to_owned());
+    case.evidence.sources.push(folder);
+
+    let check = case.only(CheckKind::Source, Verdict::Warn);
+
+    assert_eq!(check.evidence, ["/tmp/covey-1: it is not a folder."]);
+}
+
+#[test]
+fn node_that_looks_for_nobody_is_told() {
+    let mut case = healthy();
+    case.evidence.sources[0].state = SourceState::Off;
+
+    case.only(CheckKind::Source, Verdict::Fail);
+}
+
+#[test]
+fn join_key_is_told_of_among_the_sources() {
+    let mut case = healthy();
+    case.asked.join_key = true;
+    case.views.pairing.nearby.push(nearby(KeyMatch::Same));
+
+    let sources = case.examine().sources;
+
+    let key = sources.iter().find(|source| source.kind == SourceKind::JoinKey).unwrap();
+    assert_eq!((key.state, key.found), (SourceState::Found, 1));
+}
+
+fn healthy() -> Case {
+    let port = |network, port| PortReport { network, wanted: port, has: Some(port) };
+    let answer = PeerAnswer {
+        version: "0.1.0".to_owned(),
+        clock_ms: 2,
+        reached: Some((ProbeResult::Open, ProbeResult::Open)),
+    };
+    let evidence = Evidence {
+        interfaces: vec![InterfaceAddress {
+            interface: "eth0".to_owned(),
+            ip: LAN.into(),
+            up: true,
+        }],
+        multicast: Some(vec![multicast()]),
+        ports: vec![port(Network::Lobby, 4_700), port(Network::Fabric, 4_701)],
+        sources: vec![source(SourceKind::Mdns, "", SourceState::Found)],
+        peers: vec![PeerCheck {
+            node: OTHER,
+            address: Some(IpAddr::from([10, 0, 0, 2])),
+            announced: Some(IpAddr::from([10, 0, 0, 2])),
+            result: Ok(answer),
+        }],
+        other_versions: Vec::new(),
+        duplicate: None,
+    };
+    let views = Views {
+        status: status(),
+        nodes: vec![node(NodeId([1; 32]), "otter"), node(OTHER, "heron")],
+        agents: Vec::new(),
+        pairing: PairingView::default(),
+        events: Vec::new(),
+        traffic: Vec::new(),
+        alerts: Vec::new(),
+    };
+    Case { evidence, views, asked: DoctorConfig::default(), machine: MachineEvidence::default() }
+}
+
+fn multicast() -> MulticastCheck {
+    let (interface, group) = ("eth0".to_owned(), Ipv4Addr::new(224, 0, 0, 251).into());
+    MulticastCheck {
+        interface,
+        ip: LAN.into(),
+        group,
+        received: true,
+        send_error: None,
+        receive_error: None,
+    }
+}
+
+fn source(kind: SourceKind, target: &str, state: SourceState) -> SourceReport {
+    let found = u32::from(state == SourceState::Found);
+    let target = target.to_owned();
+    SourceReport { kind, target, state, tried_ms_ago: Some(1), found, error: None }
+}
+
+fn nearby(join_key: KeyMatch) -> NearbyView {
+    NearbyView {
+        node: NodeId([7; 32]),
+        name: "stranger".to_owned(),
+        cluster: ClusterId([9; 32]),
+        cluster_name: "other".to_owned(),
+        members: 3,
+        admits: true,
+        version: "0.1.0".to_owned(),
+        os: "linux".to_owned(),
+        discovered_by: DiscoveryMethod::Mdns,
+        join_key,
+        seen: Wall(1),
+        offers: false,
+    }
+}
+
+fn node(id: NodeId, name: &str) -> NodeView {
+    NodeView {
+        id,
+        name: name.to_owned(),
+        this: id != OTHER,
+        role: Role::Operator,
+        state: NodeState::Alive,
+        since: Wall(1),
+        version: "0.1.0".to_owned(),
+        os: "linux".to_owned(),
+        arch: "x86_64".to_owned(),
+        cpus: 4,
+        memory_mib: 8_192,
+        cpu_percent: 10,
+        used_mib: 1_000,
+        messages_per_s: 0,
+        agents: 1,
+        ask: None,
+        disk: covey_types::node_summary::DiskState::Healthy,
+        labels: std::collections::BTreeMap::new(),
+        programs: ProgramPolicy::Own,
+        addresses: Vec::new(),
+        started: None,
+        link: None,
+        scheduling: None,
+        seen_by: Vec::new(),
+        certified_by: None,
+        certified: None,
+        portable: false,
+        away: false,
+    }
+}
+
+fn status() -> StatusView {
+    StatusView {
+        node: NodeId([1; 32]),
+        name: "otter".to_owned(),
+        cluster: ClusterId([8; 32]),
+        cluster_name: "otter".to_owned(),
+        role: Role::Admin,
+        default_role: Role::Operator,
+        version: "0.1.0".to_owned(),
+        nodes_alive: 2,
+        nodes_known: 2,
+        agents_running: 0,
+        agents_known: 0,
+        converged: 2,
+        messages_per_s: 0,
+        writable: true,
+        witness: covey_types::uplink::Witness::Router,
+        problems: Vec::new(),
+        frozen: None,
+        questions: Vec::new(),
+        network: None,
+        away: false,
+    }
+}

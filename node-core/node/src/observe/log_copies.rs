@@ -1,0 +1,128 @@
+//! Copies of agents' logs: once a second, new lines go to one other member.
+//!
+//! After the loss of a node, the last lines of its agents can therefore still be read. Rendezvous
+//! hashing selects the member per agent, as for copies of states.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use covey_core::{Input, Node, supervision::placement::steward};
+use covey_host::Host;
+use covey_raft::MembershipSnapshot;
+use covey_types::{ClusterId, Name, NodeId, certificate::Role};
+use tokio::{
+    sync::{mpsc, watch},
+    task::spawn_blocking,
+};
+
+use crate::{
+    base::ticks::Ticks,
+    driver::{NodeParts, NodeRpc},
+    handle::RequestQueue,
+};
+
+/// Interval between copies: the loss of a node costs so much of its logs.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum length of an agent's lines per interval, in bytes: hundreds of lines. Earlier lines are
+/// skipped.
+const MAX_AGENT_LEN: usize = 64 << 10;
+/// Maximum length of all lines per interval, in bytes: a part of the queue, which carries calls to
+/// agents as well.
+const MAX_LEN: usize = 4 << 20;
+/// Intervals between two searches for logs of removed agents: an hour.
+const CLEANUP_INTERVALS: u32 = 3_600;
+
+/// Sender of log copies.
+#[derive(Debug)]
+pub(crate) struct LogCopier {
+    host: Host,
+    rpc: NodeRpc,
+    membership: watch::Receiver<Option<(ClusterId, MembershipSnapshot)>>,
+    /// Live members that can store copies.
+    others: BTreeSet<NodeId>,
+    /// Sequence number and count of the last copied line per agent.
+    copied: BTreeMap<Name, (u64, u32)>,
+}
+
+/// Copies new log lines, and deletes logs of removed agents, until the node stops.
+pub(crate) async fn run(
+    mut copier: LogCopier,
+    requests: RequestQueue,
+    inputs: mpsc::Sender<Input>,
+) {
+    let mut ticks = Ticks::new(INTERVAL, &inputs);
+    loop {
+        for _ in 0..CLEANUP_INTERVALS {
+            if !ticks.next().await {
+                return;
+            }
+            copier.copy();
+        }
+        let names = |node: &Node| node.agents().into_iter().map(|agent| agent.id).collect();
+        let Ok(known) = requests.read::<BTreeSet<Name>>(names).await else { return };
+        let Ok(now) = requests.read(Node::trusted_time).await else { return };
+        copier.forget(known, now).await;
+    }
+}
+
+impl LogCopier {
+    pub(crate) fn new(parts: &NodeParts) -> Self {
+        Self {
+            host: parts.host.clone(),
+            rpc: parts.rpc.clone(),
+            membership: parts.consensus.membership(),
+            others: BTreeSet::new(),
+            copied: BTreeMap::new(),
+        }
+    }
+
+    /// Sends the new lines of each agent to the member that stores its copies.
+    fn copy(&mut self) {
+        let others = self.able_members();
+        if others != self.others {
+            // A member that stores copies of an agent from now on begins with the lines in memory.
+            let is_same = |name: &Name| target(name, &others) == target(name, &self.others);
+            self.copied.retain(|name, _| is_same(name));
+            self.others = others;
+        }
+        if self.others.is_empty() {
+            return;
+        }
+        let agents = self.host.logs().agents();
+        let max_len = MAX_AGENT_LEN.min(MAX_LEN / agents.len().max(1));
+        for name in agents {
+            let last = self.copied.get(&name).copied().unwrap_or_default();
+            let lines = self.host.logs().after(&name, last);
+            let Some(last) = lines.last().map(|line| (line.seq, line.times)) else { continue };
+            let to = target(&name, &self.others);
+            if to.is_some_and(|to| self.rpc.copy_logs(to, &name, lines, max_len)) {
+                self.copied.insert(name, last);
+            }
+        }
+    }
+
+    /// Returns the other live members, without observers.
+    fn able_members(&self) -> BTreeSet<NodeId> {
+        let membership = self.membership.borrow();
+        let Some((_, MembershipSnapshot { members, alive, .. })) = &*membership else {
+            return BTreeSet::new();
+        };
+        let is_able =
+            |node: &&NodeId| members.get(*node).is_some_and(|role| *role > Role::Observer);
+        alive.iter().filter(is_able).copied().collect()
+    }
+
+    /// Deletes logs of agents outside `known`, a day after their last line.
+    async fn forget(&mut self, known: BTreeSet<Name>, now: covey_types::Wall) {
+        self.copied.retain(|name, _| known.contains(name));
+        let host = self.host.clone();
+        let _runtime_ends = spawn_blocking(move || host.logs().forget(&known, now)).await;
+    }
+}
+
+/// Returns the member that stores copies of an agent's log.
+fn target(name: &Name, others: &BTreeSet<NodeId>) -> Option<NodeId> {
+    steward(name.as_str(), others.iter().copied())
+}

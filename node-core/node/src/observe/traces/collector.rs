@@ -1,0 +1,88 @@
+//! Export of spans to an OpenTelemetry collector, over HTTP with JSON.
+
+use std::{collections::BTreeMap, future::pending, sync::Arc, time::Duration};
+
+use covey_core::{Input, Node};
+use covey_state::settings::Values;
+use covey_types::{NodeId, ids::TraceId};
+use hyper::StatusCode;
+use tokio::{
+    sync::{mpsc, watch},
+    time::{sleep, timeout},
+};
+
+use super::{TraceSpan, Traces, otlp, recorder::OutgoingSpans};
+use crate::{base::http_client, handle::RequestQueue};
+
+/// Time between two requests: people look for a trace some seconds after its end.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Time limit of a request; the default of OpenTelemetry.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Answers after which a request is repeated, by the OTLP specification.
+const RETRYABLE: [StatusCode; 4] = [
+    StatusCode::TOO_MANY_REQUESTS,
+    StatusCode::BAD_GATEWAY,
+    StatusCode::SERVICE_UNAVAILABLE,
+    StatusCode::GATEWAY_TIMEOUT,
+];
+
+/// Sends the spans of this node to the collector that the settings name, until the node stops.
+pub(crate) async fn export(
+    traces: Traces,
+    mut values: watch::Receiver<Arc<Values>>,
+    (requests, inputs): (RequestQueue, mpsc::Sender<Input>),
+) {
+    let mut spans = Vec::new();
+    loop {
+        let collector = values.borrow_and_update().trace_endpoint.clone();
+        traces.set_exported(collector.authority().is_some());
+        let due = async {
+            match collector.authority() {
+                Some(authority) => {
+                    sleep(INTERVAL).await;
+                    authority
+                }
+                None => pending().await,
+            }
+        };
+        tokio::select! {
+            () = inputs.closed() => return,
+            changed = values.changed() => if changed.is_err() { return },
+            authority = due => {
+                if spans.is_empty() {
+                    spans = take(&traces);
+                }
+                if !spans.is_empty() && send(authority, &spans, &requests).await {
+                    spans.clear();
+                }
+            }
+        }
+    }
+}
+
+fn take(traces: &Traces) -> Vec<(TraceId, TraceSpan)> {
+    let OutgoingSpans { spans, dropped } = traces.take_outgoing();
+    if dropped > 0 {
+        tracing::warn!(dropped, "spans exceed the capacity of the collector");
+    }
+    spans
+}
+
+/// Sends spans to a collector; returns `false` if they have to be sent again.
+async fn send(authority: &str, spans: &[(TraceId, TraceSpan)], requests: &RequestQueue) -> bool {
+    let names = |node: &Node| node.nodes().into_iter().map(|node| (node.id, node.name)).collect();
+    // A stopping node has no names, and ids suffice.
+    let names: BTreeMap<NodeId, String> = requests.read(names).await.unwrap_or_default();
+    let url = format!("http://{authority}/v1/traces");
+    let headers = [("Content-Type", "application/json")];
+    let request = http_client::post(&url, &headers, otlp::document(spans, &names).to_string());
+    let (reason, is_retryable) = match timeout(TIMEOUT, request).await {
+        Ok(Ok(status)) if status.is_success() => return true,
+        Ok(Ok(status)) => (status.to_string(), RETRYABLE.contains(&status)),
+        Ok(Err(error)) => (error.to_string(), true),
+        Err(_elapsed) => ("no answer in time".to_owned(), true),
+    };
+    let count = spans.len();
+    tracing::warn!(collector = authority, reason, count, is_retryable, "spans were not accepted");
+    !is_retryable
+}

@@ -1,0 +1,6 @@
+//! Access to agents from outside: the gateway, language models, MCP, and wake on LAN.
+
+pub(crate) mod gateway;
+pub mod mcp;
+pub mod models;
+pub mod wake;

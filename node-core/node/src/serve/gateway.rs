@@ -1,0 +1,235 @@
+//! Gateway: connections to the ports of agents, under one address on every member.
+//!
+//! `http://NAME.localhost:PORT`, at the port of the panel, reaches the first HTTP port of the agent
+//! `NAME` wherever the agent runs. A TCP port is reached at its number: [`TcpListeners`] accept the
+//! connections on all nodes but that of the agent, where the program itself listens, and those of
+//! containers on every node. [`lan`] serves agents to devices without Covey. [`server`] accepts
+//! requests, and [`http`] or [`grpc`] passes them on;
+//! [`connect`](Gateway::connect) opens a connection to the agent's port,
+//! through a tunnel of the fabric if the agent runs on another node. [`models`] selects the agent by the
+//! model that a request names, and [`mcp`] sends requests to MCP servers.
+//!
+//! # Invariants
+//!
+//! - **G1 Never twice.** A request that an agent may have received is sent again only if it changes
+//!   nothing (RFC 9110, section 9.2.1) and has no body, or asks a model.
+//! - **G2 Streamed.** No body is collected but that of a request to a model: a slow reader slows its own
+//!   connection down, and no other.
+//! - **G3 Apart.** Pages of other sites reach no agent, and no agent's page reaches the control
+//!   interface, which has another origin.
+//! - **G4 Within the machine.** Containers reach agents alone, and the local network only those
+//!   that a person opened to it.
+
+mod audience;
+mod connections;
+mod containers;
+mod grpc;
+mod headers;
+mod http;
+mod lan;
+mod listeners;
+mod mcp;
+mod models;
+mod server;
+mod trace;
+mod tunnel;
+
+use std::time::Duration;
+
+use covey_host::Host;
+use covey_net::{Net, Tunnel};
+use covey_types::{Name, agent::AgentSpec};
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep};
+
+use self::connections::{Connections, InFlight, Instance};
+use crate::{
+    driver::{NodeParts, NodeRpc},
+    observe::traces::Traces,
+    rpc::{AgentCallError, PreviousAttempt},
+    serve::{models::Models, wake::WakeOnLan},
+};
+
+pub(crate) use headers::agent_of;
+pub(crate) use lan::LanServices;
+pub(crate) use listeners::{PortClients, TcpListeners};
+pub(crate) use mcp::McpConnection;
+pub(crate) use server::{Downstream, MAX_STREAMS, serve};
+pub(crate) use tunnel::accept;
+
+/// Connections to the ports of agents; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Gateway {
+    net: Net,
+    host: Host,
+    rpc: NodeRpc,
+    connections: Connections,
+    traces: Traces,
+    models: Models,
+    wake: WakeOnLan,
+}
+
+/// Port of an agent, as a client selects it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum AgentPort {
+    /// First port for HTTP.
+    Http,
+    /// TCP port with this number.
+    Tcp(u16),
+    /// MCP server, at a port or on standard streams; see [`Host::connect_mcp`].
+    Mcp,
+    /// Language models: at the first port for HTTP, or behind a URL; see [`Host::connect_api`].
+    Models,
+}
+
+/// New connection to an instance of an agent.
+struct NewConnection {
+    tunnel: Tunnel,
+    instance: Instance,
+    in_flight: InFlight,
+}
+
+/// Time that a client waits for an agent that is moving or restarting.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+/// Pause between two rounds of attempts: a node that refuses tunnels counts as connected.
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
+/// Consecutive replicas without a route that end the search for further ones: replicas are numbered
+/// from 1, and few are missing at a time.
+const MAX_GAP: u32 = 16;
+/// Time after which an agent that refused a connection is tried again, although it has not moved.
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Reason why no connection to an agent was opened.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ConnectError {
+    /// The agent cannot be reached.
+    #[error(transparent)]
+    Agent(#[from] AgentCallError),
+    /// The agent has no such port: add one to its specification.
+    #[error("{0} has no such port")]
+    NoPort(Name),
+}
+
+/// Failure of one attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ConnectFailure {
+    /// The agent's node is not connected.
+    NotConnected,
+    /// The agent does not run there, or does not accept connections.
+    NotHere,
+    /// The agent runs there, and has no such port.
+    NoPort,
+}
+
+impl Gateway {
+    pub(crate) fn new(parts: &NodeParts) -> Self {
+        let NodeParts { net, host, rpc, monitor, wake, .. } = parts.clone();
+        let (traces, models) = (monitor.traces().clone(), monitor.models().clone());
+        Self { net, host, rpc, connections: Connections::default(), traces, models, wake }
+    }
+
+    /// Opens a connection to an agent, or to its least busy replica. Waits until `deadline` for an
+    /// agent that is moving or restarting.
+    async fn connect(
+        &self,
+        agent: &Name,
+        port: AgentPort,
+        deadline: Instant,
+    ) -> Result<NewConnection, ConnectError> {
+        if !self.rpc.may_call() {
+            return Err(AgentCallError::Refused.into());
+        }
+        loop {
+            let mut last = None;
+            for (instance, route) in self.instances(agent) {
+                let in_flight = self.connections.begin(&instance);
+                let attempt = match self.open(&instance, port, route).await {
+                    Ok(tunnel) => {
+                        return Ok(NewConnection {
+                            tunnel,
+                            instance: (instance, route),
+                            in_flight,
+                        });
+                    }
+                    Err(ConnectFailure::NoPort) => return Err(ConnectError::NoPort(instance)),
+                    Err(ConnectFailure::NotConnected) => PreviousAttempt::NotConnected(route),
+                    Err(ConnectFailure::NotHere) => PreviousAttempt::NotHere(route),
+                };
+                last = Some((instance, attempt));
+            }
+            let (instance, after) = match last {
+                Some(last) => last,
+                None => (self.awaited(agent, deadline).await?, PreviousAttempt::Nothing),
+            };
+            sleep(RETRY_PAUSE).await;
+            let until = deadline.min(Instant::now() + RETRY_INTERVAL);
+            match self.rpc.request_route(&instance, after, until).await {
+                Err(AgentCallError::Unreachable { .. }) if until < deadline => {}
+                found => drop(found?),
+            }
+        }
+    }
+
+    /// Returns the running instances of an agent: itself, or its replicas, the least busy first.
+    fn instances(&self, agent: &Name) -> Vec<Instance> {
+        let routed = |name: Name| self.rpc.routes().get(&name).map(|route| (name, route));
+        if let Some(single) = routed(agent.clone()) {
+            return vec![single];
+        }
+        let mut running = running_replicas(|number| replica(agent, number).and_then(routed));
+        self.connections.sort(&mut running, self.net.node());
+        running
+    }
+
+    /// Returns the instance to wait for if none runs: the agent, or its first replica.
+    async fn awaited(&self, agent: &Name, deadline: Instant) -> Result<Name, AgentCallError> {
+        let until = deadline.min(Instant::now() + RETRY_INTERVAL);
+        match self.rpc.request_route(agent, PreviousAttempt::Nothing, until).await {
+            Err(error @ AgentCallError::Unknown { .. }) => {
+                let first = replica(agent, 1).ok_or_else(|| error.clone())?;
+                let known = self.rpc.request_route(&first, PreviousAttempt::Nothing, until).await;
+                if matches!(known, Err(AgentCallError::Unknown { .. })) {
+                    Err(error)
+                } else {
+                    Ok(first)
+                }
+            }
+            Ok(_) | Err(AgentCallError::Unreachable { .. }) => Ok(agent.clone()),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+fn replica(agent: &Name, number: u32) -> Option<Name> {
+    Name::new(&format!("{agent}.{number}")).ok()
+}
+
+/// Returns the replicas that `find` finds by their numbers. Each request searches them, so the search
+/// ends after [`MAX_GAP`] missing ones if others run.
+fn running_replicas<T>(find: impl Fn(u32) -> Option<T>) -> Vec<T> {
+    let (mut running, mut gap) = (Vec::new(), 0);
+    for found in (1..=AgentSpec::MAX_REPLICAS).map(find) {
+        gap = if found.is_some() { 0 } else { gap + 1 };
+        running.extend(found);
+        if gap >= MAX_GAP && !running.is_empty() {
+            break;
+        }
+    }
+    running
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn running_replicas_are_found_beside_missing_ones() {
+        let found = |numbers: &[u32]| {
+            running_replicas(|number| numbers.contains(&number).then_some(number))
+        };
+
+        assert_eq!(found(&[1, 3, 19]), [1, 3, 19]);
+        assert_eq!(found(&[200]), [200]);
+        assert_eq!(found(&[]), [0; 0]);
+    }
+}

@@ -1,0 +1,227 @@
+//! MCP servers of the cluster: requests to them, and lists of their tools, resources and prompts.
+//!
+//! Each node follows all servers and keeps their lists, which stay complete while a server starts,
+//! moves or is lost. Messages pass unchanged, except for ids: a node has no model of tools.
+
+mod follow;
+mod tools;
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use covey_types::{
+    Name,
+    mcp::{Members, encode, object},
+};
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use tokio::sync::{mpsc, watch};
+
+use crate::serve::gateway::{Gateway, McpConnection};
+
+pub(crate) use tools::{McpTool, find_tools, prefix};
+
+/// MCP servers of the cluster; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct McpServers {
+    gateway: Gateway,
+    lists: Arc<watch::Sender<ServerLists>>,
+}
+
+/// Lists of each server.
+pub(crate) type ServerLists = BTreeMap<Name, Arc<BTreeMap<McpList, Vec<McpEntry>>>>;
+/// Entry of a list: a JSON object, as text.
+pub(crate) type McpEntry = String;
+
+/// Kind of a list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum McpList {
+    Tools,
+    Prompts,
+    Resources,
+    ResourceTemplates,
+}
+
+/// Error of a request, as defined by JSON-RPC 2.0, section 5.1.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct McpError {
+    pub code: i64,
+    pub message: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data: Option<Box<RawValue>>,
+}
+
+/// Result of a request, as JSON.
+pub(crate) type McpResult = Result<Box<RawValue>, McpError>;
+
+/// Members of an answer; both are absent in a notification.
+#[derive(Deserialize)]
+struct McpAnswer {
+    result: Option<Box<RawValue>>,
+    error: Option<McpError>,
+}
+
+/// Attempts to send a request that changes nothing: servers may be lost one after the other.
+const ATTEMPTS: u32 = 3;
+
+impl McpServers {
+    pub(crate) fn new(gateway: Gateway) -> Self {
+        Self { gateway, lists: Arc::new(watch::Sender::new(ServerLists::new())) }
+    }
+
+    /// Returns the lists of all servers, also of those that do not run at the moment.
+    pub(crate) fn lists(&self) -> watch::Receiver<ServerLists> {
+        self.lists.subscribe()
+    }
+
+    /// Sends a request to the server of an agent. `to` gets the notifications about its progress. Waits
+    /// for a server that is moving or restarting. A request that is lost with its server is repeated,
+    /// except for calls of tools that the server may have received: they may change anything.
+    pub(crate) async fn request(
+        &self,
+        agent: &Name,
+        (method, params): (&str, &Members),
+        to: &mpsc::Sender<String>,
+    ) -> McpResult {
+        let request = object([
+            ("jsonrpc", encode("2.0")),
+            ("id", encode(&1)),
+            ("method", encode(method)),
+            ("params", encode(params)),
+        ]);
+        'attempts: for _ in 0..ATTEMPTS {
+            let Some((mut connection, _)) = self.connect(agent).await? else { continue };
+            // A failure shows at the next message.
+            let _lost = connection.send(request.get()).await;
+            while let Some(message) = connection.next().await {
+                match read_answer(&message) {
+                    Some(Err(_)) if is_undelivered(&message) => continue 'attempts,
+                    Some(answer) => return answer,
+                    // Once the client has gone, this request ends, too.
+                    None => drop(to.send(message).await),
+                }
+            }
+            if method == "tools/call" {
+                break;
+            }
+        }
+        let text = format!("the server of {agent} was lost; the request may have been executed");
+        Err(McpError::failed(text))
+    }
+
+    /// Connects to the server of an agent. Returns its description, too; `None` if the server ended
+    /// meanwhile.
+    async fn connect(
+        &self,
+        agent: &Name,
+    ) -> Result<Option<(McpConnection, Box<RawValue>)>, McpError> {
+        let connected = self.gateway.connect_mcp(agent).await;
+        let mut connection = connected.map_err(|error| McpError::failed(error.to_string()))?;
+        let Some(message) = connection.next().await else { return Ok(None) };
+        let description = read_answer(&message).unwrap_or_else(|| Err(unusable(&message)))?;
+        Ok(Some((connection, description)))
+    }
+}
+
+/// Returns the result in an answer; `None` for a notification.
+pub(crate) fn read_answer(message: &str) -> Option<McpResult> {
+    match serde_json::from_str(message) {
+        Ok(McpAnswer { error: Some(error), .. }) => Some(Err(error)),
+        Ok(McpAnswer { result: Some(result), .. }) => Some(Ok(result)),
+        Ok(McpAnswer { result: None, error: None }) => None,
+        Err(_) => Some(Err(unusable(message))),
+    }
+}
+
+/// Returns `true` for the error of a node whose server did not get the request: it has no id.
+fn is_undelivered(error: &str) -> bool {
+    let members = serde_json::from_str::<Members>(error);
+    members.is_ok_and(|members| members.get("id").is_some_and(|id| id.get() == "null"))
+}
+
+fn unusable(message: &str) -> McpError {
+    McpError::failed(format!("the server gave an answer of {} bytes that is none", message.len()))
+}
+
+impl McpError {
+    /// JSON-RPC 2.0, section 5.1.
+    pub(crate) const METHOD_NOT_FOUND: i64 = -32_601;
+    /// JSON-RPC 2.0, section 5.1.
+    pub(crate) const INVALID_PARAMS: i64 = -32_602;
+    /// JSON-RPC 2.0, section 5.1.
+    pub(crate) const INVALID_REQUEST: i64 = -32_600;
+    /// JSON-RPC 2.0, section 5.1.
+    const PARSE_ERROR: i64 = -32_700;
+    /// Code of a failed request, from the range that JSON-RPC leaves to the server.
+    const FAILED: i64 = -32_000;
+
+    /// Creates the error of a request that failed for the stated reason.
+    #[must_use]
+    pub fn failed(message: String) -> Self {
+        Self { code: Self::FAILED, message, data: None }
+    }
+
+    pub(crate) fn invalid(message: impl Into<String>) -> Self {
+        Self { code: Self::INVALID_PARAMS, message: message.into(), data: None }
+    }
+
+    /// Creates the error of a message that is no JSON, or no request.
+    pub(crate) fn unreadable(error: &serde_json::Error) -> Self {
+        let code = if error.is_data() { Self::INVALID_REQUEST } else { Self::PARSE_ERROR };
+        Self { code, message: format!("the message cannot be read: {error}"), data: None }
+    }
+
+    pub(crate) fn unknown_method(method: &str) -> Self {
+        let message = format!("there is no method {method}");
+        Self { code: Self::METHOD_NOT_FOUND, message, data: None }
+    }
+}
+
+impl McpList {
+    pub(crate) const ALL: [Self; 4] =
+        [Self::Tools, Self::Prompts, Self::Resources, Self::ResourceTemplates];
+
+    /// Returns the method that lists the entries.
+    pub(crate) fn method(self) -> &'static str {
+        match self {
+            Self::Tools => "tools/list",
+            Self::Prompts => "prompts/list",
+            Self::Resources => "resources/list",
+            Self::ResourceTemplates => "resources/templates/list",
+        }
+    }
+
+    /// Returns the member of the result with the entries.
+    pub(crate) fn member(self) -> &'static str {
+        match self {
+            Self::Tools => "tools",
+            Self::Prompts => "prompts",
+            Self::Resources => "resources",
+            Self::ResourceTemplates => "resourceTemplates",
+        }
+    }
+
+    /// Returns the capability of servers with such a list.
+    pub(crate) fn capability(self) -> &'static str {
+        match self {
+            Self::Tools => "tools",
+            Self::Prompts => "prompts",
+            Self::Resources | Self::ResourceTemplates => "resources",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn error_without_an_id_is_that_of_a_request_that_no_server_got() {
+        let error = |id: &str| {
+            format!(r#"{{"jsonrpc":"2.0","error":{{"code":-32000,"message":"no"}},"id":{id}}}"#)
+        };
+
+        assert!(is_undelivered(&error("null")));
+        assert!(!is_undelivered(&error("1")));
+        assert!(!is_undelivered("no message"));
+    }
+}

@@ -1,0 +1,261 @@
+//! Model servers on this machine: those of agents, and those that a person may share.
+
+use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
+
+use covey_host::{AgentIdentity, Host};
+use covey_types::{Name, agent::PortProtocol};
+use futures::future::join_all;
+use serde::Deserialize;
+use serde_json::Value;
+use tokio::{
+    net::TcpStream,
+    task::spawn_blocking,
+    time::{Instant, timeout},
+};
+
+use super::{ModelServer, ServedModel};
+use crate::{
+    base::http_client::{self, HttpClientError},
+    observe::doctor::tcp_listeners,
+};
+
+/// Server on this machine that no agent shares.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct FoundServer {
+    /// Program that listens at the port unless told otherwise.
+    pub(crate) software: &'static str,
+    pub(crate) port: u16,
+    pub(crate) models: Vec<ServedModel>,
+}
+
+/// Answers of the servers of the agents on this node, by their ports.
+#[derive(Debug, Default)]
+pub(super) struct LocalServers(BTreeMap<u16, PortAnswer>);
+
+/// Answers of other programs, at the ports where model servers usually listen.
+///
+/// They are asked only while a person looks for servers: some programs, such as `nc`, end with the first
+/// connection.
+#[derive(Debug, Default)]
+pub(super) struct ForeignServers(BTreeMap<u16, ForeignAnswer>);
+
+#[derive(Clone, Debug)]
+struct ForeignAnswer {
+    /// Inode of the listening socket, if known.
+    socket: Option<u64>,
+    answer: Option<PortAnswer>,
+    asked: Instant,
+}
+
+#[derive(Clone, Debug)]
+struct PortAnswer {
+    /// `None` for a program that is no model server.
+    models: Option<Vec<ServedModel>>,
+    at: Instant,
+}
+
+/// List of models, as servers send it.
+#[derive(Debug, Deserialize)]
+struct ModelList {
+    /// `list`; OpenRouter states none.
+    object: Option<String>,
+    /// Ollama without models states `null`.
+    data: Option<Vec<ListedModel>>,
+}
+
+#[derive(Debug, Deserialize)]
+struct ListedModel {
+    id: String,
+    #[serde(default)]
+    created: Value,
+}
+
+/// Ports at which common model servers listen.
+const COMMON: [(&str, u16); 4] =
+    [("ollama", 11_434), ("lm-studio", 1_234), ("llama-cpp", 8_080), ("vllm", 8_000)];
+/// Time until a server is asked for its models again: a person who has added a model waits so long at
+/// most, and the server logs few requests.
+const REFRESH: Duration = Duration::from_secs(15);
+/// Time limit for an answer from this machine, which takes milliseconds.
+const TIMEOUT: Duration = Duration::from_secs(1);
+/// Maximum length of a list of models, in bytes: thousands of models.
+const MAX_LIST_LEN: usize = 1 << 20;
+/// Maximum number of models of a server: a report has room for a dozen such servers.
+const MAX_MODELS: usize = 500;
+/// Maximum length of the id of a model, in bytes: some are paths.
+const MAX_ID_LEN: usize = 256;
+
+impl LocalServers {
+    /// Returns the servers of the agents on this node.
+    pub(super) async fn look(&mut self, host: &Host) -> Vec<ModelServer> {
+        let shared = ports_of_agents(host).into_iter();
+        let shared: BTreeMap<u16, Name> =
+            shared.filter_map(|(port, agent)| Some((port, agent?))).collect();
+        let looks = shared.keys().map(|port| {
+            // A server that starts may answer anything. It is asked again, unlike a foreign program.
+            let is_usable =
+                |last: &&PortAnswer| last.models.is_some() || last.at.elapsed() < REFRESH;
+            let last = self.0.get(port).filter(is_usable);
+            look_at(*port, last.cloned())
+        });
+        let answers = shared.keys().copied().zip(join_all(looks).await);
+        self.0 = answers.filter_map(|(port, answer)| Some((port, answer?))).collect();
+        let server = |(port, agent): (u16, Name)| {
+            Some(ModelServer { agent, models: self.0.get(&port)?.models.clone()? })
+        };
+        shared.into_iter().filter_map(server).chain(behind_urls(host)).collect()
+    }
+}
+
+impl ForeignServers {
+    /// Returns the model servers at `ports`, which have the names of the usual programs.
+    pub(super) async fn look(&mut self, ports: &[(&'static str, u16)]) -> Vec<FoundServer> {
+        let numbers: Vec<u16> = ports.iter().map(|(_, port)| *port).collect();
+        let listeners = spawn_blocking(move || tcp_listeners(&numbers)).await.ok().flatten();
+        let listens = |port: u16| listeners.as_ref().is_none_or(|open| open.contains_key(&port));
+        let open = ports.iter().map(|(_, port)| *port).filter(|port| listens(*port));
+        let looks = open.map(|port| {
+            let socket = listeners.as_ref().and_then(|open| open.get(&port).copied());
+            let last = self.0.get(&port).filter(|last| last.socket == socket).cloned();
+            async move { (port, ForeignAnswer::look_at(port, socket, last).await) }
+        });
+        let answers = join_all(looks).await;
+        self.0 = answers.into_iter().collect();
+        let found = ports.iter().filter_map(|(software, port)| {
+            let models = self.0.get(port)?.answer.as_ref()?.models.clone()?;
+            Some(FoundServer { software, port: *port, models })
+        });
+        found.collect()
+    }
+}
+
+impl ForeignAnswer {
+    async fn look_at(port: u16, socket: Option<u64>, last: Option<Self>) -> Self {
+        match last {
+            Some(last) if last.is_valid() => last,
+            last => {
+                let answer = look_at(port, last.and_then(|last| last.answer)).await;
+                Self { socket, answer, asked: Instant::now() }
+            }
+        }
+    }
+
+    /// Returns `true` if the program need not be asked again: a program that serves no models keeps its
+    /// socket.
+    fn is_valid(&self) -> bool {
+        let serves_none = self.answer.as_ref().is_some_and(|answer| answer.models.is_none());
+        self.asked.elapsed() < REFRESH || self.socket.is_some() && serves_none
+    }
+}
+
+/// Returns the ports where model servers usually listen, with their programs, except those of agents.
+pub(super) fn common_ports(host: &Host) -> Vec<(&'static str, u16)> {
+    let used = ports_of_agents(host);
+    COMMON.into_iter().filter(|(_, port)| !used.contains_key(port)).collect()
+}
+
+/// Returns the ports of the agents on this node, with the agent if it serves models there.
+fn ports_of_agents(host: &Host) -> BTreeMap<u16, Option<Name>> {
+    let of = |AgentIdentity { name, epoch, .. }: AgentIdentity| {
+        let ports = host.ports(&name, epoch).unwrap_or_default();
+        ports.into_iter().map(move |(number, speaks)| {
+            (number, (speaks == PortProtocol::Openai).then(|| name.clone()))
+        })
+    };
+    host.residents().into_iter().flat_map(of).collect()
+}
+
+/// Returns the APIs at URLs that agents on this node stand for. The host asks them for their models.
+fn behind_urls(host: &Host) -> Vec<ModelServer> {
+    let server = |AgentIdentity { name, epoch, .. }: AgentIdentity| {
+        let models = models_in(&host.models_of_api(&name, epoch)?)?;
+        Some(ModelServer { agent: name, models })
+    };
+    host.residents().into_iter().filter_map(server).collect()
+}
+
+/// Returns the answer of the program at a port; `None` while nothing listens there. A program that
+/// serves no models gets a single request, and then only connections until it ends.
+async fn look_at(port: u16, last: Option<PortAnswer>) -> Option<PortAnswer> {
+    let is_valid = |last: &PortAnswer| last.models.is_none() || last.at.elapsed() < REFRESH;
+    if last.as_ref().is_some_and(is_valid) {
+        let connecting = TcpStream::connect((Ipv4Addr::LOCALHOST, port));
+        let is_open = matches!(timeout(TIMEOUT, connecting).await, Ok(Ok(_)));
+        return last.filter(|_| is_open);
+    }
+    let url = format!("http://{}:{port}/v1/models", Ipv4Addr::LOCALHOST);
+    let models = match timeout(TIMEOUT, http_client::get(&url, MAX_LIST_LEN)).await {
+        Ok(Ok((status, body))) if status.is_success() => models_in(&body),
+        // The server loads a model, or is busy.
+        Ok(Ok((status, _))) if status.is_server_error() => return last,
+        Err(_) => return last,
+        Ok(Err(HttpClientError::Connect(_))) => return None,
+        Ok(Ok(_) | Err(_)) => None,
+    };
+    Some(PortAnswer { models, at: Instant::now() })
+}
+
+/// Returns the models in an answer; `None` if the answer is no list of models.
+fn models_in(body: &[u8]) -> Option<Vec<ServedModel>> {
+    let list: ModelList = serde_json::from_slice(body).ok()?;
+    let is_list = list.object.map_or(list.data.is_some(), |object| object == "list");
+    let models = list.data.unwrap_or_default().into_iter();
+    let models = models.filter(|model| model.id.len() <= MAX_ID_LEN).take(MAX_MODELS);
+    let served = |ListedModel { id, created }| {
+        let created = created.as_u64().unwrap_or_default();
+        ServedModel { id, created }
+    };
+    is_list.then(|| models.map(served).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    #[cfg(target_os = "linux")]
+    use std::{
+        io::{ErrorKind, Read as _, Write as _},
+        net::TcpListener,
+    };
+
+    use super::*;
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn program_that_serves_no_models_gets_one_connection() {
+        let program = TcpListener::bind("127.0.0.1:0").unwrap();
+        let ports = [("other", program.local_addr().unwrap().port())];
+        let answering = program.try_clone().unwrap();
+        let answered = spawn_blocking(move || {
+            let (mut stream, _) = answering.accept().unwrap();
+            assert_ne!(stream.read(&mut [0; 1_024]).unwrap(), 0);
+            stream.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n").unwrap();
+        });
+        let mut servers = ForeignServers::default();
+
+        assert_eq!(servers.look(&ports).await, []);
+        answered.await.unwrap();
+        // Later than an answer with models would be valid.
+        servers.0.values_mut().for_each(|answer| answer.asked -= REFRESH);
+        assert_eq!(servers.look(&ports).await, []);
+
+        program.set_nonblocking(true).unwrap();
+        assert_eq!(program.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+    }
+
+    #[test]
+    fn models_are_read_from_the_answers_of_common_servers() {
+        let ids = |body: &str| {
+            let models = models_in(body.as_bytes())?.into_iter();
+            Some(models.map(|model| (model.id, model.created)).collect::<Vec<_>>())
+        };
+        let ollama = r#"{"object":"list","data":[{"id":"llama3.2:latest","object":"model","created":1727000000,"owned_by":"library"}]}"#;
+        let router = r#"{"data":[{"id":"openai/gpt","created":7}]}"#;
+        let studio = r#"{"data":[{"id":"qwen","object":"model"}],"object":"list"}"#;
+
+        assert_eq!(ids(ollama), Some(vec![("llama3.2:latest".to_owned(), 1_727_000_000)]));
+        assert_eq!(ids(studio), Some(vec![("qwen".to_owned(), 0)]));
+        assert_eq!(ids(router), Some(vec![("openai/gpt".to_owned(), 7)]));
+        assert_eq!(ids(r#"{"object":"list","data":null}"#), Some(Vec::new()));
+        assert_eq!(ids(r#"{"object":"page"}"#), None);
+        assert_eq!(ids("<html>"), None);
+    }
+}

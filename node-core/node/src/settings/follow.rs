@@ -1,0 +1,248 @@
+//! Task that applies settings to the node.
+
+use std::{future::pending, sync::Arc, time::Duration};
+
+use covey_core::{Command, Input};
+use covey_host::Host;
+use covey_os::clock;
+use covey_raft::{ConsensusHandle, ProposeError, RaftGroup, RaftStoreFault, VoterThresholds};
+use covey_state::{
+    cluster_state::{ClusterState, StatePart},
+    settings::Values,
+};
+use covey_types::{NodeId, event::EventKind};
+use tokio::{
+    sync::{mpsc, oneshot, watch},
+    time::sleep,
+};
+
+use super::{NodeSettings, PendingChange};
+use crate::{
+    base::logging,
+    content::Content,
+    driver::DriverRequest,
+    guard::{Guard, Rules},
+};
+
+/// Components that settings apply to.
+#[derive(Debug)]
+pub(crate) struct SettingsTargets {
+    pub(crate) me: NodeId,
+    pub(crate) consensus: ConsensusHandle,
+    pub(crate) host: Host,
+    pub(crate) guard: Guard,
+    pub(crate) content: Content,
+    /// Input channel of the node.
+    pub(crate) inputs: mpsc::Sender<Input>,
+    /// Command channel of the node; weak, because the node stops with its last handle.
+    pub(crate) requests: mpsc::WeakSender<DriverRequest>,
+}
+
+/// Applies settings to the node, records local changes as events, and proposes pending changes.
+#[derive(Debug)]
+pub(crate) struct SettingsFollower {
+    settings: NodeSettings,
+    targets: SettingsTargets,
+    values: watch::Receiver<Arc<Values>>,
+    /// Last observed settings version.
+    version: Option<u64>,
+    /// Number of the last applied rate-limit reset; `None` before the first look at a Raft group,
+    /// whose earlier resets do not affect this node.
+    reset: Option<u64>,
+    /// Last reported fault of the Raft store.
+    raft_fault: watch::Receiver<Option<RaftStoreFault>>,
+}
+
+impl SettingsFollower {
+    /// Interval between proposals of a pending change.
+    const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+    /// Timeout of a proposal.
+    const TRY_TIMEOUT: Duration = Duration::from_secs(2);
+
+    pub(crate) fn new(settings: NodeSettings, reach: SettingsTargets) -> Self {
+        let values = settings.changes();
+        let fault = reach.consensus.fault();
+        Self { settings, targets: reach, values, version: None, reset: None, raft_fault: fault }
+    }
+
+    /// Runs until the node stops.
+    pub(crate) async fn run(mut self) {
+        let mut opened = self.targets.consensus.subscribe();
+        let mut changes: Option<watch::Receiver<u64>> = None;
+        let mut group: Option<Arc<RaftGroup>> = None;
+        if !self.apply().await {
+            return;
+        }
+        loop {
+            let current = self.targets.consensus.group();
+            if current.as_ref().map(Arc::as_ptr) != group.as_ref().map(Arc::as_ptr) {
+                group = current;
+                changes = group.as_ref().map(|group| group.follow(StatePart::Settings));
+                (self.version, self.reset) = (None, None);
+            }
+            let newer = group.as_ref().is_some_and(|group| self.read_settings(group));
+            if self.values.has_changed().unwrap_or(false) && !self.apply().await {
+                return;
+            }
+            if newer {
+                self.settings.mark_current();
+            }
+            self.record_changes().await;
+            self.record_quarantine().await;
+            let waits = self.propose(group.as_deref()).await;
+            let Self { settings, targets: reach, raft_fault: fault, .. } = &mut self;
+            let stopped = reach.inputs.closed();
+            let again =
+                async { if waits { sleep(Self::RETRY_INTERVAL).await } else { pending().await } };
+            tokio::select! {
+                () = stopped => return,
+                changed = opened.changed() => if changed.is_err() { return },
+                changed = fault.changed() => {
+                    fault.mark_changed();
+                    if changed.is_err() { return }
+                }
+                () = wait_for_entry(&mut changes) => {}
+                () = settings.changed() => {}
+                () = again => {}
+            }
+        }
+    }
+
+    /// Reads the replicated settings; returns `true` for a new version.
+    fn read_settings(&mut self, group: &RaftGroup) -> bool {
+        let (version, _) = group.read_local(|agreed| agreed.settings().version());
+        let newer = self.version.replace(version) != Some(version);
+        if newer {
+            let (settings, _) = group.read_local(|agreed| agreed.settings().clone());
+            self.settings.adopt(group.cluster(), settings);
+        }
+        self.reset_rates(group);
+        newer
+    }
+
+    fn reset_rates(&mut self, group: &RaftGroup) {
+        let (last, _) = group.read_local(|agreed| agreed.quotas().last_reset());
+        let known = *self.reset.get_or_insert(last);
+        if known < last {
+            let later =
+                |agreed: &ClusterState| agreed.quotas().resets_after(known).cloned().collect();
+            let (resets, _): (Vec<_>, _) = group.read_local(later);
+            self.targets.guard.reset_rates(&resets, last);
+            self.reset = Some(last);
+        }
+    }
+
+    /// Applies the values to all components; returns `false` once the node has stopped.
+    async fn apply(&mut self) -> bool {
+        let values = Arc::clone(&self.values.borrow_and_update());
+        let level = self.settings.sets_log_level().then_some(values.log_level);
+        logging::set_level(level);
+        let lines = usize::try_from(values.log_lines).unwrap_or(usize::MAX);
+        self.targets.host.logs().set_capacity(lines);
+        let (probation, absence) = (values.voter_probation, values.voter_absence);
+        self.targets.guard.set_rules(Rules::from(&*values));
+        self.targets.consensus.set_thresholds(VoterThresholds { probation, absence });
+        self.targets.content.set_quota(values.content_mib).await;
+        self.targets.inputs.send(Input::Settings(Box::new(Values::clone(&values)))).await.is_ok()
+    }
+
+    /// Records local changes as events, and removes the recorded ones from the queue.
+    async fn record_changes(&self) {
+        let facts = self.settings.pending_events();
+        let count = facts.len();
+        if count > 0 && self.record_events(facts).await {
+            self.settings.discard_recorded(count);
+        }
+        report(self.settings.save().await);
+    }
+
+    /// Records the quarantine of a Raft store as an event.
+    async fn record_quarantine(&mut self) {
+        if !self.raft_fault.has_changed().unwrap_or(false) {
+            return;
+        }
+        let fault = self.raft_fault.borrow_and_update().clone();
+        if let Some(RaftStoreFault::Filling { aside }) = fault {
+            let path = aside.display().to_string();
+            self.record_events(vec![EventKind::StoreQuarantined { path }]).await;
+        }
+    }
+
+    async fn record_events(&self, facts: Vec<EventKind>) -> bool {
+        let Some(requests) = self.targets.requests.upgrade() else { return false };
+        let (reply, answer) = oneshot::channel();
+        let command = Command::NoteSettings { facts };
+        let request = DriverRequest::Command { actor: self.targets.me, command, reply };
+        if requests.send(request).await.is_err() {
+            return false;
+        }
+        drop(requests);
+        matches!(answer.await, Ok(Ok(_)))
+    }
+
+    /// Proposes pending changes in order; returns `true` if some remain.
+    async fn propose(&self, group: Option<&RaftGroup>) -> bool {
+        while let Some(waiting) = self.settings.next_pending() {
+            if waiting.expires <= clock::wall() {
+                let reason = if waiting.handed_on {
+                    "no answer came in time: it may have been made"
+                } else {
+                    "no majority was there in time"
+                };
+                report(self.settings.drop_pending(&waiting.id, reason).await);
+                continue;
+            }
+            let Some(group) = group else { return true };
+            if !self.attempt(group, waiting).await {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Proposes a pending change; returns `false` if the change must be tried again.
+    async fn attempt(&self, group: &RaftGroup, waiting: PendingChange) -> bool {
+        let key = waiting.proposal_key();
+        let PendingChange { id, act, handed_on, .. } = waiting;
+        let result = group.propose(act, key, Self::TRY_TIMEOUT).await;
+        match result {
+            Ok(_) => report(self.settings.confirm_pending(&id).await),
+            Err(
+                error @ (ProposeError::Refused(_)
+                | ProposeError::Forbidden
+                | ProposeError::TooLarge { .. }),
+            ) => {
+                report(self.settings.drop_pending(&id, &error.to_string()).await);
+            }
+            Err(ProposeError::Unknown) => {
+                if !handed_on {
+                    report(self.settings.mark_forwarded(&id).await);
+                }
+                return false;
+            }
+            Err(
+                ProposeError::NoQuorum { .. }
+                | ProposeError::NoLeader
+                | ProposeError::Stopped { .. },
+            ) => return false,
+        }
+        true
+    }
+}
+
+/// Waits for the next entry; forever without a Raft group.
+async fn wait_for_entry(index: &mut Option<watch::Receiver<u64>>) {
+    if let Some(receiver) = index
+        && receiver.changed().await.is_ok()
+    {
+        return;
+    }
+    *index = None;
+    pending::<()>().await;
+}
+
+fn report<T>(result: std::io::Result<T>) {
+    if let Err(error) = result {
+        tracing::warn!(%error, "what is known of settings is not on disk");
+    }
+}

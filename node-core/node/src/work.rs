@@ -1,0 +1,7 @@
+//! Work that the cluster distributes: tasks, jobs, schedules, and the data of agents.
+
+pub(crate) mod balancer;
+pub(crate) mod catalogs;
+pub(crate) mod data;
+pub(crate) mod jobs;
+pub(crate) mod schedules;

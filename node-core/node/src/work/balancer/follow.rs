@@ -1,0 +1,205 @@
+//! Task of the steward.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    time::Duration,
+};
+
+use covey_os::entropy;
+use covey_raft::ConsensusHandle;
+use covey_state::{
+    balancer::{
+        AttemptEnd, DispatchRound, Dispatcher, LoadLimits, OpenTasks, Queue, Settlement,
+        TaskCandidate, TaskCommand, TaskState, Tasks,
+    },
+    cluster_state::ClusterState,
+};
+use covey_types::NodeId;
+use tokio::{
+    sync::mpsc,
+    task::AbortHandle,
+    time::{Instant, sleep},
+};
+
+use super::{attempt, results::propose_results};
+use crate::{base::stewardship::Stewardship, handle::Messages, settings::NodeSettings};
+
+/// Lifetime of cached task candidates: a search for a thousand agents occupies the event loop of
+/// the node for a millisecond.
+const CANDIDATE_TTL: Duration = Duration::from_millis(100);
+/// Interval between checks while a task waits for an agent.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// Minimum pause: the leader may have to observe a deadline first.
+const SHORTEST: Duration = Duration::from_millis(10);
+/// Pause after a failed proposal.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// Capacity of the channel for results.
+const ENDS: usize = 1_024;
+
+/// Handles of the node that the steward uses.
+#[derive(Debug)]
+pub(crate) struct StewardHandles {
+    pub(crate) stewardship: Stewardship,
+    pub(crate) consensus: ConsensusHandle,
+    pub(crate) messages: Messages,
+    pub(crate) settings: NodeSettings,
+}
+
+/// State of the steward.
+#[derive(Debug)]
+struct TaskSteward {
+    handles: StewardHandles,
+    dispatcher: Dispatcher,
+    candidates: BTreeMap<Queue, (Instant, Vec<TaskCandidate>)>,
+    calls: HashMap<u64, AbortHandle>,
+    results: mpsc::Sender<Settlement>,
+}
+
+/// Runs until the node stops.
+pub(crate) async fn follow(reach: StewardHandles) {
+    // Randomness spreads the assignments; without entropy, a constant seed is sufficient.
+    let seed = entropy::bytes().map_or(0, u64::from_be_bytes);
+    let (ends, told) = mpsc::channel(ENDS);
+    drop(tokio::spawn(propose_results(reach.consensus.clone(), told, Duration::ZERO)));
+    let mut steward = TaskSteward {
+        handles: reach,
+        dispatcher: Dispatcher::new(seed),
+        candidates: BTreeMap::new(),
+        calls: HashMap::new(),
+        results: ends,
+    };
+    loop {
+        let pause = steward.run_round().await;
+        let pause = async {
+            match pause {
+                Some(pause) => sleep(pause).await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            runs = steward.handles.stewardship.changed() => if !runs { return },
+            () = pause => {}
+        }
+    }
+}
+
+impl TaskSteward {
+    /// Runs one scheduling round, and returns the maximum time until the next.
+    async fn run_round(&mut self) -> Option<Duration> {
+        let queues = self.queues();
+        if queues.is_empty() && self.dispatcher.active_attempts() == 0 {
+            return None;
+        }
+        let lost = self.lost_jobs(&queues);
+        let mut able = self.candidates(queues).await;
+        if self.handles.stewardship.has_overlay() {
+            let me = self.handles.stewardship.node();
+            for candidates in able.values_mut() {
+                candidates.retain(|candidate| candidate.node == me);
+            }
+        }
+        let clock = self.handles.stewardship.clock();
+        let limits = LoadLimits::from(&*self.handles.settings.values());
+        let dispatcher = &mut self.dispatcher;
+        let round = |agreed: &ClusterState| dispatcher.round(agreed.tasks(), clock, &able, limits);
+        let round = self.handles.stewardship.read_local(round)?;
+        let waits = !round.stuck.is_empty();
+        let until = round.again.map(|at| Duration::from_nanos(at.saturating_sub(clock)));
+        if !self.execute((round, lost), limits).await {
+            return Some(RETRY_INTERVAL);
+        }
+        let look = waits.then_some(CHECK_INTERVAL);
+        until.into_iter().chain(look).min().map(|pause| pause.max(SHORTEST))
+    }
+
+    /// Returns the queues with open tasks of which this node is the steward.
+    fn queues(&self) -> Vec<Queue> {
+        let stewardship = &self.handles.stewardship;
+        let mine = |queue: &&Queue| stewardship.is_steward(&format!("tasks/{queue}"));
+        let lines = |agreed: &ClusterState| {
+            agreed.tasks().lines().map(|(queue, _)| queue).filter(mine).cloned().collect()
+        };
+        stewardship.read_local(lines).unwrap_or_default()
+    }
+
+    /// Returns the attempts of jobs whose nodes are down, or observers now, which report no ends. A
+    /// node that was down may return, and still run them.
+    fn lost_jobs(&self, queues: &[Queue]) -> Vec<Settlement> {
+        let stewardship = &self.handles.stewardship;
+        let lost = |agreed: &ClusterState| {
+            let tasks = agreed.tasks();
+            let queues = queues.iter().filter(|queue| queue.is_job());
+            let jobs = queues.filter_map(|queue| tasks.line(queue)).flat_map(OpenTasks::running);
+            let end = |id| {
+                let task = tasks.get(id)?;
+                let TaskState::Running { agent, .. } = &task.state else { return None };
+                let node = agent.as_str().parse::<NodeId>().ok()?;
+                if stewardship.is_able(node) {
+                    return None;
+                }
+                let end = AttemptEnd::Late { reason: "its computer was lost".to_owned() };
+                Some(Settlement { task: id, attempt: task.attempt, agent: agent.clone(), end })
+            };
+            jobs.filter_map(end).take(Tasks::MAX_SUBMISSION).collect()
+        };
+        stewardship.read_local(lost).unwrap_or_default()
+    }
+
+    /// Returns the candidates for each queue.
+    async fn candidates(&mut self, queues: Vec<Queue>) -> BTreeMap<Queue, Vec<TaskCandidate>> {
+        let now = Instant::now();
+        self.candidates.retain(|queue, _| queues.contains(queue));
+        let fresh = |at: Instant| now.duration_since(at) < CANDIDATE_TTL;
+        let old = |queue: &Queue| self.candidates.get(queue).is_none_or(|(at, _)| !fresh(*at));
+        let asked: Vec<Queue> = queues.iter().filter(|queue| old(queue)).cloned().collect();
+        if !asked.is_empty() {
+            // A stopping node returns no candidates.
+            let found = self.handles.messages.task_candidates(asked).await.unwrap_or_default();
+            self.candidates.extend(found.into_iter().map(|(queue, able)| (queue, (now, able))));
+        }
+        self.candidates.iter().map(|(queue, (_, able))| (queue.clone(), able.clone())).collect()
+    }
+
+    /// Starts and aborts calls, and proposes assignments and lost attempts; returns `false` if a
+    /// proposal failed.
+    async fn execute(
+        &mut self,
+        (round, lost): (DispatchRound, Vec<Settlement>),
+        limits: LoadLimits,
+    ) -> bool {
+        let DispatchRound { calls, dropped, choices, expired, .. } = round;
+        for id in dropped {
+            if let Some(call) = self.calls.remove(&id) {
+                call.abort();
+            }
+        }
+        for call in calls {
+            let (messages, ends) = (self.handles.messages.clone(), self.results.clone());
+            let task = call.task;
+            let call = tokio::spawn(async move {
+                if let Some(end) = attempt::run(messages, call).await {
+                    // The channel is closed when the node stops.
+                    drop(ends.send(end).await);
+                }
+            });
+            self.calls.insert(task, call.abort_handle());
+        }
+        let mut acts = Vec::new();
+        if !choices.is_empty() {
+            acts.push(TaskCommand::Assign { choices, most: limits.in_flight });
+        }
+        if !expired.is_empty() {
+            acts.push(TaskCommand::Expire(expired));
+        }
+        if !lost.is_empty() {
+            acts.push(TaskCommand::Settle(lost));
+        }
+        for act in acts {
+            if let Err(error) = self.handles.stewardship.propose(act, None).await {
+                tracing::debug!(%error, "a step of tasks is tried again");
+                return false;
+            }
+        }
+        true
+    }
+}

@@ -1,0 +1,308 @@
+//! Output of jobs, on any node: from the node that runs the job, or from the result.
+
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
+
+use covey_content::{ContentError, ContentStore, FileChunk, ObjectId};
+use covey_host::{JobSpool, JobStream, OutputFrame};
+use covey_net::{Net, Tunnel};
+use covey_raft::{ConsensusHandle, ProposeError};
+use covey_state::{balancer::TaskPhase, cluster_state::StatePart};
+use covey_types::{ContentId, NodeId, job::JobResult};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _, duplex, split},
+    sync::mpsc,
+    time::timeout,
+};
+
+use crate::{
+    base::tunnel::{self, TunnelRequest},
+    content::{Content, ContentFetchError},
+};
+
+/// Output of the jobs of all nodes; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Jobs {
+    net: Net,
+    pub(super) consensus: ConsensusHandle,
+    content: Content,
+    /// Output of the jobs that run here.
+    spools: Arc<Mutex<BTreeMap<u64, JobSpool>>>,
+}
+
+/// Request for the output of a job at the node that runs the job.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct JobOutputRequest {
+    job: u64,
+    /// Position to start from.
+    offset: u64,
+    part: OutputPart,
+}
+
+/// Part of the output of a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum OutputPart {
+    /// All output so far.
+    Written,
+    /// All output until the end of the job.
+    Whole,
+    /// The last [`JobSpool::END_LEN`] bytes so far, and some before them.
+    End,
+}
+
+/// Reason why the output of a job was not read.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum JobOutputError {
+    /// The cluster state cannot be read, or has no such job.
+    #[error(transparent)]
+    State(#[from] ProposeError),
+    /// The stored output cannot be fetched.
+    #[error(transparent)]
+    Content(#[from] ContentFetchError),
+}
+
+/// Position of a reader in the output of one node.
+#[derive(Debug, Default)]
+struct OutputPosition {
+    node: Option<NodeId>,
+    offset: u64,
+    /// Bytes read of standard output and of standard error.
+    read: [usize; 2],
+}
+
+/// Time until another request to a node that has not begun a job yet.
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// Last chunks of a file with at least [`JobSpool::END_LEN`] bytes: all but the last have 16 KiB or more.
+const END_CHUNKS: usize = 5;
+/// Buffer of a reader on the same node, in bytes.
+const BUFFER_SIZE: usize = 64 << 10;
+
+impl Jobs {
+    pub(crate) fn new(net: Net, consensus: ConsensusHandle, content: Content) -> Self {
+        Self { net, consensus, content, spools: Arc::default() }
+    }
+
+    /// Returns the id of this node.
+    pub(super) fn node(&self) -> NodeId {
+        self.net.node()
+    }
+
+    pub(crate) fn content(&self) -> &Content {
+        &self.content
+    }
+
+    /// Returns `true` while a job runs on this node.
+    pub(crate) fn is_any_running(&self) -> bool {
+        !self.spools.lock().is_empty()
+    }
+
+    /// Creates the output of a job that begins here.
+    pub(super) fn open_spool(&self, job: u64, path: PathBuf) -> JobSpool {
+        let spool = JobSpool::new(path);
+        self.spools.lock().insert(job, spool.clone());
+        spool
+    }
+
+    /// Removes the output of a job that has ended here. Readers of an attempt without a result turn
+    /// to the next attempt.
+    pub(super) fn close_spool(&self, job: u64) {
+        let spool = self.spools.lock().remove(&job);
+        if let Some(spool) = spool {
+            spool.close();
+        }
+    }
+
+    /// Sends the output of a job that runs here, until the reader closes the tunnel. Closes the
+    /// tunnel at once if the job does not run here.
+    pub(crate) async fn serve(&self, request: JobOutputRequest, tunnel: Tunnel) {
+        let JobOutputRequest { job, offset, part } = request;
+        let Some(spool) = self.spools.lock().get(&job).cloned() else { return };
+        let offset = if part == OutputPart::End { spool.end().await } else { offset };
+        let (mut closed, mut to) = split(tunnel);
+        let copy = async {
+            spool.copy((offset, part == OutputPart::Whole), &mut to).await?;
+            to.shutdown().await
+        };
+        tokio::select! {
+            copied = copy => if let Err(error) = copied {
+                tracing::debug!(job, %error, "output of a job was not sent");
+            },
+            _ = closed.read_u8() => {}
+        }
+    }
+
+    /// Sends a part of the output of a job to `to`.
+    pub(crate) async fn read(
+        &self,
+        (job, part): (u64, OutputPart),
+        to: &mpsc::Sender<OutputFrame>,
+    ) -> Result<(), JobOutputError> {
+        let follows = part == OutputPart::Whole;
+        let group = self.consensus.open_group().await?;
+        group.follow_tasks(&[job]).await?;
+        let mut changes = group.follow(StatePart::Tasks);
+        let mut position = OutputPosition::default();
+        loop {
+            changes.mark_unchanged();
+            let view = group.read_tasks(|state| state.tasks().view(job, state.clock()));
+            let view = view.map_err(|error| ProposeError::Refused(error.into()))?;
+            let node = view.agent.and_then(|agent| agent.as_str().parse::<NodeId>().ok());
+            let changed = match (view.state, node) {
+                (TaskPhase::Running, Some(node)) => {
+                    if self.read_at(node, (job, part), &mut position, to).await || !follows {
+                        return Ok(());
+                    }
+                    timeout(RETRY_INTERVAL, changes.changed()).await.unwrap_or(Ok(()))
+                }
+                (TaskPhase::Queued, _) if follows => changes.changed().await,
+                (TaskPhase::Queued | TaskPhase::Running, _) => return Ok(()),
+                (
+                    TaskPhase::Done | TaskPhase::Failed | TaskPhase::Expired | TaskPhase::Cancelled,
+                    _,
+                ) => {
+                    let result = view.value.and_then(|value| serde_json::from_value(value).ok());
+                    return match result {
+                        Some(result) => self.read_result((&result, part), &position, to).await,
+                        None => Ok(()),
+                    };
+                }
+            };
+            if changed.is_err() {
+                return Err(ProposeError::NoLeader.into());
+            }
+        }
+    }
+
+    /// Sends the output of a job that runs at `node`; returns `false` if the job has not begun
+    /// there, or if the connection was lost.
+    async fn read_at(
+        &self,
+        node: NodeId,
+        (job, part): (u64, OutputPart),
+        position: &mut OutputPosition,
+        to: &mpsc::Sender<OutputFrame>,
+    ) -> bool {
+        if position.node != Some(node) {
+            *position = OutputPosition { node: Some(node), ..OutputPosition::default() };
+        }
+        let request = JobOutputRequest { job, offset: position.offset, part };
+        let Some(mut tunnel) = self.open(node, request).await else { return false };
+        loop {
+            match OutputFrame::read(&mut tunnel).await {
+                Ok(Some(frame)) => {
+                    position.add(&frame);
+                    if to.send(frame).await.is_err() {
+                        return true;
+                    }
+                }
+                Ok(None) => return true,
+                Err(_) => return false,
+            }
+        }
+    }
+
+    async fn open(&self, node: NodeId, request: JobOutputRequest) -> Option<Tunnel> {
+        if node == self.node() {
+            let (near, far) = duplex(BUFFER_SIZE);
+            let jobs = self.clone();
+            drop(tokio::spawn(async move { jobs.serve(request, Box::new(far)).await }));
+            return Some(Box::new(near));
+        }
+        let mut tunnel = self.net.open_tunnel(node).await.ok()?;
+        tunnel::write(&mut tunnel, &TunnelRequest::Job(request)).await.ok()?;
+        Some(tunnel)
+    }
+
+    /// Sends the output in a result from `position` on.
+    async fn read_result(
+        &self,
+        (result, part): (&JobResult, OutputPart),
+        position: &OutputPosition,
+        to: &mpsc::Sender<OutputFrame>,
+    ) -> Result<(), JobOutputError> {
+        let is_same = position.node == Some(result.node);
+        let [stdout, stderr] = if is_same { position.read } else { [0; 2] };
+        if let Some(out) = result.out {
+            if part == OutputPart::End {
+                let missing = move |store: &ContentStore| missing_end(store, out);
+                self.content.fetch_objects(out, &[result.node], missing).await?;
+            } else {
+                self.content.fetch(out, &[result.node]).await?;
+            }
+            self.read_stored((out, part), (JobStream::Stdout, stdout), to).await?;
+            return self.read_stored((out, part), (JobStream::Stderr, stderr), to).await;
+        }
+        for (stream, output, read) in [
+            (JobStream::Stdout, &result.stdout, stdout),
+            (JobStream::Stderr, &result.stderr, stderr),
+        ] {
+            let bytes = output.as_bytes().get(read..).unwrap_or_default().to_vec();
+            if !bytes.is_empty() {
+                // The reader may have gone.
+                drop(to.send(OutputFrame { stream, bytes }).await);
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends one stream of stored output, without its first `read` bytes.
+    async fn read_stored(
+        &self,
+        (out, part): (ContentId, OutputPart),
+        (stream, mut read): (JobStream, usize),
+        to: &mpsc::Sender<OutputFrame>,
+    ) -> Result<(), JobOutputError> {
+        let chunks = self.content.run(move |store| store.file_chunks(out, stream.name().as_ref()));
+        let chunks = chunks.await.map_err(ContentFetchError::from)?;
+        let chunks = if part == OutputPart::End { last_chunks(&chunks) } else { &chunks };
+        for chunk in chunks.iter().cloned() {
+            let bytes = match chunk {
+                FileChunk::Inline(bytes) => Ok(Some(bytes)),
+                FileChunk::Object(id) => self.content.run(move |store| store.object(&id)).await,
+            };
+            let bytes = bytes.map_err(ContentFetchError::from)?;
+            let bytes = bytes.ok_or(ContentFetchError::NoHolder(out))?;
+            let rest = bytes.get(read..).unwrap_or_default().to_vec();
+            read = read.saturating_sub(bytes.len());
+            if !rest.is_empty() && to.send(OutputFrame { stream, bytes: rest }).await.is_err() {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the missing objects at the ends of stored files.
+fn missing_end(store: &ContentStore, files: ContentId) -> Result<Vec<ObjectId>, ContentError> {
+    let mut missing = store.missing_pages(files)?;
+    if !missing.is_empty() {
+        return Ok(missing);
+    }
+    for stream in [JobStream::Stdout, JobStream::Stderr] {
+        for chunk in last_chunks(&store.file_chunks(files, stream.name().as_ref())?) {
+            if let FileChunk::Object(id) = chunk
+                && store.object(id)?.is_none()
+            {
+                missing.push(*id);
+            }
+        }
+    }
+    Ok(missing)
+}
+
+fn last_chunks(chunks: &[FileChunk]) -> &[FileChunk] {
+    chunks.get(chunks.len().saturating_sub(END_CHUNKS)..).unwrap_or_default()
+}
+
+impl OutputPosition {
+    fn add(&mut self, frame: &OutputFrame) {
+        let length = frame.bytes.len();
+        self.offset += OutputFrame::HEAD_LEN + length as u64;
+        let [stdout, stderr] = &mut self.read;
+        *match frame.stream {
+            JobStream::Stdout => stdout,
+            JobStream::Stderr => stderr,
+        } += length;
+    }
+}

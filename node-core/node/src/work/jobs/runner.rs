@@ -1,0 +1,206 @@
+//! Reconciles the jobs of this node with the cluster state.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use covey_raft::ConsensusHandle;
+use covey_state::{
+    balancer::{AttemptEnd, Settlement},
+    cluster_state::ClusterState,
+};
+use covey_types::Name;
+use tokio::{
+    sync::{mpsc, oneshot},
+    task::JoinSet,
+};
+
+use super::execution::JobExecution;
+use crate::{base::stewardship::Stewardship, work::balancer::propose_results};
+
+/// Capacity of the queue of ends: a burst of short jobs.
+const ENDS: usize = 1_024;
+/// Minimum interval between two proposals of ends: many short jobs share an entry of the Raft log. This
+/// node runs others meanwhile, since the steward assigns enough short jobs for 250 ms.
+const REPORT_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Jobs that are assigned to this node.
+#[derive(Debug)]
+pub(crate) struct JobRunner {
+    /// Name under which jobs are assigned to this node.
+    name: Name,
+    execution: JobExecution,
+    cluster: Stewardship,
+    jobs: BTreeMap<u64, AssignedJob>,
+    running: JoinSet<(u64, AttemptEnd)>,
+    /// Jobs that had begun when this node ended the last time, without a reported end.
+    interrupted: BTreeSet<u64>,
+    ends: mpsc::Sender<Settlement>,
+}
+
+#[derive(Debug)]
+struct AssignedJob {
+    /// Latest attempt at this node.
+    attempt: u32,
+    phase: JobPhase,
+}
+
+#[derive(Debug)]
+enum JobPhase {
+    /// Runs until the sender is dropped.
+    Running { _stop: oneshot::Sender<()> },
+    /// Was told to end.
+    Stopping,
+    /// Ended, and was reported for the latest attempt.
+    Ended(AttemptEnd),
+}
+
+impl JobRunner {
+    /// Creates the runner of the node named `name`. `interrupted` are jobs that it did not end.
+    pub(crate) fn new(
+        name: Name,
+        (execution, interrupted): (JobExecution, BTreeSet<u64>),
+        (cluster, consensus): (Stewardship, ConsensusHandle),
+    ) -> Self {
+        let (ends, reported) = mpsc::channel(ENDS);
+        drop(tokio::spawn(propose_results(consensus, reported, REPORT_INTERVAL)));
+        let (jobs, running) = Default::default();
+        Self { name, execution, cluster, jobs, running, interrupted, ends }
+    }
+
+    /// Runs until the node stops.
+    pub(crate) async fn run(mut self) {
+        let mut is_due = true;
+        loop {
+            if is_due {
+                self.reconcile().await;
+            }
+            is_due = tokio::select! {
+                runs = self.cluster.changed() => {
+                    if !runs {
+                        return;
+                    }
+                    true
+                }
+                Some(ended) = self.running.join_next() => match ended {
+                    Ok((id, end)) => self.on_end(id, end).await,
+                    Err(error) => {
+                        tracing::error!(%error, "a job is lost");
+                        false
+                    }
+                },
+            };
+        }
+    }
+
+    /// Starts, ends and reports jobs as the cluster state requires (J1).
+    async fn reconcile(&mut self) {
+        // Without a current state, jobs continue (J3).
+        let Some(assigned) = self.assigned() else { return };
+        for (id, job) in &mut self.jobs {
+            if !assigned.contains_key(id) && matches!(job.phase, JobPhase::Running { .. }) {
+                job.phase = JobPhase::Stopping;
+            }
+        }
+        let is_over = |id: &u64, job: &mut AssignedJob| {
+            !assigned.contains_key(id) && !matches!(job.phase, JobPhase::Stopping)
+        };
+        for (id, _) in self.jobs.extract_if(.., is_over) {
+            self.execution.forget(id);
+        }
+        self.forget_interrupted();
+        for (id, attempt) in assigned {
+            let Some(job) = self.jobs.get_mut(&id) else {
+                self.start(id, attempt);
+                continue;
+            };
+            if job.attempt == attempt {
+                continue;
+            }
+            match &job.phase {
+                // The job continues, or starts again once it has ended.
+                JobPhase::Running { .. } | JobPhase::Stopping => job.attempt = attempt,
+                JobPhase::Ended(end @ (AttemptEnd::Done { .. } | AttemptEnd::Failed { .. })) => {
+                    let end = end.clone();
+                    job.attempt = attempt;
+                    self.report((id, attempt), end).await;
+                }
+                JobPhase::Ended(_) => self.start(id, attempt),
+            }
+        }
+    }
+
+    /// Forgets interrupted jobs that have ended without this node, such as cancelled ones.
+    fn forget_interrupted(&mut self) {
+        if self.interrupted.is_empty() {
+            return;
+        }
+        let is_over = |state: &ClusterState, id: u64| match state.tasks().get(id) {
+            Some(task) => task.is_over(),
+            // Evicted, unless the state of this node is old.
+            None => state.tasks().was_accepted(id),
+        };
+        let look = |state: &ClusterState| -> Vec<u64> {
+            self.interrupted.iter().copied().filter(|id| is_over(state, *id)).collect()
+        };
+        for id in self.cluster.read_local(look).unwrap_or_default() {
+            self.interrupted.remove(&id);
+            self.execution.forget(id);
+        }
+    }
+
+    /// Returns the jobs of this node with their attempts; `None` without a Raft group.
+    fn assigned(&self) -> Option<BTreeMap<u64, u32>> {
+        let assigned = |state: &ClusterState| {
+            let tasks = state.tasks();
+            let queues = tasks.lines().filter(|(queue, _)| queue.is_job());
+            let running = queues.flat_map(|(_, jobs)| jobs.running());
+            let attempt = |id| {
+                let task = tasks.get(id).filter(|task| task.is_at(&self.name))?;
+                Some((id, task.attempt))
+            };
+            // A job that may get its next attempt here is not among the running ones.
+            running.chain(self.jobs.keys().copied()).filter_map(attempt).collect()
+        };
+        self.cluster.read_local(assigned)
+    }
+
+    fn start(&mut self, id: u64, attempt: u32) {
+        let Some(group) = self.cluster.group() else { return };
+        let Some(task) = group.read_tasks(|state| state.tasks().get(id).cloned()) else { return };
+        if group.withholds(id) && !self.interrupted.contains(&id) {
+            return;
+        }
+        let (stop, stopped) = oneshot::channel();
+        let (execution, is_interrupted) = (self.execution.clone(), self.interrupted.remove(&id));
+        self.running.spawn(async move {
+            if is_interrupted {
+                let reason = "its computer was restarted".to_owned();
+                return (id, AttemptEnd::Lost { reason });
+            }
+            (id, execution.run((id, &task), stopped).await)
+        });
+        self.jobs.insert(id, AssignedJob { attempt, phase: JobPhase::Running { _stop: stop } });
+    }
+
+    /// Records and reports the end of a job. Returns `true` if this node may have got the job again.
+    async fn on_end(&mut self, id: u64, end: AttemptEnd) -> bool {
+        let Some(job) = self.jobs.get_mut(&id) else { return false };
+        if matches!(job.phase, JobPhase::Stopping) {
+            self.jobs.remove(&id);
+            self.execution.forget(id);
+            return true;
+        }
+        job.phase = JobPhase::Ended(end.clone());
+        let attempt = job.attempt;
+        self.report((id, attempt), end).await;
+        false
+    }
+
+    async fn report(&self, (task, attempt): (u64, u32), end: AttemptEnd) {
+        let settlement = Settlement { task, attempt, agent: self.name.clone(), end: end.bounded() };
+        // The channel is closed when the node stops.
+        drop(self.ends.send(settlement).await);
+    }
+}

@@ -1,0 +1,115 @@
+//! Task of the steward.
+
+use std::time::Duration;
+
+use covey_os::clock;
+use covey_state::{
+    cluster_state::ClusterState,
+    schedules::{Schedule, ScheduleCommand, Schedules},
+};
+use covey_types::{Name, Wall};
+use futures::future::join_all;
+use tokio::time::{Instant, sleep_until};
+
+use super::{Calendar, Due};
+use crate::{base::stewardship::Stewardship, driver::NodeRpc, observe::monitor::Monitor};
+
+/// Maximum time between two rounds: the clock of a computer may be set at any moment.
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// Pause after a proposal, unless the cluster state changes earlier.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Runs until the node stops.
+pub(crate) async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
+    let (mut seen, mut next) = (None, Instant::now());
+    loop {
+        let changes = stewardship.read_local(|agreed| agreed.schedules().changes());
+        let state = changes.filter(|_| stewardship.is_steward(Schedules::STEWARD_KEY));
+        if state != seen || next <= Instant::now() {
+            seen = state;
+            let began = Instant::now();
+            let pause = match state {
+                Some(_) => {
+                    realign(&stewardship, &monitor).await;
+                    run_round(&stewardship, majority_clock(&monitor, &rpc)).await
+                }
+                None => CHECK_INTERVAL,
+            };
+            next = began + pause;
+        }
+        tokio::select! {
+            runs = stewardship.changed() => if !runs { return },
+            () = sleep_until(next) => {}
+        }
+    }
+}
+
+/// Corrects the schedules that a wrong clock has moved. The later of this clock and that of the
+/// other nodes decides: while either agrees with a schedule, its times may have passed.
+async fn realign(stewardship: &Stewardship, monitor: &Monitor) {
+    let now = clock::wall().max(monitor.time_of_others().unwrap_or_default());
+    let correction = |(name, schedule): (&Name, &Schedule)| {
+        let calendar = Calendar::new(&schedule.plan.cron, &schedule.plan.zone).ok()?;
+        let last = calendar.realigned(schedule, now)?;
+        Some(ScheduleCommand::Realign { name: name.clone(), after: schedule.last, last })
+    };
+    let corrections = |agreed: &ClusterState| -> Vec<ScheduleCommand> {
+        agreed.schedules().iter().filter_map(correction).collect()
+    };
+    let corrections = stewardship.read_local(corrections).unwrap_or_default();
+    for result in join_all(corrections.into_iter().map(|act| stewardship.propose(act, None))).await
+    {
+        if let Err(error) = result {
+            tracing::debug!(%error, "a schedule was not realigned");
+        }
+    }
+}
+
+/// Proposes what is due at `now`, and returns the time from `now` to the next round.
+async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
+    let steps = |agreed: &ClusterState| -> Vec<(Name, Wall, Due)> {
+        let step = |(name, schedule): (&Name, &Schedule)| {
+            let (plan, last) = (&schedule.plan, schedule.last);
+            let calendar = Calendar::new(&plan.cron, &plan.zone);
+            let due = calendar.and_then(|calendar| calendar.due(plan.missed, last, now));
+            // Only a later version of Covey stores a plan that this version cannot read.
+            Some((name.clone(), last, due.ok()?))
+        };
+        agreed.schedules().iter().filter_map(step).collect()
+    };
+    let (mut pause, mut proposals) = (CHECK_INTERVAL, Vec::new());
+    for (name, after, due) in stewardship.read_local(steps).unwrap_or_default() {
+        let act = match due {
+            Due::Run(planned) => ScheduleCommand::Run { name: name.clone(), after, planned },
+            Due::Missed { planned, count } => {
+                ScheduleCommand::Miss { name: name.clone(), after, planned, count }
+            }
+            Due::Later(planned) => {
+                pause = pause.min(Duration::from_millis(planned.0.saturating_sub(now.0)));
+                continue;
+            }
+        };
+        pause = pause.min(RETRY_INTERVAL);
+        proposals.push(propose(stewardship, name, act));
+    }
+    join_all(proposals).await;
+    pause
+}
+
+/// Proposes the decision on a planned time, unless the other member of two may make it.
+async fn propose(stewardship: &Stewardship, name: Name, act: ScheduleCommand) {
+    let Some(group) = stewardship.group() else { return };
+    let plan = group.read_tasks(|agreed| Some(agreed.schedules().get(&name)?.plan.clone()));
+    let Some(plan) = plan else { return };
+    if group.may_start_runs(|node| plan.runs_alone_on(node)).await
+        && let Err(error) = stewardship.propose(act, None).await
+    {
+        tracing::debug!(%error, "a planned run was not accepted");
+    }
+}
+
+/// Returns the wall clock, corrected if most other nodes have another time.
+fn majority_clock(monitor: &Monitor, rpc: &NodeRpc) -> Wall {
+    // With two clocks, the wrong one cannot be told.
+    monitor.time_of_others().filter(|_| rpc.peers().len() > 1).unwrap_or_else(clock::wall)
+}
