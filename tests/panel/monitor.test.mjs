@@ -14,7 +14,7 @@ test("cells of the heat map are read out along the arrow keys, gaps as such", as
     const map = page.getByRole("button", { name: /^CPU of 6 nodes/ });
     await map.focus();
     await page.keyboard.press("ArrowLeft");
-    const said = page.locator("figcaption .said");
+    const said = page.locator("figcaption .description");
     await said.getByText(/^amber-otter, .*%$/).waitFor();
 
     // The third by name is down: it does not answer.

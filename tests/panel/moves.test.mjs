@@ -24,7 +24,7 @@ test("timeline has a lane for each node and says why an agent came there", async
       .getByRole("link", { name: /^ticker-17 on amber-otter/ })
       .hover();
     await page
-      .locator(".told")
+      .locator(".description")
       .getByText("Moved from calm-lynx: its node went offline.")
       .waitFor();
     await chart
@@ -61,7 +61,7 @@ test("timeline is one stop of the Tab key, and arrows go from bar to bar", async
     await page.keyboard.press("End");
     assert.equal(await lane(), "00a5");
     await page
-      .locator(".told")
+      .locator(".description")
       .getByText(/on early-finch/)
       .waitFor();
     await page.keyboard.press("Shift+T");

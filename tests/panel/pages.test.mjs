@@ -221,7 +221,7 @@ test("five places fit on a phone, and their words stand apart and whole", async 
       const tight = await page.evaluate(() =>
         [...document.querySelectorAll("nav li")].flatMap((place) => {
           const outer = place.getBoundingClientRect();
-          const words = [...place.querySelectorAll(".word")];
+          const words = [...place.querySelectorAll(".label")];
           const word = words.find((word) => word.checkVisibility());
           const inner = word.getBoundingClientRect();
           const fits = inner.left >= outer.left && inner.right <= outer.right;

@@ -67,7 +67,7 @@ test("deleted file comes back the next day, and a new cluster continues from an 
   rmSync(inHome("live/todo.txt"));
   writeFileSync(inHome("live/diary.txt"), "Monday, Tuesday");
   await go(page, "#/agents/notes?tab=data");
-  await page.locator("[data-standing=earlier]").first().waitFor();
+  await page.locator("[data-status=earlier]").first().waitFor();
   setClock("+24h");
   await page.getByLabel("Open the snapshot").last().click();
   await page

@@ -56,10 +56,10 @@
   const live = $derived(
     (
       {
-        connecting: { tone: "moving", word: "Connecting" },
-        live: { tone: "ok", word: "Live" },
-        lost: { tone: "bad", word: "Offline" },
-        refused: { tone: "bad", word: "No access" },
+        connecting: { tone: "moving", label: "Connecting" },
+        live: { tone: "ok", label: "Live" },
+        lost: { tone: "bad", label: "Offline" },
+        refused: { tone: "bad", label: "No access" },
       } as const
     )[link().kind],
   );
@@ -68,13 +68,13 @@
   const nodes = $derived(cluster.nodes.length);
   const agents = $derived(cluster.agents.length);
   const counts = $derived({
-    agents: { number: count(agents), words: "" },
-    computers: { number: count(nodes), words: "" },
+    agents: { number: count(agents), description: "" },
+    computers: { number: count(nodes), description: "" },
     ...(alerts.raised.length > 0
       ? {
           load: {
             number: count(alerts.raised.length),
-            words: counted(alerts.raised.length, "alert"),
+            description: counted(alerts.raised.length, "alert"),
           },
         }
       : {}),
@@ -148,7 +148,7 @@
     <LinkBanner
       link={link()}
       node={cluster.status?.name ?? "the node"}
-      heard={cluster.at}
+      updatedAt={cluster.at}
       now={now()}
       onretry={retryLink}
     />
@@ -177,7 +177,7 @@
 <Sheets />
 
 {#if awayQuestion.agent !== undefined}
-  <AwayDialog agent={awayQuestion.agent} onanswer={(agreed) => awayQuestion.answer(agreed)} />
+  <AwayDialog agent={awayQuestion.agent} onanswer={(confirmed) => awayQuestion.answer(confirmed)} />
 {/if}
 
 <style>

@@ -59,5 +59,5 @@
 {/if}
 
 {#if joining.plan}
-  <JoinPlan plan={joining.plan} onanswer={(agreed) => joining.answer(agreed)} />
+  <JoinPlan plan={joining.plan} onanswer={(confirmed) => joining.answer(confirmed)} />
 {/if}

@@ -7,7 +7,7 @@
   import Popover from "./Popover.svelte";
 
   type Props = {
-    deed: string;
+    action: string;
     sentence: string;
     /** Label of the button that changes nothing. */
     keep?: string;
@@ -19,7 +19,7 @@
     children: Snippet;
   };
   const {
-    deed,
+    action,
     sentence,
     keep = "Cancel",
     look = "plain",
@@ -30,7 +30,7 @@
   }: Props = $props();
 </script>
 
-<Popover label={deed}>
+<Popover label={action}>
   {#snippet trigger({ open, opened })}
     <Button small {look} {reason} aria-haspopup="dialog" aria-expanded={opened} onclick={open}>
       {@render children()}
@@ -45,7 +45,7 @@
         onclick={() => {
           close();
           onconfirm();
-        }}>{deed}</Button
+        }}>{action}</Button
       >
     </div>
     {#if line !== undefined}<div class="line"><CommandLine {line} /></div>{/if}

@@ -5,8 +5,8 @@
 
   import Button from "./Button.svelte";
 
-  type Props = { text: string; what: string; word?: string };
-  const { text, what, word }: Props = $props();
+  type Props = { text: string; what: string; label?: string };
+  const { text, what, label }: Props = $props();
 
   let copied = $state(false);
 
@@ -35,12 +35,12 @@
 </script>
 
 <Button
-  look={word ? "plain" : "icon"}
+  look={label ? "plain" : "icon"}
   small
   aria-label={copied ? `Copied ${what}` : `Copy ${what}`}
   title="Copy {what}"
   onclick={copy}
 >
   {#if copied}<Check />{:else}<CopyIcon />{/if}
-  {#if word}{copied ? "Copied" : word}{/if}
+  {#if label}{copied ? "Copied" : label}{/if}
 </Button>

@@ -6,7 +6,7 @@
   import DangerDialog from "./DangerDialog.svelte";
 
   type Props = {
-    deed: string;
+    action: string;
     name: string;
     effects: string[];
     small?: boolean;
@@ -14,7 +14,7 @@
     onconfirm: () => unknown;
     children: Snippet;
   };
-  const { deed, name, effects, small = true, reason, onconfirm, children }: Props = $props();
+  const { action, name, effects, small = true, reason, onconfirm, children }: Props = $props();
 
   let opened = $state(false);
 </script>
@@ -24,5 +24,5 @@
 </Button>
 
 {#if opened}
-  <DangerDialog {deed} {name} {effects} {onconfirm} onclose={() => (opened = false)} />
+  <DangerDialog {action} {name} {effects} {onconfirm} onclose={() => (opened = false)} />
 {/if}

@@ -5,13 +5,13 @@
   import Modal from "./Modal.svelte";
 
   type Props = {
-    deed: string;
+    action: string;
     name: string;
     effects: string[];
     onconfirm: () => unknown;
     onclose: () => void;
   };
-  const { deed, name, effects, onconfirm, onclose }: Props = $props();
+  const { action, name, effects, onconfirm, onclose }: Props = $props();
 
   let typed = $state("");
   let holding = $state(false);
@@ -42,7 +42,7 @@
   }
 </script>
 
-<Modal title="{deed}?" {onclose}>
+<Modal title="{action}?" {onclose}>
   <ul>
     {#each effects as effect (effect)}
       <li>{effect}</li>
@@ -69,7 +69,7 @@
         }}
         onpointerdown={hold}
         onpointerup={release}
-        onpointerleave={release}>{deed}</Button
+        onpointerleave={release}>{action}</Button
       >
     </span>
   {/snippet}

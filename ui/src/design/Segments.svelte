@@ -2,7 +2,7 @@
 <script lang="ts" generics="Value extends string">
   type Props = {
     label: string;
-    options: readonly { value: Value; word: string; hint?: string }[];
+    options: readonly { value: Value; label: string; hint?: string }[];
     value: Value;
     onchange: (value: Value) => void;
   };
@@ -20,7 +20,7 @@
         checked={option.value === value}
         onchange={() => onchange(option.value)}
       />
-      <span>{option.word}</span>
+      <span>{option.label}</span>
     </label>
   {/each}
 </div>

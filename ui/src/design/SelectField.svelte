@@ -5,7 +5,7 @@
   type Props = {
     label: string;
     value: Value;
-    options: Readonly<Record<string, { word: string; hint?: string }>>;
+    options: Readonly<Record<string, { label: string; hint?: string }>>;
     /** Replaces the hint of the chosen option. */
     hint?: string | undefined;
     fault?: string | undefined;
@@ -16,8 +16,8 @@
 <Field {label} hint={hint ?? options[value]?.hint} {fault}>
   {#snippet children({ id, describedby, invalid })}
     <select {id} bind:value aria-describedby={describedby} aria-invalid={invalid}>
-      {#each Object.entries(options) as [value, { word }] (value)}
-        <option {value}>{word}</option>
+      {#each Object.entries(options) as [value, option] (value)}
+        <option {value}>{option.label}</option>
       {/each}
     </select>
   {/snippet}

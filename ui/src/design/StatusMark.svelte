@@ -2,8 +2,8 @@
 <script lang="ts">
   import type { Tone } from "./tone";
 
-  type Props = { tone: Tone; word: string; bare?: boolean };
-  const { tone, word, bare = false }: Props = $props();
+  type Props = { tone: Tone; label: string; bare?: boolean };
+  const { tone, label, bare = false }: Props = $props();
 </script>
 
 <span class="status" data-tone={tone}>
@@ -23,7 +23,7 @@
       <circle class="ring" cx="5" cy="5" r="3.4" />
     {/if}
   </svg>
-  <span class={bare ? "unseen" : "clip"}>{word}</span>
+  <span class={bare ? "unseen" : "clip"}>{label}</span>
 </span>
 
 <style>

@@ -77,11 +77,14 @@ export function sorted<Row>(
 
 /** Titles and rows as text, without the columns that have none. */
 export function cells<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string[][] {
-  const told = columns.flatMap(({ title, text, plain }) => {
-    const say = text ?? plain;
-    return say === undefined ? [] : [{ title, say }];
+  const textColumns = columns.flatMap(({ title, text, plain }) => {
+    const textOf = text ?? plain;
+    return textOf === undefined ? [] : [{ title, textOf }];
   });
-  return [told.map(({ title }) => title), ...rows.map((row) => told.map(({ say }) => say(row)))];
+  return [
+    textColumns.map(({ title }) => title),
+    ...rows.map((row) => textColumns.map(({ textOf }) => textOf(row))),
+  ];
 }
 
 /** Newcomers that may be put at the end of a held order before it is worth nothing. */

@@ -4,7 +4,7 @@
 import type { Column } from "./grid";
 
 /** Text node of a cell, and its last text: reading the document costs more than writing to it. */
-type Written = { at: Node; words: string };
+type VariableWrites = { at: Node; content: string };
 
 type Shown<Row> = {
   /** One text that stays the same while the rows do. */
@@ -16,7 +16,7 @@ type Shown<Row> = {
 export class CellTexts<Row> {
   #ids: string | undefined;
   #columns: readonly Column<Row>[] = [];
-  #texts: (Written | undefined)[][] = [];
+  #texts: (VariableWrites | undefined)[][] = [];
 
   /** Writes the texts that changed into the rows of `body`. */
   write(body: Element, { ids, rows, columns }: Shown<Row>): void {
@@ -38,18 +38,18 @@ export class CellTexts<Row> {
 function textsOf<Row>(
   row: Element | undefined,
   columns: readonly Column<Row>[],
-): (Written | undefined)[] {
+): (VariableWrites | undefined)[] {
   return columns.map(({ text }, i) => {
     const element = text && row?.children[i]?.firstElementChild;
     if (!element) return undefined;
     const at = element.firstChild ?? element.appendChild(new Text());
-    return { at, words: at.nodeValue ?? "" };
+    return { at, content: at.nodeValue ?? "" };
   });
 }
 
-function update(written: Written, words: string): void {
-  if (written.words === words) return;
+function update(written: VariableWrites, content: string): void {
+  if (written.content === content) return;
   // A text node that stays and changes its text moves nothing around it.
-  written.at.nodeValue = words;
-  written.words = words;
+  written.at.nodeValue = content;
+  written.content = content;
 }

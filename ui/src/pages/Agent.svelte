@@ -19,7 +19,7 @@
   import Survival from "$features/agents/Survival.svelte";
   import Tools from "$features/agents/Tools.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
-  import { acceptsMessages, servesMcp, standing } from "$lib/format/agent";
+  import { acceptsMessages, servesMcp, statusOf } from "$lib/format/agent";
   import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster, copiesOf } from "$lib/state/cluster.svelte";
@@ -56,12 +56,12 @@
   );
   const hasData = $derived(!several && Boolean(read?.ok && read.value.data));
   const tabs = $derived([
-    { value: "overview", word: "Overview" },
-    ...(several ? [] : [{ value: "logs", word: "Logs" }]),
-    ...(hasMessages || hasTools ? [{ value: "try", word: hasTools ? "Tools" : "Try it" }] : []),
-    ...(hasData ? [{ value: "data", word: "Data" }] : []),
-    { value: "activity", word: "Activity" },
-    { value: "settings", word: "Settings" },
+    { value: "overview", label: "Overview" },
+    ...(several ? [] : [{ value: "logs", label: "Logs" }]),
+    ...(hasMessages || hasTools ? [{ value: "try", label: hasTools ? "Tools" : "Try it" }] : []),
+    ...(hasData ? [{ value: "data", label: "Data" }] : []),
+    { value: "activity", label: "Activity" },
+    { value: "settings", label: "Settings" },
   ]);
   const tab = $derived(
     tabs.find(({ value }) => value === route().query["tab"])?.value ?? "overview",
@@ -109,7 +109,7 @@
     openModel({ spec: duplicate(spec, `${id}-${number}`), pin: null, edits: false });
   }
 
-  const deeds = {
+  const handlers = {
     stop: () => commands.stopAgent(id),
     resume: () => commands.resumeAgent(id),
     restart: () => commands.restartAgent(id),
@@ -118,7 +118,7 @@
       if (await commands.removeAgent(id)) inspect(null);
     },
   };
-  const cures = {
+  const remedies = {
     connect: () => go({ page: "computers", query: { do: "join" } }),
     edit,
     allow: () => commands.setPrograms("cluster"),
@@ -159,10 +159,10 @@
           strategy={spec?.placement.strategy}
           nodes={cluster.nodes}
           reason={operatorReason()}
-          {deeds}
+          actions={handlers}
         />
         {#if !isCopy}
-          <MoreMenu name={id} {reason} onduplicate={startAnother} onremove={deeds.remove} />
+          <MoreMenu name={id} {reason} onduplicate={startAnother} onremove={handlers.remove} />
         {/if}
       {/snippet}
     </AgentHead>
@@ -173,7 +173,7 @@
         nodes={cluster.nodes}
         {nodeName}
         {reason}
-        deeds={cures}
+        actions={remedies}
       />
     {/if}
     <div>
@@ -186,7 +186,7 @@
       </div>
     {:else if tab === "try" && hasTools}
       <Section title="Tools" card>
-        <Tools name={source} running={standing(agent) === "running"} {nodeName} />
+        <Tools name={source} running={statusOf(agent) === "running"} {nodeName} />
       </Section>
       <Section title="Use in your assistant" card><Assistants name={source} /></Section>
     {:else if tab === "try"}
@@ -195,10 +195,10 @@
           name={id}
           runtime={agent.runtime}
           {nodeName}
-          running={standing(agent) === "running"}
+          running={statusOf(agent) === "running"}
         />
       </Section>
-      {#if spec?.handoff.state && standing(agent) === "running"}
+      {#if spec?.handoff.state && statusOf(agent) === "running"}
         <Section title="State" card><ExportedState name={id} /></Section>
       {/if}
     {:else if tab === "data"}

@@ -13,11 +13,11 @@
   import { type AgentGroup, isSet } from "$features/agents/rows";
   import Chart from "$features/load/Chart.svelte";
   import Placement from "$features/timeline/Placement.svelte";
-  import { acceptsMessages, standing } from "$lib/format/agent";
+  import { acceptsMessages, statusOf } from "$lib/format/agent";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { readAgentMethods, readAgentMetrics } from "$lib/state/commands";
-  import { reachOf } from "$lib/state/reach";
+  import { timeRangeOf } from "$lib/state/range";
   import { repeat } from "$lib/state/repeat";
   import { inspect } from "$lib/state/route.svelte";
 
@@ -33,7 +33,7 @@
   const agent = $derived(group.agents[0]);
   const single = $derived(isSet(group) ? undefined : group.id);
   const answers = $derived(
-    single !== undefined && acceptsMessages(agent.runtime) && standing(agent) === "running",
+    single !== undefined && acceptsMessages(agent.runtime) && statusOf(agent) === "running",
   );
   let metrics = $state.raw<Metrics>();
   let profile = $state.raw<Profile>();
@@ -80,7 +80,7 @@
   {#if agent.waiting.length > 0}
     <Section title="Not running" card><Explain {agent} /></Section>
   {/if}
-  {#if agent.last_exit !== null && standing(agent) !== "stopped"}
+  {#if agent.last_exit !== null && statusOf(agent) !== "stopped"}
     <Section title="Last exit" card><LastExit exit={agent.last_exit} /></Section>
   {/if}
   {#if metrics?.ok}
@@ -116,7 +116,7 @@
     agents={group.agents}
     nodes={cluster.nodes}
     now={now()}
-    reach={reachOf("1h")}
+    reach={timeRangeOf("1h")}
     asTable={false}
     only={group.agents.map(({ id }) => id)}
     {nodeName}

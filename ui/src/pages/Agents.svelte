@@ -15,7 +15,7 @@
   import { isRelated } from "$features/agents/tree";
   import Tree from "$features/agents/Tree.svelte";
   import KeptData from "$features/data/KeptData.svelte";
-  import { kindOf, KINDS, runtimeWord, standing, STANDINGS } from "$lib/format/agent";
+  import { kindOf, KINDS, runtimeLabel, statusOf, STATUSES } from "$lib/format/agent";
   import { count, counted } from "$lib/format/number";
   import { keysFor, operatorReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
@@ -26,8 +26,8 @@
   import Agent from "./Agent.svelte";
 
   const VIEWS = [
-    { value: "list", word: "List" },
-    { value: "tree", word: "Groups", hint: "Supervision groups and dependencies" },
+    { value: "list", label: "List" },
+    { value: "tree", label: "Groups", hint: "Supervision groups and dependencies" },
   ] as const;
 
   const id = $derived(route().id);
@@ -55,11 +55,11 @@
           agents.some(
             (agent) =>
               (kind === "" || kindOf(agent) === kind) &&
-              (condition === "" || standing(agent) === condition) &&
+              (condition === "" || statusOf(agent) === condition) &&
               (node === "" || agent.node === node) &&
               (text === "" ||
                 agent.id.includes(text) ||
-                runtimeWord(agent.runtime).toLowerCase().includes(text) ||
+                runtimeLabel(agent.runtime).toLowerCase().includes(text) ||
                 agent.capabilities.some((one) => one.toLowerCase().includes(text))),
           ),
         )
@@ -111,8 +111,8 @@
         onchange={(event) => setQuery({ kind: event.currentTarget.value })}
       >
         <option value="">Any kind</option>
-        {#each Object.entries(KINDS) as [key, word] (key)}
-          <option value={key}>{word}</option>
+        {#each Object.entries(KINDS) as [key, label] (key)}
+          <option value={key}>{label}</option>
         {/each}
       </select>
       <select
@@ -121,8 +121,8 @@
         onchange={(event) => setQuery({ state: event.currentTarget.value })}
       >
         <option value="">Any state</option>
-        {#each Object.entries(STANDINGS) as [key, { word }] (key)}
-          <option value={key}>{word}</option>
+        {#each Object.entries(STATUSES) as [key, { label }] (key)}
+          <option value={key}>{label}</option>
         {/each}
       </select>
       <select

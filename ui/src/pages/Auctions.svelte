@@ -16,23 +16,23 @@
   import CreateAuction from "$features/market/CreateAuction.svelte";
   import PayForm from "$features/market/PayForm.svelte";
   import StatementSheet from "$features/market/StatementSheet.svelte";
-  import { accountWords, anyCanBid, biddersOf, PHASES, purposeWords } from "$lib/format/market";
+  import { formatAccount, anyCanBid, biddersOf, PHASES, describePurpose } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { adminReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { market } from "$lib/state/market.svelte";
-  import { follow, inspect, route, setQuery, takeWish } from "$lib/state/route.svelte";
+  import { follow, inspect, route, setQuery, takeIntent } from "$lib/state/route.svelte";
 
   const VIEWS = [
-    { value: "auctions", word: "Auctions", hint: "Open and past auctions" },
-    { value: "ledger", word: "Ledger", hint: "Balances of all accounts" },
-    { value: "costs", word: "Costs", hint: "Payments by account and purpose" },
+    { value: "auctions", label: "Auctions", hint: "Open and past auctions" },
+    { value: "ledger", label: "Ledger", hint: "Balances of all accounts" },
+    { value: "costs", label: "Costs", hint: "Payments by account and purpose" },
   ] as const;
   const HOUR_S = 3_600;
   const SPANS = [
-    { value: "1h", word: "1 h", seconds: HOUR_S },
-    { value: "24h", word: "24 h", seconds: 24 * HOUR_S },
-    { value: "7d", word: "7 days", seconds: 7 * 24 * HOUR_S },
+    { value: "1h", label: "1 h", seconds: HOUR_S },
+    { value: "24h", label: "24 h", seconds: 24 * HOUR_S },
+    { value: "7d", label: "7 days", seconds: 7 * 24 * HOUR_S },
   ] as const;
 
   const view = $derived(
@@ -54,7 +54,7 @@
 
   let creating = $state(false);
   $effect(() => {
-    if (takeWish("start")) creating = true;
+    if (takeIntent("start")) creating = true;
   });
 
   const text = $derived((route().query["q"] ?? "").toLowerCase());
@@ -62,18 +62,21 @@
     (market.auctions ?? []).filter(
       ({ auction, lot, kind, seller }) =>
         text === "" ||
-        `${auction} ${lot} ${kind} ${accountWords(seller, nodeName)}`.toLowerCase().includes(text),
+        `${auction} ${lot} ${kind} ${formatAccount(seller, nodeName)}`.toLowerCase().includes(text),
     ),
   );
   const accounts = $derived(
     market.accounts.filter(
       ({ account }) =>
-        text === "" || `${account} ${accountWords(account, nodeName)}`.toLowerCase().includes(text),
+        text === "" ||
+        `${account} ${formatAccount(account, nodeName)}`.toLowerCase().includes(text),
     ),
   );
   const costs = $derived(
     market.costs.filter(({ account, purpose }) =>
-      `${accountWords(account, nodeName)} ${purposeWords(purpose)}`.toLowerCase().includes(text),
+      `${formatAccount(account, nodeName)} ${describePurpose(purpose)}`
+        .toLowerCase()
+        .includes(text),
     ),
   );
   const counts = $derived({
@@ -141,7 +144,7 @@
         {me}
         mayIssue={adminReason() === null}
         mayPay={workerReason() === null}
-        onpay={(deed, to, amount, who) => market.pay(deed, to, amount, who)}
+        onpay={(command, to, amount, who) => market.pay(command, to, amount, who)}
       />
       {#if market.accounts.length > 0}
         <AccountsTable
@@ -201,7 +204,7 @@
       </Inspector>
     {:else if statement}
       <Inspector
-        title={accountWords(statement.account, nodeName)}
+        title={formatAccount(statement.account, nodeName)}
         kind="Account"
         onclose={() => {
           inspect(null);

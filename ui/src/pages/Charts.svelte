@@ -9,7 +9,7 @@
   import HeatMap from "$features/load/HeatMap.svelte";
   import HeatTable from "$features/load/HeatTable.svelte";
   import { subjectName } from "$lib/format/alert";
-  import { HEAT, METRICS, metricWords } from "$lib/format/metric";
+  import { HEAT, METRICS, metricDisplay } from "$lib/format/metric";
   import { appearance } from "$lib/state/appearance.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import {
@@ -24,8 +24,8 @@
 
   import Moment from "./Moment.svelte";
 
-  const SPAN_WORDS = { "15m": "15 min", "1h": "1 h", "24h": "24 h" } as const;
-  const AVERAGE_WORDS = { now: "Now", "10s": "10 s", "1m": "1 min", "5m": "5 min" } as const;
+  const SPAN_LABELS = { "15m": "15 min", "1h": "1 h", "24h": "24 h" } as const;
+  const AVERAGE_LABELS = { now: "Now", "10s": "10 s", "1m": "1 min", "5m": "5 min" } as const;
 
   const query = $derived(route().query);
   const metric = $derived(HEAT.find((metric) => metric === query["metric"]) ?? "cpu");
@@ -63,7 +63,7 @@
   const missing = $derived(
     (load.series?.series ?? [])
       .filter(({ mean }) => mean.every((value) => value === null))
-      .map((series) => metricWords(series.metric).word),
+      .map((series) => metricDisplay(series.metric).label),
   );
 
   $effect(() => load.start(() => ({ metric, span, subject, average })));
@@ -86,15 +86,15 @@
       }}
     >
       {#each HEAT as choice (choice)}
-        <option value={choice}>{METRICS[choice].word}</option>
+        <option value={choice}>{METRICS[choice].label}</option>
       {/each}
     </select>
   </label>
   <Segments
     label="Time range"
-    options={Object.entries(SPAN_WORDS).map(([value, word]) => ({
+    options={Object.entries(SPAN_LABELS).map(([value, label]) => ({
       value: value as Span,
-      word,
+      label,
     }))}
     value={span}
     onchange={(value) => {
@@ -104,8 +104,8 @@
   <Segments
     label="Order"
     options={[
-      { value: "name", word: "By name" },
-      { value: "load", word: "Highest first" },
+      { value: "name", label: "By name" },
+      { value: "load", label: "Highest first" },
     ]}
     value={loaded ? "load" : "name"}
     onchange={(value) => {
@@ -115,8 +115,8 @@
   <Segments
     label="View"
     options={[
-      { value: "picture", word: "Chart" },
-      { value: "table", word: "Table" },
+      { value: "picture", label: "Chart" },
+      { value: "table", label: "Table" },
     ]}
     value={table ? "table" : "picture"}
     onchange={(value) => {
@@ -126,7 +126,7 @@
 </div>
 
 {#if heat && load.fault !== null}<p role="alert">{load.fault}</p>{/if}
-<Section title="{metricWords(heat?.metric ?? metric).word} by node" card>
+<Section title="{metricDisplay(heat?.metric ?? metric).label} by node" card>
   {#snippet tools()}
     <Help about="the heat map">
       <p>
@@ -165,7 +165,7 @@
   <Section {title} card>
     {#if load.series}
       <div class="charts">
-        {#each charts as series (metricWords(series.metric).word)}
+        {#each charts as series (metricDisplay(series.metric).label)}
           <Chart {series} from={load.series.from} stepS={load.series.step_s} {moment} />
         {/each}
       </div>
@@ -182,9 +182,9 @@
   {#snippet tools()}
     <Segments
       label="Average over"
-      options={Object.entries(AVERAGE_WORDS).map(([value, word]) => ({
+      options={Object.entries(AVERAGE_LABELS).map(([value, label]) => ({
         value: value as Average,
-        word,
+        label,
       }))}
       value={average}
       onchange={(value) => {

@@ -58,7 +58,7 @@
     now={now()}
     reason={operatorReason()}
     {nodeName}
-    deeds={{
+    actions={{
       start: startRebalance,
       steer: steerRebalance,
       read: () => rebalance.read(),
@@ -98,7 +98,7 @@
             {basis}
             reason={operatorReason()}
             {nodeName}
-            deeds={{ cordon: cordonNode, drain: drainNode }}
+            actions={{ cordon: cordonNode, drain: drainNode }}
           />
         {/key}
       </div>

@@ -19,7 +19,7 @@
   import { computersView } from "$lib/state/computers";
   import { runDoctor } from "$lib/state/doctor.svelte";
   import { joining } from "$lib/state/joining.svelte";
-  import { follow, go, inspect, route, setQuery, takeWish } from "$lib/state/route.svelte";
+  import { follow, go, inspect, route, setQuery, takeIntent } from "$lib/state/route.svelte";
   import { followTrends, trendOf } from "$lib/state/trend.svelte";
 
   import Computer from "./Computer.svelte";
@@ -30,9 +30,9 @@
   import Topology from "./Topology.svelte";
 
   const VIEWS = [
-    { value: "list", word: "List" },
-    { value: "map", word: "Map" },
-    { value: "membership", word: "Membership", hint: "Roles, invites, and this computer" },
+    { value: "list", label: "List" },
+    { value: "map", label: "Map" },
+    { value: "membership", label: "Membership", hint: "Roles, invites, and this computer" },
   ] as const;
 
   const view = $derived(computersView());
@@ -41,13 +41,13 @@
   const moves = $derived(id === null && route().query["show"] === "rebalance");
   const asked = $derived(route().query["do"]);
   /** Part of the page that an action led to last. */
-  let wish = $state<string>();
-  const connects = $derived(cluster.alone || cluster.nearby.length > 0 || wish === "join");
+  let intent = $state<string>();
+  const connects = $derived(cluster.alone || cluster.nearby.length > 0 || intent === "join");
   let parts: HTMLElement;
 
   $effect(() => {
     if (asked === undefined) return;
-    wish = asked;
+    intent = asked;
     void lead(asked);
   });
   $effect(() => (view === "list" ? followTrends() : undefined));
@@ -56,7 +56,7 @@
   async function lead(to: string) {
     await tick();
     const part = parts.querySelector(`[data-do="${CSS.escape(to)}"]`);
-    if (part === null || !takeWish(to)) return;
+    if (part === null || !takeIntent(to)) return;
     part.scrollIntoView({ block: "center" });
     part.querySelector<HTMLElement>("input, button")?.focus();
     if (to === "check") await runDoctor();
@@ -73,7 +73,7 @@
         options={VIEWS}
         value={view}
         onchange={(view) => {
-          wish = undefined;
+          intent = undefined;
           setQuery({ view });
         }}
       />
@@ -139,7 +139,7 @@
           </div>
         {/if}
         <div data-do="check">
-          <Connection asked={wish === "check"} />
+          <Connection asked={intent === "check"} />
         </div>
       {/if}
     </div>

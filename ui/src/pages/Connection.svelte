@@ -49,7 +49,7 @@
     {:else if report !== null}
       <StatusMark
         tone={report.verdict === "fail" ? "bad" : report.verdict === "warn" ? "warn" : "ok"}
-        word={bad === 0 ? "No network problems" : `${counted(bad, "problem")} found`}
+        label={bad === 0 ? "No network problems" : `${counted(bad, "problem")} found`}
       />
       <span class="quiet">{visit.at === null ? "" : `checked ${ago(visit.at, now())}`}</span>
     {/if}

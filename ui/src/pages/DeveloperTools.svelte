@@ -5,19 +5,19 @@
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import Barriers from "$features/agreement/Barriers.svelte";
-  import Counters from "$features/agreement/Counters.svelte";
-  import Group from "$features/agreement/Group.svelte";
-  import Holds from "$features/agreement/Holds.svelte";
-  import MakeVariable from "$features/agreement/MakeVariable.svelte";
-  import Recover from "$features/agreement/Recover.svelte";
-  import Rows from "$features/agreement/Rows.svelte";
-  import Variables from "$features/agreement/Variables.svelte";
-  import { agentRows, groupSentence, groupStanding, nameRow } from "$lib/format/agreement";
+  import Barriers from "$features/coordination/Barriers.svelte";
+  import Counters from "$features/coordination/Counters.svelte";
+  import Group from "$features/coordination/Group.svelte";
+  import Holds from "$features/coordination/Holds.svelte";
+  import MakeVariable from "$features/coordination/MakeVariable.svelte";
+  import Recover from "$features/coordination/Recover.svelte";
+  import Rows from "$features/coordination/Rows.svelte";
+  import Variables from "$features/coordination/Variables.svelte";
+  import { agentRows, groupSentence, groupStatus, nameRow } from "$lib/format/coordination";
   import { count } from "$lib/format/number";
   import { lineOf } from "$lib/format/shell";
   import { adminReason, operatorReason, workerReason } from "$lib/state/actions";
-  import { agreement } from "$lib/state/agreement.svelte";
+  import { coordination } from "$lib/state/coordination.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import {
     breakBarrier,
@@ -30,11 +30,11 @@
 
   import Guards from "./Guards.svelte";
 
-  $effect(() => agreement.start());
+  $effect(() => coordination.start());
 
   let making = $state(false);
 
-  const view = $derived(agreement.view);
+  const view = $derived(coordination.view);
   const works = $derived(workerReason() === null);
   const operates = $derived(operatorReason() === null);
   const nodeName = (id: string) => cluster.nodeName(id);
@@ -47,18 +47,18 @@
 </script>
 
 <p class="lead" role="status">
-  {#if agreement.fault !== null}
-    {agreement.fault}
+  {#if coordination.fault !== null}
+    {coordination.fault}
   {:else if view === undefined}
     Loading…
   {:else if view.group === null}
-    <StatusMark tone="bad" word="Unavailable" />
+    <StatusMark tone="bad" label="Unavailable" />
     <span class="quiet"
       >The consensus data of this node cannot be used. The log states the cause. Agents keep
       running.</span
     >
   {:else}
-    <StatusMark {...groupStanding(view.group)} />
+    <StatusMark {...groupStatus(view.group)} />
     <span class="quiet">{groupSentence(view.group)}</span>
   {/if}
 </p>
@@ -133,7 +133,7 @@
         <Counters
           counters={view.counters}
           may={works}
-          onadd={(counter, by) => agreement.add(counter, by)}
+          onadd={(counter, by) => coordination.add(counter, by)}
           onremove={(counter) => removeCounter(counter.name)}
         />
       </Section>
@@ -145,7 +145,12 @@
             >
           {/if}
         {/snippet}
-        <Variables variables={view.variables} {nodeName} may={works} deeds={agreement.variables} />
+        <Variables
+          variables={view.variables}
+          {nodeName}
+          may={works}
+          actions={coordination.variables}
+        />
       </Section>
       {#if view.group}
         <Section title="Barriers" card>
@@ -170,7 +175,7 @@
               nodeName(by),
               count(version),
             ])}
-            deeds={operates && decisions.length > 0 ? reopen : undefined}
+            actions={operates && decisions.length > 0 ? reopen : undefined}
             what="No decisions yet. The first proposed answer is final:"
             hint="covey coordination decision propose QUESTION ANSWER"
           />
@@ -185,14 +190,14 @@
 <Guards />
 
 {#if making}
-  <MakeVariable onmake={(draft) => agreement.make(draft)} onclose={() => (making = false)} />
+  <MakeVariable onmake={(draft) => coordination.make(draft)} onclose={() => (making = false)} />
 {/if}
 
 {#snippet reopen(row: number)}
   {@const decision = decisions[row]}
   {#if decision}
     <Confirm
-      deed="Reopen {decision.question}"
+      action="Reopen {decision.question}"
       line={lineOf("decision.reopen", decision.question)}
       sentence="Deletes the answer, {decision.value}. The next proposed answer is final, even if programs already used this one."
       onconfirm={() => reopenDecision(decision.question)}>Reopen…</Confirm

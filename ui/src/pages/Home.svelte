@@ -7,7 +7,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import AgentList from "$features/agents/AgentList.svelte";
   import FirstAgent from "$features/agents/FirstAgent.svelte";
-  import Recover from "$features/agreement/Recover.svelte";
+  import Recover from "$features/coordination/Recover.svelte";
   import Checks from "$features/doctor/Checks.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
   import NodeList from "$features/nodes/NodeList.svelte";
@@ -64,7 +64,7 @@
   {#if cluster.status}
     <section class="card" aria-label="Health">
       <p class="headline">
-        <StatusMark tone={isWell ? "ok" : "warn"} word={isWell ? "Healthy" : "Problems"} bare />
+        <StatusMark tone={isWell ? "ok" : "warn"} label={isWell ? "Healthy" : "Problems"} bare />
         <span>{healthSentence(cluster.status, cluster.agents)}</span>
       </p>
       <Problems problems={others} now={now()} reason={operatorReason()} onremedy={takeRemedy} />

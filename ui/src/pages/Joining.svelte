@@ -1,7 +1,7 @@
 <!-- @component Requests to join: those of other computers, and that of this one; and the question that
      follows the first join. A part of the pages Home and Computers. -->
 <script lang="ts">
-  import Asking from "$features/pairing/Asking.svelte";
+  import OutgoingRequest from "$features/pairing/OutgoingRequest.svelte";
   import JoinRequest from "$features/pairing/JoinRequest.svelte";
   import AskAutostart from "$features/settings/AskAutostart.svelte";
   import { updateAdvice } from "$lib/format/node";
@@ -55,7 +55,7 @@
   {@render cards()}
 {/if}
 {#if ask}
-  <Asking
+  <OutgoingRequest
     {ask}
     update={updateAdvice(cluster.status?.version ?? "", { name: ask.name, ...host })}
     {programs}

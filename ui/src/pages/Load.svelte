@@ -17,11 +17,11 @@
   import Tasks from "./Tasks.svelte";
 
   const TABS = [
-    { value: "alerts", word: "Alerts" },
-    { value: "charts", word: "Charts" },
-    { value: "traces", word: "Traces" },
-    { value: "tasks", word: "Tasks" },
-    { value: "strategy", word: "Strategy" },
+    { value: "alerts", label: "Alerts" },
+    { value: "charts", label: "Charts" },
+    { value: "traces", label: "Traces" },
+    { value: "tasks", label: "Tasks" },
+    { value: "strategy", label: "Strategy" },
   ] as const;
 
   const tab = $derived(TABS.find(({ value }) => value === route().query["tab"])?.value ?? "alerts");
@@ -66,7 +66,7 @@
           nodeName={(id) => cluster.nodeName(id)}
           {hrefOf}
           reason={operatorReason()}
-          deeds={{
+          actions={{
             acknowledge: (alert) => void alerts.acknowledge(alert),
             mute: (alert, forMs) => void alerts.mute(alert, forMs),
             unmute: (alert) => void alerts.unmute(alert),

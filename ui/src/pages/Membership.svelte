@@ -6,11 +6,11 @@
   import Convergence from "$features/pairing/Convergence.svelte";
   import Invites from "$features/pairing/Invites.svelte";
   import Labels from "$features/pairing/Labels.svelte";
-  import LeftBehind from "$features/pairing/LeftBehind.svelte";
+  import ClusterArchives from "$features/pairing/ClusterArchives.svelte";
   import Members from "$features/pairing/Members.svelte";
   import ProgramsSwitch from "$features/pairing/ProgramsSwitch.svelte";
   import ThisDevice from "$features/pairing/ThisDevice.svelte";
-  import Whereabouts from "$features/pairing/Whereabouts.svelte";
+  import HomeNetwork from "$features/pairing/HomeNetwork.svelte";
   import { adminReason, operatorReason } from "$lib/state/actions";
   import { archives } from "$lib/state/archives.svelte";
   import { now } from "$lib/state/clock.svelte";
@@ -73,7 +73,7 @@
       </div>
       <div data-do="portable">
         <Section title="Home and away" card>
-          <Whereabouts
+          <HomeNetwork
             portable={cluster.self.portable === true}
             away={cluster.status.away === true}
             network={cluster.status.network}
@@ -98,7 +98,7 @@
     {/if}
     {#if archives.rows.length > 0}
       <Section title="Archives" card>
-        <LeftBehind
+        <ClusterArchives
           archives={archives.rows}
           now={now()}
           reason={operatorReason()}

@@ -4,9 +4,9 @@
   import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
-  import PastPlaces from "$features/timeline/PastPlaces.svelte";
+  import PastPlacements from "$features/timeline/PastPlacements.svelte";
   import { type Fold, foldEvents } from "$lib/format/fold";
-  import { timeWords } from "$lib/format/time";
+  import { formatTime } from "$lib/format/time";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { queryEvents } from "$lib/state/commands";
@@ -38,10 +38,10 @@
   });
 </script>
 
-<Section title="Around {timeWords(at, now())}" card>
+<Section title="Around {formatTime(at, now())}" card>
   {#snippet tools()}<Button small onclick={onclose}>Back to now</Button>{/snippet}
   <div class="then">
-    <PastPlaces
+    <PastPlacements
       {at}
       agents={cluster.agents}
       nodes={cluster.nodes}

@@ -5,7 +5,7 @@
   import Placement from "$features/timeline/Placement.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { REACHES, reachOf } from "$lib/state/reach";
+  import { TIME_RANGES, timeRangeOf } from "$lib/state/range";
   import { go, route, setQuery } from "$lib/state/route.svelte";
 
   type Props = {
@@ -17,12 +17,12 @@
   const { text, node }: Props = $props();
 
   const VIEWS = [
-    { value: "timeline", word: "Timeline", hint: "Placement over time" },
-    { value: "table", word: "Table", hint: "Timeline as a table" },
+    { value: "timeline", label: "Timeline", hint: "Placement over time" },
+    { value: "table", label: "Table", hint: "Timeline as a table" },
   ] as const;
 
   const view = $derived(route().query["view"] === "table" ? "table" : "timeline");
-  const reach = $derived(reachOf(route().query["reach"]));
+  const reach = $derived(timeRangeOf(route().query["reach"]));
 </script>
 
 <header>
@@ -33,7 +33,7 @@
   </Help>
   <Segments
     label="Time range"
-    options={REACHES}
+    options={TIME_RANGES}
     value={reach.value}
     onchange={(reach) => setQuery({ reach })}
   />

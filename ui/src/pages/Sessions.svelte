@@ -16,7 +16,7 @@
   import { count } from "$lib/format/number";
   import {
     canTakePart,
-    docWords,
+    formatDoc,
     modelOf,
     readSession,
     type SessionModel,
@@ -27,7 +27,7 @@
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { notify } from "$lib/state/notices.svelte";
-  import { follow, inspect, route, setQuery, takeWish } from "$lib/state/route.svelte";
+  import { follow, inspect, route, setQuery, takeIntent } from "$lib/state/route.svelte";
   import { sessions } from "$lib/state/sessions.svelte";
 
   /** Address of a session that was read from a file. */
@@ -42,13 +42,13 @@
   /** Choices of the form for a new session; null: it is closed. */
   let beginning = $state.raw<SessionModel | "new" | null>(null);
   $effect(() => {
-    if (takeWish("start")) beginning = "new";
+    if (takeIntent("start")) beginning = "new";
   });
 
   const VIEWS = [
-    { value: "all", word: "All", hint: "Running and ended sessions" },
-    { value: "running", word: "Running", hint: "Running sessions only" },
-    { value: "participants", word: "Participants", hint: "How agents did in past sessions" },
+    { value: "all", label: "All", hint: "Running and ended sessions" },
+    { value: "running", label: "Running", hint: "Running sessions only" },
+    { value: "participants", label: "Participants", hint: "How agents did in past sessions" },
   ] as const;
   const view = $derived(VIEWS.find(({ value }) => value === route().query["view"])?.value ?? "all");
   const text = $derived((route().query["q"] ?? "").toLowerCase());
@@ -144,7 +144,7 @@
                   onclick={() => (beginning = { protocol: name })}>Start</Button
                 >
               </dt>
-              <dd>{docWords(description)}</dd>
+              <dd>{formatDoc(description)}</dd>
             {/each}
           </dl>
           <code>covey session start vote --with a,b,c --wait 10s</code>

@@ -1,6 +1,6 @@
 <!-- @component Settings: appearance of the panel on this device first, then the cluster and developer tools. -->
 <script lang="ts">
-  import Facts from "$design/Facts.svelte";
+  import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
   import Toggle from "$design/Toggle.svelte";
@@ -19,9 +19,9 @@
   import SupportReport from "./SupportReport.svelte";
 
   const TABS = [
-    { value: "appearance", word: "Appearance" },
-    { value: "cluster", word: "Cluster" },
-    { value: "developer", word: "Developer tools" },
+    { value: "appearance", label: "Appearance" },
+    { value: "cluster", label: "Cluster" },
+    { value: "developer", label: "Developer tools" },
   ] as const;
 
   const tab = $derived(
@@ -31,23 +31,23 @@
   $effect(() => void loadSwitches());
 
   const themes = [
-    { value: "system", word: "System" },
-    { value: "light", word: "Light" },
-    { value: "dark", word: "Dark" },
+    { value: "system", label: "System" },
+    { value: "light", label: "Light" },
+    { value: "dark", label: "Dark" },
   ] as const;
   const contrasts = [
-    { value: "system", word: "System" },
-    { value: "more", word: "High" },
+    { value: "system", label: "System" },
+    { value: "more", label: "High" },
   ] as const;
   const densities = [
-    { value: "compact", word: "Compact" },
-    { value: "standard", word: "Standard" },
-    { value: "comfortable", word: "Comfortable" },
+    { value: "compact", label: "Compact" },
+    { value: "standard", label: "Standard" },
+    { value: "comfortable", label: "Comfortable" },
   ] as const;
   const motions = [
-    { value: "system", word: "System" },
-    { value: "full", word: "Full" },
-    { value: "still", word: "Reduced" },
+    { value: "system", label: "System" },
+    { value: "full", label: "Full" },
+    { value: "still", label: "Reduced" },
   ] as const;
 </script>
 
@@ -118,7 +118,7 @@
           </Section>
         {/if}
         <Section title="About" card>
-          <Facts>
+          <Properties>
             <dt>Covey</dt>
             <dd>{cluster.status?.version ?? "–"}</dd>
             <dt>Node</dt>
@@ -135,7 +135,7 @@
             <dd>Apache-2.0 or MIT</dd>
             <dt>Network</dt>
             <dd>The panel connects to this node only.</dd>
-          </Facts>
+          </Properties>
           <div class="report"><SupportReport /></div>
         </Section>
       </div>

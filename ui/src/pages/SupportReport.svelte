@@ -4,7 +4,7 @@
   import Modal from "$design/Modal.svelte";
   import { bytes } from "$lib/format/number";
   import { type Report, supportReport } from "$lib/state/report";
-  import { takeWish } from "$lib/state/route.svelte";
+  import { takeIntent } from "$lib/state/route.svelte";
   import { saveFile } from "$lib/state/save";
 
   let opened = $state(false);
@@ -24,7 +24,7 @@
   }
 
   $effect(() => {
-    if (takeWish("report")) void open();
+    if (takeIntent("report")) void open();
   });
 </script>
 

@@ -8,7 +8,7 @@
   import ScheduleTable from "$features/schedules/ScheduleTable.svelte";
   import Workflows from "$features/workflows/Workflows.svelte";
   import { count } from "$lib/format/number";
-  import { isJobQueue, STUCK_WORDS } from "$lib/format/task";
+  import { isJobQueue, STUCK_LABELS } from "$lib/format/task";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -42,12 +42,16 @@
 </script>
 
 <Section title="Tasks" card>
-  <Submit reason={workerReason()} {auctioned} onsubmit={(wishes) => tasks.submit(wishes)} />
+  <Submit
+    reason={workerReason()}
+    {auctioned}
+    onsubmit={(requirements) => tasks.submit(requirements)}
+  />
   {#if tasks.fault !== null}<p role="alert">{tasks.fault}</p>{/if}
   {#each open as { queue, running, waiting, stuck } (queue)}
     <p role="status">
       {queue}: {count(running)} running, {count(waiting)} queued.
-      {stuck === undefined ? "" : STUCK_WORDS[stuck]}
+      {stuck === undefined ? "" : STUCK_LABELS[stuck]}
     </p>
   {/each}
   {#if recent === undefined}

@@ -7,18 +7,18 @@
   import Button from "$design/Button.svelte";
   import Segments from "$design/Segments.svelte";
   import ClusterMap from "$features/map/ClusterMap.svelte";
-  import { type Fill, FILLS, fullWords } from "$features/map/fill";
+  import { type Fill, FILLS, formatFullValue } from "$features/map/fill";
   import { seenFrom, trafficOf } from "$features/map/viewpoint";
-  import { isHeard } from "$lib/format/node";
+  import { isReachable } from "$lib/format/node";
   import { perform } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { followLinks, linksOf } from "$lib/state/links.svelte";
   import { go, inspect, route, setQuery } from "$lib/state/route.svelte";
   import { steppedZoom, zoomOf } from "$lib/state/zoom";
 
-  const FILL_OPTIONS = Object.entries(FILLS).map(([value, { word }]) => ({
+  const FILL_OPTIONS = Object.entries(FILLS).map(([value, { label }]) => ({
     value: value as Fill,
-    word,
+    label,
   }));
   /** Computers from which on a closer look shows more. */
   const CROWD = 10;
@@ -27,7 +27,7 @@
     FILL_OPTIONS.find(({ value }) => value === route().query["fill"])?.value ?? "cpu",
   );
   const zoom = $derived(zoomOf(route().query["zoom"]));
-  const viewers = $derived(cluster.nodes.filter(({ state }) => isHeard(state)));
+  const viewers = $derived(cluster.nodes.filter(({ state }) => isReachable(state)));
   /** Member whose view is shown; undefined: this one. */
   const viewer = $derived(viewers.find((node) => node.id === route().query["from"] && !node.this));
   const report = $derived(viewer && linksOf(viewer.id));
@@ -47,7 +47,7 @@
     value={fill}
     onchange={(fill) => setQuery({ fill })}
   />
-  <span class="legend quiet"><i></i> Full: {fullWords(nodes, fill)}</span>
+  <span class="legend quiet"><i></i> Full: {formatFullValue(nodes, fill)}</span>
   {#if viewers.length > 1}
     <label>
       Seen from

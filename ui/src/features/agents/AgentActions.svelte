@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import Danger from "$design/Danger.svelte";
-  import { isIdle, restartEffect, standing, stopEffect } from "$lib/format/agent";
+  import { isIdle, restartEffect, statusOf, stopEffect } from "$lib/format/agent";
   import { lineOf } from "$lib/format/shell";
   import type { AgentView, NodeView, PlacementStrategy } from "$lib/ipc/bindings";
 
@@ -20,14 +20,14 @@
     strategy?: PlacementStrategy | undefined;
     nodes: readonly NodeView[];
     reason: string | null;
-    deeds: {
+    actions: {
       stop: () => unknown;
       resume: () => unknown;
       restart: () => unknown;
       move: (to: string | null) => unknown;
     };
   };
-  const { what, isName, agents, strategy, nodes, reason, deeds }: Props = $props();
+  const { what, isName, agents, strategy, nodes, reason, actions }: Props = $props();
 
   /** From so many agents on, a click on a button is not enough. */
   const MANY = 10;
@@ -35,37 +35,37 @@
   const idle = $derived(agents.every(isIdle));
 </script>
 
-{#snippet deed(
+{#snippet actionButton(
   id: "agent.stop" | "agent.restart",
-  word: string,
+  label: string,
   effect: string,
   run: () => unknown,
 )}
   {#if agents.length > MANY}
-    <Danger deed="{word} {what}" name={what} effects={[effect]} {reason} onconfirm={run}
-      >{word}…</Danger
+    <Danger action="{label} {what}" name={what} effects={[effect]} {reason} onconfirm={run}
+      >{label}…</Danger
     >
   {:else}
     <Confirm
-      deed="{word} {what}"
+      action="{label} {what}"
       sentence={effect}
       {reason}
       line={isName ? lineOf(id, what) : undefined}
-      onconfirm={run}>{word}</Confirm
+      onconfirm={run}>{label}</Confirm
     >
   {/if}
 {/snippet}
 
 {#if idle}
-  {#if agents.every((agent) => standing(agent) === "stopped")}
-    <Button small look="primary" {reason} title="Continues with its state" onclick={deeds.resume}
+  {#if agents.every((agent) => statusOf(agent) === "stopped")}
+    <Button small look="primary" {reason} title="Continues with its state" onclick={actions.resume}
       >Resume</Button
     >
   {/if}
-  <Button small {reason} title="Starts without its state" onclick={deeds.restart}>Restart</Button>
+  <Button small {reason} title="Starts without its state" onclick={actions.restart}>Restart</Button>
 {:else}
-  {@render deed("agent.stop", "Stop", stopEffect(what), deeds.stop)}
-  {@render deed("agent.restart", "Restart", restartEffect(what), deeds.restart)}
+  {@render actionButton("agent.stop", "Stop", stopEffect(what), actions.stop)}
+  {@render actionButton("agent.restart", "Restart", restartEffect(what), actions.restart)}
 {/if}
 <MoveButton
   {what}
@@ -75,5 +75,5 @@
   {strategy}
   {nodes}
   {reason}
-  onmove={deeds.move}
+  onmove={actions.move}
 />

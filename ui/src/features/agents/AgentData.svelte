@@ -1,7 +1,7 @@
 <!-- @component Newest snapshot of an agent's data folder: its age, and the computers that have it. -->
 <script lang="ts">
   import CommandLine from "$design/CommandLine.svelte";
-  import Facts from "$design/Facts.svelte";
+  import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
   import { bytes, took } from "$lib/format/number";
   import { ago } from "$lib/format/time";
@@ -13,7 +13,7 @@
 </script>
 
 <Section title="Data" card>
-  <Facts>
+  <Properties>
     <dt>Newest snapshot</dt>
     <dd>
       {ago(copy.taken, now)}{#if copy.pause_us !== null}<br />
@@ -29,6 +29,6 @@
     </dd>
     <dt>Size</dt>
     <dd class="number">{bytes(copy.size)}</dd>
-  </Facts>
+  </Properties>
   <CommandLine line="covey data ls {name}" />
 </Section>

@@ -6,12 +6,12 @@
   import Copy from "$design/Copy.svelte";
   import QrCode from "$design/QrCode.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import { addressOf, KINDS, kindOf, lanAddressOf, servesMcp, STANDINGS } from "$lib/format/agent";
+  import { addressOf, KINDS, kindOf, lanAddressOf, servesMcp, STATUSES } from "$lib/format/agent";
   import { moment, span } from "$lib/format/time";
   import { agentHref, nodeHref } from "$lib/state/route.svelte";
 
   import AgentAddress from "./AgentAddress.svelte";
-  import { type AgentGroup, isSet, runningWords, worstStanding } from "./rows";
+  import { type AgentGroup, isSet, formatRunning, worstStatus } from "./rows";
 
   type Props = {
     group: AgentGroup;
@@ -45,9 +45,9 @@
     </div>
   </div>
   <p class="state">
-    <StatusMark {...STANDINGS[worstStanding(group)]} />
+    <StatusMark {...STATUSES[worstStatus(group)]} />
     {#if isSet(group)}
-      <span>{runningWords(group.agents)}</span>
+      <span>{formatRunning(group.agents)}</span>
     {:else}
       {#if agent.node !== null}
         <span class="clip">on <a href={nodeHref(agent.node)}>{nodeName(agent.node)}</a></span>

@@ -1,6 +1,6 @@
 <!-- @component Fencing token and lease of an exclusive agent; nothing for others. -->
 <script lang="ts">
-  import Facts from "$design/Facts.svelte";
+  import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
   import { count } from "$lib/format/number";
   import { moment, span } from "$lib/format/time";
@@ -33,7 +33,7 @@
 {#if read}
   {@const { lease, at } = read}
   <Section title="Exclusive lease" card>
-    <Facts>
+    <Properties>
       <dt>Computer</dt>
       <dd><a href={nodeHref(lease.node)}>{nodeName(lease.node)}</a></dd>
       <dt>Token</dt>
@@ -44,6 +44,6 @@
           {moment(at + lease.remaining_ms)}<br />
           <span class="quiet">in {span(at + lease.remaining_ms - now)} unless renewed</span>{/if}
       </dd>
-    </Facts>
+    </Properties>
   </Section>
 {/if}

@@ -6,7 +6,7 @@
   import { agentHref } from "$lib/state/route.svelte";
 
   import AgentAddress from "./AgentAddress.svelte";
-  import { agentRows, placeWords } from "./rows";
+  import { agentRows, describeLocation } from "./rows";
 
   type Props = { agents: readonly AgentView[]; nodeName: (id: string) => string };
   const { agents, nodeName }: Props = $props();
@@ -22,16 +22,16 @@
     <tr>
       <th scope="col">Name</th>
       <th scope="col" class="kind roomy">Kind</th>
-      <th scope="col" class="fact">Details</th>
+      <th scope="col" class="details">Details</th>
       <th scope="col" class="place">Computer</th>
     </tr>
   </thead>
   <tbody>
-    {#each rows as { name, tone, word, kind, address, fact, nodes } (name)}
+    {#each rows as { name, tone, label, kind, address, fact, nodes } (name)}
       <tr>
         <th scope="row" title={name}>
           <span class="name">
-            <StatusMark {tone} {word} bare />
+            <StatusMark {tone} {label} bare />
             <a class="clip" href={agentHref(name)}>{name}</a>
           </span>
         </th>
@@ -39,7 +39,7 @@
         <td title={address?.host ?? fact}>
           {#if address}<AgentAddress {address} />{:else}{fact}{/if}
         </td>
-        <td title={placeWords(nodes, nodeName)}>{placeWords(nodes, nodeName)}</td>
+        <td title={describeLocation(nodes, nodeName)}>{describeLocation(nodes, nodeName)}</td>
       </tr>
     {/each}
   </tbody>
@@ -50,7 +50,7 @@
     width: 14%;
   }
 
-  .fact {
+  .details {
     width: 36%;
   }
 

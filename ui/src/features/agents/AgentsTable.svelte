@@ -4,13 +4,13 @@
   import type { Column } from "$design/grid";
   import StatusMark from "$design/StatusMark.svelte";
   import type { AgentView } from "$lib/ipc/bindings";
-  import { addressOf, runtimeWord, STANDINGS } from "$lib/format/agent";
+  import { addressOf, runtimeLabel, STATUSES } from "$lib/format/agent";
   import { byName } from "$lib/format/id";
   import { count, counted } from "$lib/format/number";
   import { about, moment } from "$lib/format/time";
 
   import AgentAddress from "./AgentAddress.svelte";
-  import { type AgentGroup, isSet, whereWords, worstStanding } from "./rows";
+  import { type AgentGroup, isSet, describeNodes, worstStatus } from "./rows";
 
   type Props = {
     label?: string;
@@ -40,12 +40,12 @@
     onmark,
   }: Props = $props();
 
-  const ranks = Object.keys(STANDINGS);
-  const stateRank = (group: AgentGroup): number => ranks.indexOf(worstStanding(group));
-  const whereOf = (group: AgentGroup): string => whereWords(group, nodeName);
+  const ranks = Object.keys(STATUSES);
+  const stateRank = (group: AgentGroup): number => ranks.indexOf(worstStatus(group));
+  const whereOf = (group: AgentGroup): string => describeNodes(group, nodeName);
   const restarts = ({ agents }: AgentGroup): number =>
     agents.reduce((sum, agent) => sum + agent.restarts, 0);
-  const command = ({ agents: [first] }: AgentGroup): string => runtimeWord(first.runtime);
+  const command = ({ agents: [first] }: AgentGroup): string => runtimeLabel(first.runtime);
   /** Start of the phase of a single agent; copies began at different times. */
   const sinceOf = (group: AgentGroup): AgentView["since"] =>
     isSet(group) ? null : group.agents[0].since;
@@ -66,7 +66,7 @@
       title: "State",
       width: "104px",
       order: (a, b) => stateRank(a) - stateRank(b) || byName(a.id, b.id),
-      plain: (group) => STANDINGS[worstStanding(group)].word,
+      plain: (group) => STATUSES[worstStatus(group)].label,
     },
     {
       key: "node",
@@ -158,7 +158,7 @@
         />
       </label>
     {:else if key === "state"}
-      <StatusMark {...STANDINGS[worstStanding(group)]} />
+      <StatusMark {...STATUSES[worstStatus(group)]} />
     {:else}
       {@const address = addressOf(group.agents[0])}
       <!-- The keyboard reaches it on the page of the agent: Enter opens the row. -->

@@ -9,24 +9,24 @@
   const SERVERS = { covey: { command: "covey", args: ["mcp"] } };
   const ASSISTANTS = {
     claude: {
-      word: "Claude Code",
+      label: "Claude Code",
       place: "Command for a terminal",
       text: "claude mcp add covey -- covey mcp",
     },
     cursor: {
-      word: "Cursor",
+      label: "Cursor",
       place: "File ~/.cursor/mcp.json",
       text: JSON.stringify({ mcpServers: SERVERS }, null, 2),
     },
     code: {
-      word: "VS Code",
+      label: "VS Code",
       place: "File mcp.json, opened by the command “MCP: Open User Configuration”",
       text: JSON.stringify({ servers: SERVERS }, null, 2),
     },
   };
-  const options = Object.entries(ASSISTANTS).map(([value, { word }]) => ({
+  const options = Object.entries(ASSISTANTS).map(([value, { label }]) => ({
     value: value as keyof typeof ASSISTANTS,
-    word,
+    label,
   }));
 
   let chosen = $state<keyof typeof ASSISTANTS>("claude");
@@ -36,7 +36,7 @@
 <Segments label="Assistant" {options} value={chosen} onchange={(value) => (chosen = value)} />
 <p class="place">
   <span class="quiet">{shown.place}</span>
-  <Copy text={shown.text} what="the configuration" word="Copy" />
+  <Copy text={shown.text} what="the configuration" label="Copy" />
 </p>
 <pre>{shown.text}</pre>
 <p class="quiet">

@@ -3,7 +3,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import type { AgentView, CandidateView, PlacementView } from "$lib/ipc/bindings";
   import { pinSentence } from "$lib/format/agent";
-  import { creditsWords } from "$lib/format/market";
+  import { formatCredits } from "$lib/format/market";
   import { counted } from "$lib/format/number";
   import { explainAgent } from "$lib/state/commands";
   import { nodeHref } from "$lib/state/route.svelte";
@@ -50,7 +50,7 @@
   {#if placement.waiting.length > 0}
     <ul class="waiting">
       {#each placement.waiting as hold (hold)}
-        <li><StatusMark tone="warn" word="Waiting" bare /><span>{hold}</span></li>
+        <li><StatusMark tone="warn" label="Waiting" bare /><span>{hold}</span></li>
       {/each}
     </ul>
   {/if}
@@ -67,7 +67,7 @@
       <li>
         <StatusMark
           tone={one.hosts ? "ok" : one.score === null ? "idle" : "active"}
-          word={one.hosts ? "Current node" : one.score === null ? "Excluded" : "Eligible"}
+          label={one.hosts ? "Current node" : one.score === null ? "Excluded" : "Eligible"}
           bare
         />
         <a class="clip" href={nodeHref(one.node)}>{one.name}</a>
@@ -75,7 +75,7 @@
           <span class="why">{one.excluded.join("; ")}{one.hosts ? "; current node" : ""}</span>
         {:else if one.hosting_fee !== null}
           <span class="why"
-            >{[`${creditsWords(one.hosting_fee)} per minute`, ...besides(one)].join(", ")}</span
+            >{[`${formatCredits(one.hosting_fee)} per minute`, ...besides(one)].join(", ")}</span
           >
         {:else}
           <span class="bar" aria-hidden="true">

@@ -9,7 +9,7 @@
   type Props = { name: string; findings: readonly Finding[] };
   const { name, findings }: Props = $props();
 
-  const WORDS = {
+  const LABELS = {
     logs: "View logs",
     settings: "View specification",
     activity: "View activity",
@@ -21,9 +21,9 @@
     <ul>
       {#each findings as finding (finding.name)}
         <li>
-          <StatusMark tone="warn" word={finding.name} />
+          <StatusMark tone="warn" label={finding.name} />
           <span class="quiet">{finding.evidence}</span>
-          <a href={agentHref(name, { tab: finding.tab })}>{WORDS[finding.tab]}</a>
+          <a href={agentHref(name, { tab: finding.tab })}>{LABELS[finding.tab]}</a>
         </li>
       {/each}
     </ul>

@@ -9,9 +9,9 @@
   type Props = { reason: string | null; onchoose: (template: FirstTemplate) => void };
   const { reason, onchoose }: Props = $props();
 
-  const choices: { template: FirstTemplate; word: string }[] = [
-    { template: "web", word: "Web service" },
-    { template: "program", word: "Program" },
+  const choices: { template: FirstTemplate; label: string }[] = [
+    { template: "web", label: "Web service" },
+    { template: "program", label: "Program" },
   ];
 </script>
 
@@ -19,8 +19,8 @@
   title="What should run here?"
   text="Covey restarts an agent after a crash, and on another computer if its own is lost."
 >
-  {#each choices as { template, word } (template)}
-    <Button {reason} onclick={() => onchoose(template)}>{word}</Button>
+  {#each choices as { template, label } (template)}
+    <Button {reason} onclick={() => onchoose(template)}>{label}</Button>
   {/each}
   <Button
     {reason}

@@ -44,7 +44,7 @@
 
 {#if placement}
   <section aria-label="Expected placement">
-    <StatusMark tone={eligible > 0 ? "ok" : "warn"} word="Expected placement" bare />
+    <StatusMark tone={eligible > 0 ? "ok" : "warn"} label="Expected placement" bare />
     <div>
       {#each placement.waiting as sentence (sentence)}
         <p>{sentence}</p>

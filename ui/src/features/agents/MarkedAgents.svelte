@@ -22,11 +22,11 @@
   const { marked, nodes, reason, onall, onclear }: Props = $props();
 
   const STATES = {
-    waiting: { word: "Waiting", tone: "idle" },
-    running: { word: "In progress", tone: "moving" },
-    done: { word: "Done", tone: "ok" },
-    failed: { word: "Failed", tone: "bad" },
-  } as const satisfies Record<BulkStep["state"], { word: string; tone: Tone }>;
+    waiting: { label: "Waiting", tone: "idle" },
+    running: { label: "In progress", tone: "moving" },
+    done: { label: "Done", tone: "ok" },
+    failed: { label: "Failed", tone: "bad" },
+  } as const satisfies Record<BulkStep["state"], { label: string; tone: Tone }>;
   /** From so many agents on, only failures are worth a line. */
   const MANY = 50;
 
@@ -46,7 +46,7 @@
       agents={marked.flatMap(({ agents }) => agents)}
       {nodes}
       reason={busy}
-      deeds={{
+      actions={{
         stop: () => bulk.stop(names),
         resume: () => bulk.resume(names),
         restart: () => bulk.restart(names),
@@ -54,7 +54,7 @@
       }}
     />
     <Danger
-      deed="Remove {what}"
+      action="Remove {what}"
       name={what}
       reason={busy}
       effects={[

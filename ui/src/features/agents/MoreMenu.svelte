@@ -52,7 +52,7 @@
 
 {#if removing}
   <DangerDialog
-    deed="Remove {name}"
+    action="Remove {name}"
     {name}
     effects={[
       `Stops ${name}.`,

@@ -13,20 +13,20 @@
   let { draft = $bindable(), faults }: Props = $props();
 
   const POLICIES = {
-    permanent: { word: "Always" },
-    transient: { word: "On failure" },
-    temporary: { word: "Never" },
-  } as const satisfies Record<RestartPolicy, { word: string }>;
+    permanent: { label: "Always" },
+    transient: { label: "On failure" },
+    temporary: { label: "Never" },
+  } as const satisfies Record<RestartPolicy, { label: string }>;
   const ENDS = {
-    one_for_one: { word: "None" },
-    one_for_all: { word: "All members of the group" },
-    rest_for_one: { word: "Members with a lower start order" },
-  } as const satisfies Record<GroupStrategy, { word: string }>;
+    one_for_one: { label: "None" },
+    one_for_all: { label: "All members of the group" },
+    rest_for_one: { label: "Members with a lower start order" },
+  } as const satisfies Record<GroupStrategy, { label: string }>;
   const LOSSES = {
-    ignore: { word: "Keep running" },
-    stop: { word: "Stop until it runs again" },
-    restart: { word: "Restart once it runs again" },
-  } as const satisfies Record<OnLoss, { word: string }>;
+    ignore: { label: "Keep running" },
+    stop: { label: "Stop until it runs again" },
+    restart: { label: "Restart once it runs again" },
+  } as const satisfies Record<OnLoss, { label: string }>;
 </script>
 
 <Options

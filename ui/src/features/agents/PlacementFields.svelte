@@ -7,7 +7,7 @@
 
   import type { Faults } from "./faults";
   import Options from "./Options.svelte";
-  import { type Draft, keepsState, placementWords, spreads, words } from "./spec";
+  import { type Draft, keepsState, describePlacement, spreads, splitList } from "./spec";
 
   type Props = {
     draft: Draft;
@@ -18,47 +18,47 @@
   let { draft = $bindable(), faults, known }: Props = $props();
 
   const STRATEGIES = {
-    rendezvous: { word: "Automatic", hint: "Spreads agents by the weight of the nodes." },
-    least_loaded: { word: "Least loaded", hint: "The node with the most idle CPU." },
+    rendezvous: { label: "Automatic", hint: "Spreads agents by the weight of the nodes." },
+    least_loaded: { label: "Least loaded", hint: "The node with the most idle CPU." },
     spread: {
-      word: "Spread",
+      label: "Spread",
       hint: "The node with the fewest agents, and copies on different nodes.",
     },
-    pinned: { word: "Pinned", hint: "Only the node chosen above." },
-    random: { word: "Random", hint: "Any suitable node." },
-    auction: { word: "Auction", hint: "The node with the lowest price." },
-  } as const satisfies Record<PlacementStrategy, { word: string; hint: string }>;
+    pinned: { label: "Pinned", hint: "Only the node chosen above." },
+    random: { label: "Random", hint: "Any suitable node." },
+    auction: { label: "Auction", hint: "The node with the lowest price." },
+  } as const satisfies Record<PlacementStrategy, { label: string; hint: string }>;
   const CLASSES = {
     witnessed: {
-      word: "Wait for evidence",
+      label: "Wait for evidence",
       hint: "Starts elsewhere once its node is known to be lost, not when the router restarts.",
     },
     any_partition: {
-      word: "Run on every side",
+      label: "Run on every side",
       hint: "Afterwards one instance remains, and the changes of the others are lost.",
     },
     majority_only: {
-      word: "Majority only",
+      label: "Majority only",
       hint: "Waits where less than half of the members are reachable.",
     },
     exclusive: {
-      word: "At most one",
+      label: "At most one",
       hint: "Runs under an exclusive lease, never on two nodes at once.",
     },
-  } as const satisfies Record<PartitionClass, { word: string; hint: string }>;
+  } as const satisfies Record<PartitionClass, { label: string; hint: string }>;
   const SYSTEMS = {
-    "": { word: "Any" },
-    linux: { word: "Linux" },
-    macos: { word: "macOS" },
-    windows: { word: "Windows" },
+    "": { label: "Any" },
+    linux: { label: "Linux" },
+    macos: { label: "macOS" },
+    windows: { label: "Windows" },
   };
   const STATES = {
-    no: { word: "Not saved", hint: "Lost when the agent moves." },
-    yes: { word: "Saved", hint: "Transferred to the new node." },
+    no: { label: "Not saved", hint: "Lost when the agent moves." },
+    yes: { label: "Saved", hint: "Transferred to the new node." },
   };
-  const JOINS = { no: { word: "Stay" }, yes: { word: "Move if chosen" } };
+  const JOINS = { no: { label: "Stay" }, yes: { label: "Move if chosen" } };
 
-  const missing = $derived(words(draft.near).filter((name) => !known(name)));
+  const missing = $derived(splitList(draft.near).filter((name) => !known(name)));
   const nearHint = $derived(
     missing.length > 0
       ? `Waits for ${missing.join(", ")}, which ${missing.length === 1 ? "does" : "do"} not exist yet.`
@@ -66,13 +66,13 @@
   );
   const systems = $derived(
     // A specification may name several.
-    draft.os.includes(",") ? { ...SYSTEMS, [draft.os]: { word: draft.os } } : SYSTEMS,
+    draft.os.includes(",") ? { ...SYSTEMS, [draft.os]: { label: draft.os } } : SYSTEMS,
   );
 </script>
 
 <Options
   title="Placement"
-  note={placementWords(draft)}
+  note={describePlacement(draft)}
   faults={[
     faults.replicas,
     faults.name,

@@ -30,23 +30,23 @@
     },
   };
   const STREAMS = {
-    log: { word: "Output is a log", hint: "Standard output and standard error go to the log." },
+    log: { label: "Output is a log", hint: "Standard output and standard error go to the log." },
     json_rpc: {
-      word: "Accepts messages (JSON-RPC)",
+      label: "Accepts messages (JSON-RPC)",
       hint: "One message per line on standard input and output. Standard error is the log.",
     },
     mcp: {
-      word: "Tools for assistants (MCP)",
+      label: "Tools for assistants (MCP)",
       hint: "The program is an MCP server. Standard error is the log.",
     },
-  } as const satisfies Record<Stdio, { word: string; hint: string }>;
+  } as const satisfies Record<Stdio, { label: string; hint: string }>;
   const PROTOCOLS = {
-    "": { word: "None" },
-    http: { word: "HTTP", hint: "Opens at one address on every computer." },
-    tcp: { word: "TCP", hint: "Opens at localhost under one number on every computer." },
-    mcp: { word: "MCP", hint: "Tools for coding assistants and other clients, over HTTP." },
-    openai: { word: "Models", hint: "Language models in the API of OpenAI, over HTTP." },
-  } as const satisfies Record<PortProtocol | "", { word: string; hint?: string }>;
+    "": { label: "None" },
+    http: { label: "HTTP", hint: "Opens at one address on every computer." },
+    tcp: { label: "TCP", hint: "Opens at localhost under one number on every computer." },
+    mcp: { label: "MCP", hint: "Tools for coding assistants and other clients, over HTTP." },
+    openai: { label: "Models", hint: "Language models in the API of OpenAI, over HTTP." },
+  } as const satisfies Record<PortProtocol | "", { label: string; hint?: string }>;
 
   const texts = $derived(COMMANDS[draft.template === "web" ? "web" : "program"]);
   const folder = $derived(draft.folder.trim());

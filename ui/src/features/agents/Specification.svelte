@@ -1,15 +1,15 @@
 <!-- @component Specification of an agent in short: program, ports, rules, and origin. -->
 <script lang="ts">
-  import Facts from "$design/Facts.svelte";
-  import { restartSentence, runtimeWord } from "$lib/format/agent";
-  import { creditsWords } from "$lib/format/market";
+  import Properties from "$design/Properties.svelte";
+  import { restartSentence, runtimeLabel } from "$lib/format/agent";
+  import { formatCredits } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { span } from "$lib/format/time";
   import type { AgentSpec, AgentView } from "$lib/ipc/bindings";
   import { nodeHref } from "$lib/state/route.svelte";
 
   import { draftOf } from "./edit";
-  import { placementWords } from "./spec";
+  import { describePlacement } from "./spec";
 
   type Props = {
     agent: AgentView;
@@ -21,7 +21,7 @@
   const runtime = $derived(agent.runtime);
 </script>
 
-<Facts>
+<Properties>
   {#if runtime.kind === "container"}
     <dt>Image</dt>
     <dd><code>{runtime.image}</code></dd>
@@ -29,7 +29,7 @@
   <dt>Command</dt>
   <dd>
     {#if runtime.kind === "builtin"}
-      {runtimeWord(runtime)} (built in)
+      {runtimeLabel(runtime)} (built in)
     {:else if runtime.kind === "endpoint"}
       None: the server at {runtime.url ?? `port ${runtime.port}`} runs by itself
     {:else if runtime.command.length > 0}
@@ -64,7 +64,7 @@
   <dd>{agent.capabilities.join(", ") || "–"}</dd>
   {#if spec}
     <dt>Placement</dt>
-    <dd>{placementWords(draftOf(spec))}</dd>
+    <dd>{describePlacement(draftOf(spec))}</dd>
   {/if}
   <dt>Preferred computer</dt>
   <dd>
@@ -83,9 +83,9 @@
   <dd><a href={nodeHref(agent.owner)}>{nodeName(agent.owner)}</a></dd>
   {#if agent.hosting_fee !== null}
     <dt>Hosting fee</dt>
-    <dd>{creditsWords(agent.hosting_fee)} per minute</dd>
+    <dd>{formatCredits(agent.hosting_fee)} per minute</dd>
   {/if}
-</Facts>
+</Properties>
 
 {#snippet lines(texts: readonly string[])}
   {#each texts as text (text)}<code class="line">{text}</code>{/each}

@@ -16,7 +16,7 @@
   import { failoverTest, testFailover } from "$lib/state/failover.svelte";
   import { nodeHref } from "$lib/state/route.svelte";
 
-  import { cureOf } from "./survival";
+  import { remedyOf } from "./survival";
 
   type Props = {
     agent: AgentView;
@@ -24,7 +24,7 @@
     nodes: readonly NodeView[];
     nodeName: (id: string) => string;
     reason: string | null;
-    deeds: {
+    actions: {
       connect: () => unknown;
       edit: () => unknown;
       /** Lets this computer run agents of others. */
@@ -32,7 +32,7 @@
       uncordon: (node: NodeView) => unknown;
     };
   };
-  const { agent, strategy, nodes, nodeName, reason, deeds }: Props = $props();
+  const { agent, strategy, nodes, nodeName, reason, actions }: Props = $props();
 
   let target = $state.raw<FailoverTargetView>();
   let candidates = $state.raw<readonly CandidateView[]>([]);
@@ -73,13 +73,13 @@
   const isRandom = $derived(
     strategy === "random" && candidates.some((one) => !one.hosts && one.score !== null),
   );
-  const cure = $derived(cureOf(agent, strategy, candidates, nodes));
+  const remedy = $derived(remedyOf(agent, strategy, candidates, nodes));
   const test = $derived(failoverTest());
 </script>
 
 {#if test?.agent === name}
   <div class="survival" role="status">
-    <StatusMark tone="moving" word="Failover test" />
+    <StatusMark tone="moving" label="Failover test" />
     <p>
       {#if test.phase === "away"}
         Runs on {nodeName(test.to)} for 10 seconds. Its address leads there.
@@ -91,7 +91,7 @@
 {:else if target && host !== null}
   <div class="survival">
     {#if target.to !== null || isRandom}
-      <StatusMark tone="ok" word="Survives" bare />
+      <StatusMark tone="ok" label="Survives" bare />
       <p>
         If {nodeName(host)} is lost: continues on
         {#if target.to === null}another computer{:else}<a href={nodeHref(target.to)}
@@ -102,41 +102,41 @@
         {@const to = target.to}
         {@const there = nodeName(to)}
         <Confirm
-          deed="Test on {there}"
+          action="Test on {there}"
           sentence="Moves {name} to {there} for 10 seconds, and back. Its address stays. Keep this panel open."
           reason={test ? "Another test is in progress." : reason}
           onconfirm={() => testFailover(name, to)}>Test failover</Confirm
         >
       {/if}
     {:else}
-      <StatusMark tone="warn" word="Does not survive" bare />
+      <StatusMark tone="warn" label="Does not survive" bare />
       <p>
         Will not survive the loss of {nodeName(host)}:
-        {#if cure?.kind === "connect"}
+        {#if remedy?.kind === "connect"}
           there is no other computer
-        {:else if cure?.kind === "allow"}
-          {cure.node.name} does not accept agents from other computers
-        {:else if cure?.kind === "uncordon"}
-          {cure.node.name} is cordoned
+        {:else if remedy?.kind === "allow"}
+          {remedy.node.name} does not accept agents from other computers
+        {:else if remedy?.kind === "uncordon"}
+          {remedy.node.name} is cordoned
         {:else}
           {target.waiting.join("; ")}
         {/if}
       </p>
-      {#if cure?.kind === "connect"}
-        <Button small onclick={deeds.connect}>Connect a computer</Button>
-      {:else if cure?.kind === "edit"}
-        <Button small {reason} onclick={deeds.edit}>Change placement</Button>
-      {:else if cure?.kind === "uncordon"}
-        {@const { node } = cure}
-        <Button small {reason} onclick={() => deeds.uncordon(node)}>Uncordon {node.name}</Button>
-      {:else if cure?.node.this}
+      {#if remedy?.kind === "connect"}
+        <Button small onclick={actions.connect}>Connect a computer</Button>
+      {:else if remedy?.kind === "edit"}
+        <Button small {reason} onclick={actions.edit}>Change placement</Button>
+      {:else if remedy?.kind === "uncordon"}
+        {@const { node } = remedy}
+        <Button small {reason} onclick={() => actions.uncordon(node)}>Uncordon {node.name}</Button>
+      {:else if remedy?.node.this}
         <Confirm
-          deed="Allow agents"
+          action="Allow agents"
           sentence="Agents of all operators can then run on this computer with your user's rights."
-          onconfirm={deeds.allow}>Allow on this computer</Confirm
+          onconfirm={actions.allow}>Allow on this computer</Confirm
         >
-      {:else if cure}
-        <p class="quiet">Allow them in the panel of {cure.node.name}: Computers, Membership.</p>
+      {:else if remedy}
+        <p class="quiet">Allow them in the panel of {remedy.node.name}: Computers, Membership.</p>
       {/if}
     {/if}
   </div>

@@ -31,10 +31,13 @@
     return notes.length === 0 ? name : `${name} (${notes.join(", ")})`;
   }
 
-  function optionsOf({ choices, preset, required }: Argument): Record<string, { word: string }> {
+  function optionsOf({ choices, preset, required }: Argument): Record<string, { label: string }> {
     const none = required ? "Choose…" : preset === "" ? "None" : `Default: ${preset}`;
-    const options = choices.map((choice): [string, { word: string }] => [choice, { word: choice }]);
-    return Object.fromEntries([["", { word: none }], ...options]);
+    const options = choices.map((choice): [string, { label: string }] => [
+      choice,
+      { label: choice },
+    ]);
+    return Object.fromEntries([["", { label: none }], ...options]);
   }
 
   async function send(event: SubmitEvent) {

@@ -19,7 +19,7 @@
   const tools = $derived(read?.ok ? read.value : []);
   const tool = $derived(tools.find(({ name }) => name === chosen) ?? tools[0]);
   const options = $derived(
-    Object.fromEntries(tools.map(({ name, title }) => [name, { word: title ?? name }])),
+    Object.fromEntries(tools.map(({ name, title }) => [name, { label: title ?? name }])),
   );
 
   $effect(() => {

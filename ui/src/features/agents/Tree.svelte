@@ -3,7 +3,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
   import type { AgentView, GroupStrategy } from "$lib/ipc/bindings";
-  import { POLICIES, standing, STANDINGS } from "$lib/format/agent";
+  import { POLICIES, statusOf, STATUSES } from "$lib/format/agent";
   import { count, counted } from "$lib/format/number";
   import { agentHref } from "$lib/state/route.svelte";
 
@@ -51,7 +51,7 @@
           {#each agents as agent (agent.id)}
             <tr>
               <th scope="row"><a href={agentHref(agent.id)}>{agent.id}</a></th>
-              <td><StatusMark {...STANDINGS[standing(agent)]} /></td>
+              <td><StatusMark {...STATUSES[statusOf(agent)]} /></td>
               <td>{agent.node === null ? "–" : nodeName(agent.node)}</td>
               <td class="number">{count(agent.restarts)}</td>
               <td class="spare">{POLICIES[agent.restart.policy]}</td>

@@ -88,7 +88,7 @@ function sourceOf({ command, files }: Program): string | undefined {
 
 /** Joins words so that `splitCommand` finds them again. */
 const joined = (command: readonly string[]): string =>
-  command.map((word) => (/^[^\s"'\\]+$/.test(word) ? word : quoted(word))).join(" ");
+  command.map((label) => (/^[^\s"'\\]+$/.test(label) ? label : quoted(label))).join(" ");
 
 /** Returns the specification of another agent like `spec`; each TCP number belongs to one agent. */
 export function duplicate(spec: AgentSpec, name: string): AgentSpec {

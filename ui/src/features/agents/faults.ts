@@ -3,7 +3,7 @@
 import { nameFault } from "$lib/format/id";
 import { count } from "$lib/format/number";
 
-import { type Draft, keepsState, MAX_STOP_MS, toSpec, UNLIMITED_MIB, words } from "./spec";
+import { type Draft, keepsState, MAX_STOP_MS, toSpec, UNLIMITED_MIB, splitList } from "./spec";
 
 /** What is wrong with a field beside the name. */
 export type Faults = Partial<
@@ -50,8 +50,8 @@ export function faultsOf(draft: Draft): Faults {
   const port = spec.ports?.[0];
   const folder = runtime.kind === "program" ? (runtime.folder ?? "") : "";
   const volumes = runtime.kind === "container" ? runtime.volumes : [];
-  const near = words(draft.near);
-  const apart = words(draft.apart);
+  const near = splitList(draft.near);
+  const apart = splitList(draft.apart);
   const both = near.find((name) => apart.includes(name));
   const digits = draft.replicas > 1 ? String(draft.replicas).length + 1 : 0;
   const group = draft.group.trim();
@@ -83,7 +83,7 @@ export function faultsOf(draft: Draft): Faults {
       relationFault(near, spec.name) ??
       (both === undefined ? undefined : `${both} cannot be on the same and on a different node`),
     apart: relationFault(apart),
-    dependsOn: relationFault(words(draft.dependsOn), spec.name),
+    dependsOn: relationFault(splitList(draft.dependsOn), spec.name),
     name:
       spec.name.length <= MAX_NAME && spec.name.length + digits > MAX_NAME
         ? `At most ${MAX_NAME} characters, including the copy number`

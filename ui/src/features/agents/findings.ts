@@ -45,10 +45,10 @@ function rise(
   if (hour.earlier(metric).length < LASTING || after < least || after < before * times) {
     return undefined;
   }
-  const words = (value: number) => measure(METRICS[metric].unit, value);
+  const format = (value: number) => measure(METRICS[metric].unit, value);
   return {
     name,
-    evidence: `From ${words(before)} to ${words(after)} within the hour`,
+    evidence: `From ${format(before)} to ${format(after)} within the hour`,
     tab: "logs",
   };
 }

@@ -7,10 +7,10 @@ import {
   exitCause,
   KINDS,
   kindOf,
-  runtimeWord,
-  standing,
-  STANDINGS,
-  type Standing,
+  runtimeLabel,
+  statusOf,
+  STATUSES,
+  type AgentStatus,
   type Tone,
 } from "$lib/format/agent";
 import { byName } from "$lib/format/id";
@@ -25,7 +25,7 @@ export type AgentGroup = { id: string; agents: Some };
 export type AgentRow = {
   name: string;
   tone: Tone;
-  word: string;
+  label: string;
   kind: string;
   address: AgentAddress | undefined;
   /** Most useful fact of an agent without an address. */
@@ -43,7 +43,7 @@ export function groupsOf(agents: readonly AgentView[]): AgentGroup[] {
 export const isSet = ({ id, agents: [first] }: AgentGroup): boolean => first.id !== id;
 
 /** Standing of the agent that needs attention most. */
-export const worstStanding = ({ agents }: AgentGroup): Standing => standing(worstOf(agents));
+export const worstStatus = ({ agents }: AgentGroup): AgentStatus => statusOf(worstOf(agents));
 
 /** Returns `most` rows at most. */
 export function agentRows(agents: readonly AgentView[], most: number): AgentRow[] {
@@ -57,7 +57,7 @@ export function agentRows(agents: readonly AgentView[], most: number): AgentRow[
 }
 
 function urgency(agent: AgentView): number {
-  const { tone } = STANDINGS[standing(agent)];
+  const { tone } = STATUSES[statusOf(agent)];
   return tone === "bad" ? 0 : tone === "warn" ? 1 : 2;
 }
 
@@ -67,20 +67,20 @@ const worstOf = (agents: Some): AgentView =>
 function rowOf(group: AgentGroup): AgentRow {
   const { id, agents } = group;
   const worst = worstOf(agents);
-  const first = agents.find((agent) => standing(agent) === "running");
+  const first = agents.find((agent) => statusOf(agent) === "running");
   return {
     name: id,
-    ...STANDINGS[standing(worst)],
+    ...STATUSES[statusOf(worst)],
     kind: KINDS[kindOf(worst)],
     address: first && addressOf(first),
-    fact: isSet(group) ? runningWords(agents) : factOf(worst),
+    fact: isSet(group) ? formatRunning(agents) : factOf(worst),
     nodes: nodesOf(agents),
   };
 }
 
 /** `2 of 3 running`. */
-export function runningWords(agents: readonly AgentView[]): string {
-  const running = agents.filter((agent) => standing(agent) === "running").length;
+export function formatRunning(agents: readonly AgentView[]): string {
+  const running = agents.filter((agent) => statusOf(agent) === "running").length;
   return `${count(running)} of ${count(agents.length)} running`;
 }
 
@@ -95,26 +95,29 @@ const nodesOf = (agents: readonly AgentView[]): string[] => [
 ];
 
 /** Computer that runs an agent, or the number of those that run copies. */
-export function placeWords(nodes: readonly string[], nodeName: (id: string) => string): string {
+export function describeLocation(
+  nodes: readonly string[],
+  nodeName: (id: string) => string,
+): string {
   const [node] = nodes;
   if (node === undefined) return "–";
   return nodes.length === 1 ? nodeName(node) : counted(nodes.length, "computer");
 }
 
 /** Place of a row in the table, with the reason if there is none. */
-export function whereWords({ agents }: AgentGroup, nodeName: (id: string) => string): string {
+export function describeNodes({ agents }: AgentGroup, nodeName: (id: string) => string): string {
   const [{ node, waiting, pin }] = agents;
-  if (agents.length > 1) return placeWords(nodesOf(agents), nodeName);
+  if (agents.length > 1) return describeLocation(nodesOf(agents), nodeName);
   if (node === null) return waiting.join("; ") || "–";
   return pin === node ? `${nodeName(node)} · preferred` : nodeName(node);
 }
 
 function factOf(agent: AgentView): string {
-  const how = standing(agent);
-  if (how === "running") return agent.capabilities.join(", ") || runtimeWord(agent.runtime);
+  const how = statusOf(agent);
+  if (how === "running") return agent.capabilities.join(", ") || runtimeLabel(agent.runtime);
   if (how === "unplaced" && agent.waiting.length > 0) return agent.waiting.join("; ");
   const hasEnded = how === "failed" || how === "backing_off";
   return hasEnded && agent.last_exit !== null
     ? exitCause(agent.last_exit.reason)
-    : STANDINGS[how].word;
+    : STATUSES[how].label;
 }

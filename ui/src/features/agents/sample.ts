@@ -1,6 +1,6 @@
 // Sample of a web service: a page that names the computer that serves it.
 
-import { deed, removeAgent } from "$lib/state/commands";
+import { runCommand, removeAgent } from "$lib/state/commands";
 import { go } from "$lib/state/route.svelte";
 
 import source from "./sample.py?raw";
@@ -13,8 +13,11 @@ export async function startSample(): Promise<void> {
   const contents = base64(new TextEncoder().encode(source));
   const files = [{ path: "sample.py", contents, executable: false }];
   const draft = { ...emptyDraft("web"), name: NAME, command: "python3 sample.py", files };
-  const started = await deed("Starting the sample…", "agent.start", { spec: toSpec(draft) }, () =>
-    removeAgent(NAME),
+  const started = await runCommand(
+    "Starting the sample…",
+    "agent.start",
+    { spec: toSpec(draft) },
+    () => removeAgent(NAME),
   );
   if (started) go({ page: "agents", id: NAME });
 }

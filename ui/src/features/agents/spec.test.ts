@@ -5,7 +5,7 @@ import {
   base64,
   decodedSize,
   emptyDraft,
-  placementWords,
+  describePlacement,
   splitCommand,
   switched,
   toSpec,
@@ -157,7 +157,7 @@ test("pay is said of agents whose places are auctioned alone", () => {
   const draft = { ...emptyDraft("echo"), strategy: "auction" as const, pay: 90 };
 
   expect(toSpec(draft).placement?.pay_per_minute).toBe(90);
-  expect(placementWords(draft)).toBe("one copy, up to 90 credits per minute");
+  expect(describePlacement(draft)).toBe("one copy, up to 90 credits per minute");
   expect(toSpec({ ...draft, strategy: "spread" }).placement?.pay_per_minute).toBe(0);
   expect(faultsOf({ ...draft, pay: 0.5 }).pay).toMatch(/^A whole number from 0/);
 });
@@ -200,7 +200,7 @@ test("exclusive agent takes no state along", () => {
   const draft = { ...emptyDraft("echo"), class: "exclusive" as const };
 
   expect(faultsOf(draft)).toEqual({});
-  expect(placementWords(draft)).toBe("one copy, exclusive");
+  expect(describePlacement(draft)).toBe("one copy, exclusive");
   expect(faultsOf({ ...draft, handoff: true }).class).toMatch(/cannot keep its state/);
 });
 
@@ -211,9 +211,9 @@ test("label without a value is asked for whatever its value", () => {
 });
 
 test("placement is summed up in a line", () => {
-  expect(placementWords(emptyDraft("echo"))).toBe("one copy, on any node");
+  expect(describePlacement(emptyDraft("echo"))).toBe("one copy, on any node");
   expect(
-    placementWords({
+    describePlacement({
       ...emptyDraft("echo"),
       replicas: 3,
       near: "cache",

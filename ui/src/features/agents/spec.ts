@@ -173,9 +173,9 @@ export function switched(draft: Draft, template: Template): Draft {
 }
 
 export function toSpec(draft: Draft): SpecDraft {
-  const capabilities = words(draft.capabilities);
+  const capabilities = splitList(draft.capabilities);
   const handoff = keepsState(draft);
-  const asked = words(draft.labels);
+  const asked = splitList(draft.labels);
   const labels = Object.fromEntries(
     asked
       .filter((label) => label.includes("="))
@@ -197,8 +197,8 @@ export function toSpec(draft: Draft): SpecDraft {
       capabilities: asked.filter((label) => !label.includes("=")),
       free_memory_mib: 0,
       free_cpu_percent: 0,
-      near: words(draft.near),
-      apart: words(draft.apart),
+      near: splitList(draft.near),
+      apart: splitList(draft.apart),
       spread_by: spreads(draft) && draft.spreadBy.trim() !== "" ? draft.spreadBy.trim() : null,
       redistribute: handoff && draft.redistribute,
       pay_per_minute: draft.strategy === "auction" ? draft.pay : 0,
@@ -222,9 +222,9 @@ export function toSpec(draft: Draft): SpecDraft {
             strategy: draft.groupStrategy,
             order: draft.groupOrder,
           },
-    depends_on: words(draft.dependsOn).map((on) => ({ on, loss: draft.onLoss })),
+    depends_on: splitList(draft.dependsOn).map((on) => ({ on, loss: draft.onLoss })),
     ports: draft.speaks === "" ? [] : [portOf(draft, draft.speaks)],
-    secrets: isBuiltin(draft.template) ? [] : words(draft.secrets),
+    secrets: isBuiltin(draft.template) ? [] : splitList(draft.secrets),
     data: draft.data
       ? { copy_every_s: 5, exclude: [], takeover_after_s: 30, max_loss_s: 60, unattended: false }
       : null,
@@ -249,9 +249,9 @@ export function spreads(draft: Pick<Draft, "strategy" | "replicas">): boolean {
 }
 
 /** What is said of the place, in a line: what differs from one copy anywhere. */
-export function placementWords(draft: Draft): string {
-  const near = words(draft.near);
-  const apart = words(draft.apart);
+export function describePlacement(draft: Draft): string {
+  const near = splitList(draft.near);
+  const apart = splitList(draft.apart);
   const parts = [
     draft.replicas === 1 ? "one copy" : `${draft.replicas} copies`,
     near.length > 0 ? `same node as ${near.join(" and ")}` : "",
@@ -281,7 +281,7 @@ function runtime(draft: Draft): SpecDraft["runtime"] {
       return { kind: "program", command, env: {}, files: [file], stdio: "json_rpc" };
     }
     case "container": {
-      const [image, volumes] = [draft.image.trim(), words(draft.volumes)];
+      const [image, volumes] = [draft.image.trim(), splitList(draft.volumes)];
       return {
         kind: "container",
         image,
@@ -309,8 +309,8 @@ function runtime(draft: Draft): SpecDraft["runtime"] {
 }
 
 /** Names that are parted by blanks or commas. */
-export function words(text: string): string[] {
-  return text.split(/[\s,]+/).filter((word) => word !== "");
+export function splitList(text: string): string[] {
+  return text.split(/[\s,]+/).filter((item) => item !== "");
 }
 
 /** Words as a shell splits them: blanks part, quotes keep together, a backslash takes what follows. */

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { AgentView, NodeView } from "$lib/ipc/bindings";
 
-import { cureOf } from "./survival";
+import { remedyOf } from "./survival";
 
 const agent: Pick<AgentView, "node" | "owner" | "runtime"> = {
   node: "studio",
@@ -15,13 +15,13 @@ const own = node("laptop", { programs: "own" });
 const scheduling = { cordoned: true, leaving: false, drain: null };
 
 test("cure is the one action that makes another computer eligible", () => {
-  const cure = (nodes: NodeView[], excluded = ["one reason"], strategy?: "pinned") =>
-    cureOf(agent, strategy, [{ node: "laptop", excluded }], [node("studio"), ...nodes]);
+  const remedy = (nodes: NodeView[], excluded = ["one reason"], strategy?: "pinned") =>
+    remedyOf(agent, strategy, [{ node: "laptop", excluded }], [node("studio"), ...nodes]);
 
-  expect(cure([])).toEqual({ kind: "connect" });
-  expect(cure([node("laptop", { state: "down" })])).toEqual({ kind: "connect" });
-  expect(cure([own])).toEqual({ kind: "allow", node: own });
-  expect(cure([own], ["one reason", "another"])).toBeUndefined();
-  expect(cure([own], ["one reason"], "pinned")).toEqual({ kind: "edit" });
-  expect(cure([node("laptop", { scheduling })])?.kind).toBe("uncordon");
+  expect(remedy([])).toEqual({ kind: "connect" });
+  expect(remedy([node("laptop", { state: "down" })])).toEqual({ kind: "connect" });
+  expect(remedy([own])).toEqual({ kind: "allow", node: own });
+  expect(remedy([own], ["one reason", "another"])).toBeUndefined();
+  expect(remedy([own], ["one reason"], "pinned")).toEqual({ kind: "edit" });
+  expect(remedy([node("laptop", { scheduling })])?.kind).toBe("uncordon");
 });

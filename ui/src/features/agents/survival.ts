@@ -3,16 +3,16 @@
 import type { AgentView, CandidateView, NodeView, PlacementStrategy } from "$lib/ipc/bindings";
 
 /** Action that makes another computer eligible. */
-export type Cure =
+export type Remedy =
   { kind: "connect" } | { kind: "edit" } | { kind: "allow" | "uncordon"; node: NodeView };
 
 /** Returns `undefined` if no single action helps: the placement lists every reason. */
-export function cureOf(
+export function remedyOf(
   agent: Pick<AgentView, "node" | "owner" | "runtime">,
   strategy: PlacementStrategy | undefined,
   candidates: readonly Pick<CandidateView, "node" | "excluded">[],
   nodes: readonly NodeView[],
-): Cure | undefined {
+): Remedy | undefined {
   const others = nodes.filter(({ id, state }) => id !== agent.node && state === "alive");
   if (others.length === 0) return { kind: "connect" };
   if (strategy === "pinned") return { kind: "edit" };

@@ -16,7 +16,7 @@
   import { ago, moment, span } from "$lib/format/time";
   import { pageHref } from "$lib/state/route.svelte";
 
-  export type AlertDeeds = {
+  export type AlertActions = {
     acknowledge: (alert: AlertView) => void;
     mute: (alert: AlertView, forMs: number | null) => void;
     unmute: (alert: AlertView) => void;
@@ -30,9 +30,9 @@
     hrefOf: (subject: Subject) => string;
     /** Why nothing can be done about them; null: something can. */
     reason: string | null;
-    deeds: AlertDeeds;
+    actions: AlertActions;
   };
-  const { active, over, rules, now, nodeName, hrefOf, reason, deeds }: Props = $props();
+  const { active, over, rules, now, nodeName, hrefOf, reason, actions }: Props = $props();
 
   const HOUR = 3_600_000;
   /** Alerts that are over, at most. */
@@ -42,7 +42,7 @@
 
 {#if active.length === 0}
   <p class="calm">
-    <StatusMark tone="ok" word="No active alerts" />
+    <StatusMark tone="ok" label="No active alerts" />
   </p>
 {:else}
   <ul class="active" aria-label="Active alerts">
@@ -52,7 +52,7 @@
         <div class="what">
           <StatusMark
             tone={alert.state === "acknowledged" || alert.muted !== null ? "idle" : severity.tone}
-            word={severity.word}
+            label={severity.label}
           />
           <span>
             {ruleWords(alert.rule).name}:
@@ -70,13 +70,13 @@
               ? ""
               : ` for ${span(Math.max(0, alert.muted.until - now))} more`}{/if}
         </div>
-        <div class="deeds">
+        <div class="actions">
           {#if alert.state === "active"}
             <Button
               small
               {reason}
               onclick={() => {
-                deeds.acknowledge(alert);
+                actions.acknowledge(alert);
               }}>Acknowledge</Button
             >
           {/if}
@@ -85,7 +85,7 @@
               small
               {reason}
               onclick={() => {
-                deeds.mute(alert, HOUR);
+                actions.mute(alert, HOUR);
               }}>Silence for 1 hour</Button
             >
           {:else}
@@ -93,7 +93,7 @@
               small
               {reason}
               onclick={() => {
-                deeds.unmute(alert);
+                actions.unmute(alert);
               }}>End silence</Button
             >
           {/if}
@@ -183,7 +183,7 @@
     font-size: var(--text-small);
   }
 
-  .deeds {
+  .actions {
     display: flex;
     gap: var(--space-1);
   }

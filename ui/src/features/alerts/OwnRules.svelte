@@ -9,7 +9,7 @@
   import type { RulesEdit } from "$lib/state/alerts.svelte";
   import type { Result } from "$lib/state/commands";
 
-  import { metricNames, type RuleDraft, ruleText, unitWord } from "./rule";
+  import { metricNames, type RuleDraft, ruleText, unitLabel } from "./rule";
 
   type Props = {
     rules: readonly AlertRuleRow[];
@@ -22,8 +22,8 @@
   const { rules, names, reason, onchange }: Props = $props();
   const id = $props.id();
 
-  const KINDS = { agent: { word: "Agent" }, node: { word: "Computer" } };
-  const COMPARISONS = { above: { word: "Above" }, below: { word: "Below" } };
+  const KINDS = { agent: { label: "Agent" }, node: { label: "Computer" } };
+  const COMPARISONS = { above: { label: "Above" }, below: { label: "Below" } };
   const EMPTY: RuleDraft = {
     name: "",
     kind: "agent",
@@ -38,7 +38,7 @@
   let fault = $state<string>();
 
   const own = $derived(rules.flatMap(({ definition }) => definition ?? []));
-  const unit = $derived(unitWord(draft));
+  const unit = $derived(unitLabel(draft));
   const missing = $derived(
     draft.name === "" ? "Name the rule first." : draft.limit === null ? "State a limit." : null,
   );
@@ -105,8 +105,8 @@
       {#each names[draft.kind] as name (name)}<option value={name}></option>{/each}
     </datalist>
     <datalist id="{id}-metrics">
-      {#each metricNames(draft.kind) as { name, word } (name)}
-        <option value={name}>{word}</option>
+      {#each metricNames(draft.kind) as { name, label } (name)}
+        <option value={name}>{label}</option>
       {/each}
     </datalist>
   </form>

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { metricNames, type RuleDraft, ruleText, unitWord } from "./rule";
+import { metricNames, type RuleDraft, ruleText, unitLabel } from "./rule";
 
 const draft: RuleDraft = {
   ...{ name: "late", kind: "agent", subject: "shop/*", metric: "queue" },
@@ -12,6 +12,6 @@ test("rule is written as the setting has it, with sizes in bytes", () => {
 
   expect(ruleText(draft)).toBe("late: agent shop/* queue > 100 for 30s");
   expect(ruleText(full)).toBe("late: node shop/* disk_free < 104857600 for 30s");
-  expect([draft, full].map(unitWord)).toEqual(["", "MiB"]);
+  expect([draft, full].map(unitLabel)).toEqual(["", "MiB"]);
   expect(metricNames("agent").map(({ name }) => name)).toContain("mailbox");
 });

@@ -28,10 +28,10 @@ const MIB = 1_048_576;
 const AGENT = "agent_";
 
 /** Metrics of agents or of computers, by the names that rules have for them. */
-export function metricNames(kind: MetricSubject): { name: string; word: string }[] {
+export function metricNames(kind: MetricSubject): { name: string; label: string }[] {
   return Object.entries(METRICS)
     .filter(([key]) => key.startsWith(AGENT) === (kind === "agent"))
-    .map(([key, { word }]) => ({ name: kind === "agent" ? key.slice(AGENT.length) : key, word }));
+    .map(([key, { label }]) => ({ name: kind === "agent" ? key.slice(AGENT.length) : key, label }));
 }
 
 function unitOf({ kind, metric }: RuleDraft): MetricUnit {
@@ -40,7 +40,7 @@ function unitOf({ kind, metric }: RuleDraft): MetricUnit {
 }
 
 /** Unit in which a person states the limit; empty for a number alone. */
-export const unitWord = (draft: RuleDraft): string => UNITS[unitOf(draft)];
+export const unitLabel = (draft: RuleDraft): string => UNITS[unitOf(draft)];
 
 export function ruleText(draft: RuleDraft): string {
   const { name, kind, subject, metric, comparison, limit, seconds } = draft;

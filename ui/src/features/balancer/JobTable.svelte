@@ -4,7 +4,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
   import { quoted } from "$lib/format/shell";
-  import { exitWord, jobStanding } from "$lib/format/task";
+  import { exitLabel, jobStatus } from "$lib/format/task";
   import { span } from "$lib/format/time";
   import type { JobOutputView, JobView } from "$lib/ipc/bindings";
 
@@ -39,7 +39,7 @@
       <th scope="col" class="roomy">Computer</th>
       <th scope="col" class="number slim">Exit code</th>
       <th scope="col" class="number roomy">Duration</th>
-      <th scope="col" class="deeds"><span class="unseen">Actions</span></th>
+      <th scope="col" class="actions"><span class="unseen">Actions</span></th>
     </tr>
   </thead>
   <tbody>
@@ -47,9 +47,9 @@
       <tr data-state={job.state} aria-selected={job.job === shown}>
         <th scope="row">{job.job}</th>
         <td title={commandOf(job)}>{commandOf(job)}</td>
-        <td title={job.reason}><StatusMark {...jobStanding(job)} /></td>
+        <td title={job.reason}><StatusMark {...jobStatus(job)} /></td>
         <td class="roomy">{job.node === undefined ? "–" : nodeName(job.node)}</td>
-        <td class="number">{exitWord(job.result?.exit)}</td>
+        <td class="number">{exitLabel(job.result?.exit)}</td>
         <td class="number roomy">{durationOf(job)}</td>
         <td>
           <Button
@@ -91,7 +91,7 @@
     width: 32%;
   }
 
-  .deeds {
+  .actions {
     width: 20%;
   }
 
@@ -111,7 +111,7 @@
       width: 14%;
     }
 
-    .deeds {
+    .actions {
       width: 32%;
     }
   }

@@ -4,7 +4,7 @@
   import Confirm from "$design/Confirm.svelte";
   import Field from "$design/Field.svelte";
   import Table from "$design/Table.svelte";
-  import { STUCK_WORDS } from "$lib/format/task";
+  import { STUCK_LABELS } from "$lib/format/task";
   import { count } from "$lib/format/number";
   import { lineOf } from "$lib/format/shell";
   import type { BalancerView, PreviewView, StrategyKind } from "$lib/ipc/bindings";
@@ -94,7 +94,7 @@
     {/snippet}
   </Field>
   <Confirm
-    deed="Change strategy"
+    action="Change strategy"
     sentence="Uses “{label(candidate)}” for new tasks of {shown ??
       'all queues'}. Running tasks stay where they are."
     reason={reason ?? (candidate === current ? "Already in use." : null)}
@@ -139,7 +139,7 @@
   </Table>
   {#each tried as one, place (place)}
     {#if one.unassigned > 0 && one.stuck !== undefined && place === 0}
-      <p class="quiet">{count(one.unassigned)} would stay queued. {STUCK_WORDS[one.stuck]}</p>
+      <p class="quiet">{count(one.unassigned)} would stay queued. {STUCK_LABELS[one.stuck]}</p>
     {/if}
   {/each}
 {/if}

@@ -4,7 +4,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
   import { span } from "$lib/format/time";
-  import { TASK_STANDINGS, payWords } from "$lib/format/task";
+  import { TASK_STATUSES, formatPay } from "$lib/format/task";
   import type { TaskView } from "$lib/ipc/bindings";
 
   type Props = {
@@ -16,7 +16,7 @@
   const { tasks, reason, oncancel }: Props = $props();
 
   const pays = $derived(tasks.some((task) => task.pay !== undefined));
-  const said = (task: TaskView) =>
+  const summary = (task: TaskView) =>
     task.reason ?? (task.value === undefined ? "" : JSON.stringify(task.value));
 </script>
 
@@ -32,7 +32,7 @@
       <th scope="col" class="number slim">Age</th>
       {#if pays}<th scope="col" class="number roomy">Price</th>{/if}
       <th scope="col" class="wide roomy">Result</th>
-      <th scope="col" class="slim deed"><span class="unseen">Cancel</span></th>
+      <th scope="col" class="slim action"><span class="unseen">Cancel</span></th>
     </tr>
   </thead>
   <tbody>
@@ -41,12 +41,12 @@
         <th scope="row">{task.task}</th>
         <td class="roomy" title={task.queue}>{task.queue}</td>
         <td class="roomy" title={task.method}>{task.method}</td>
-        <td><StatusMark {...TASK_STANDINGS[task.state]} /></td>
+        <td><StatusMark {...TASK_STATUSES[task.state]} /></td>
         <td title={task.agent}>{task.agent ?? "–"}</td>
         <td class="number roomy">{task.attempt}</td>
         <td class="number">{span(task.elapsed_ms)}</td>
-        {#if pays}<td class="number roomy">{payWords(task)}</td>{/if}
-        <td class="roomy" title={said(task)}>{said(task)}</td>
+        {#if pays}<td class="number roomy">{formatPay(task)}</td>{/if}
+        <td class="roomy" title={summary(task)}>{summary(task)}</td>
         <td>
           {#if task.state === "queued" || task.state === "running"}
             <Button
@@ -76,7 +76,7 @@
       width: 16%;
     }
 
-    .deed {
+    .action {
       width: 24%;
     }
   }

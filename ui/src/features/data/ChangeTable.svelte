@@ -17,9 +17,9 @@
     to: string;
     /** Maximum number of rows. */
     most?: number;
-    deeds?: Snippet<[PathChange]>;
+    actions?: Snippet<[PathChange]>;
   };
-  const { name, from, to, most = Infinity, deeds }: Props = $props();
+  const { name, from, to, most = Infinity, actions }: Props = $props();
 
   let read = $state.raw<Result<FileChanges>>();
   /** Changes with the ids alone, and not with each reading of the history. */
@@ -42,7 +42,7 @@
       <tr>
         <th scope="col" class="path">Path</th>
         <th scope="col">Difference</th>
-        {#if deeds}<th scope="col" class="deeds"><span class="unseen">Actions</span></th>{/if}
+        {#if actions}<th scope="col" class="actions"><span class="unseen">Actions</span></th>{/if}
       </tr>
     </thead>
     <tbody>
@@ -50,7 +50,7 @@
         <tr>
           <th scope="row"><span><Breakable text={change.path} /></span></th>
           <td><span>{CHANGES[change.kind]}</span></td>
-          {#if deeds}<td class="number">{@render deeds(change)}</td>{/if}
+          {#if actions}<td class="number">{@render actions(change)}</td>{/if}
         </tr>
       {/each}
     </tbody>
@@ -74,7 +74,7 @@
     width: 45%;
   }
 
-  .deeds {
+  .actions {
     width: calc(var(--size-control) * 3);
   }
 </style>

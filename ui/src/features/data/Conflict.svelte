@@ -6,7 +6,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import { shortSnapshot, snapshotTime } from "$lib/format/data";
   import { lineOf } from "$lib/format/shell";
-  import { timeWords } from "$lib/format/time";
+  import { formatTime } from "$lib/format/time";
   import type { SnapshotView } from "$lib/ipc/bindings";
   import { discard, useConflict } from "$lib/state/data";
 
@@ -33,15 +33,15 @@
   const when = $derived(snapshotTime(taken, now));
   const span = $derived.by(() => {
     // The snapshot after a crash bears the time of the computer's return.
-    if (isMinor) return since === null ? "before it crashed" : `after ${timeWords(since, now)}`;
-    const end = timeWords(taken, now);
-    return since === null ? `until ${end}` : `between ${timeWords(since, now)} and ${end}`;
+    if (isMinor) return since === null ? "before it crashed" : `after ${formatTime(since, now)}`;
+    const end = formatTime(taken, now);
+    return since === null ? `until ${end}` : `between ${formatTime(since, now)} and ${end}`;
   });
 </script>
 
 <Section title={isMinor ? `Last seconds of ${computer}` : `Conflict with ${computer}`} card>
   <p class="line">
-    <StatusMark tone={isMinor ? "idle" : "warn"} word={isMinor ? "Notice" : "Undecided"} bare />
+    <StatusMark tone={isMinor ? "idle" : "warn"} label={isMinor ? "Notice" : "Undecided"} bare />
     <span>
       {name} continues without the changes that it made on {computer}
       {span}. They are kept in this snapshot until you decide.
@@ -50,17 +50,17 @@
   {#if newest !== undefined && reason === null}
     <ChangeTable {name} from={id} to={newest} most={SHOWN} />
   {/if}
-  <div class="deeds">
+  <div class="actions">
     <Button small {reason} onclick={onopen}>Open…</Button>
     <Confirm
-      deed="Use the files of {computer}"
+      action="Use the files of {computer}"
       sentence="Stops {name}, and lets it continue with the files of {computer} as of {when}. The present files stay in the history."
       {reason}
       line={lineOf("data.restore", name, shortSnapshot(id))}
       onconfirm={() => useConflict(name, id, when)}>Use this one…</Confirm
     >
     <Confirm
-      deed="Discard for good"
+      action="Discard for good"
       sentence="Deletes the changes made on {computer} {span}. This cannot be undone."
       keep="Keep"
       {reason}
@@ -79,7 +79,7 @@
     margin-bottom: var(--space-2);
   }
 
-  .deeds {
+  .actions {
     margin-top: var(--space-2);
     display: flex;
     flex-wrap: wrap;

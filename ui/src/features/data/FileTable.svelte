@@ -5,13 +5,13 @@
   import Button from "$design/Button.svelte";
   import Table from "$design/Table.svelte";
   import { bytes, count } from "$lib/format/number";
-  import { moment, timeWords } from "$lib/format/time";
+  import { moment, formatTime } from "$lib/format/time";
   import type { FileListing } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
   import { readFiles } from "$lib/state/data";
 
-  type Props = { name: string; snapshot: string; now: number; deeds: Snippet<[path: string]> };
-  const { name, snapshot, now, deeds }: Props = $props();
+  type Props = { name: string; snapshot: string; now: number; actions: Snippet<[path: string]> };
+  const { name, snapshot, now, actions }: Props = $props();
 
   let folders = $state.raw<readonly string[]>([]);
   let read = $state.raw<Result<FileListing>>();
@@ -41,7 +41,7 @@
         <th scope="col">Name</th>
         <th scope="col" class="number size spare">Size</th>
         <th scope="col" class="time roomy">Changed</th>
-        <th scope="col" class="deeds"><span class="unseen">Actions</span></th>
+        <th scope="col" class="actions"><span class="unseen">Actions</span></th>
       </tr>
     </thead>
     <tbody>
@@ -54,9 +54,9 @@
           </th>
           <td class="number spare">{kind === "link" ? "link" : bytes(size)}</td>
           <td class="roomy" title={modified === null ? undefined : moment(modified)}>
-            {modified === null ? "" : timeWords(modified, now)}
+            {modified === null ? "" : formatTime(modified, now)}
           </td>
-          <td class="number">{@render deeds([...folders, file].join("/"))}</td>
+          <td class="number">{@render actions([...folders, file].join("/"))}</td>
         </tr>
       {/each}
     </tbody>
@@ -94,7 +94,7 @@
     width: 18%;
   }
 
-  .deeds {
+  .actions {
     width: calc(var(--size-control) * 6.5);
   }
 </style>

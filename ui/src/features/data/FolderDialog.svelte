@@ -10,7 +10,7 @@
   type Props = {
     title: string;
     sentence: string;
-    deed: string;
+    action: string;
     /** Name of this computer. */
     computer: string;
     /** Folder that the field has at first. */
@@ -21,7 +21,16 @@
     onsubmit: (folder: string) => Promise<string | null>;
     onclose: () => void;
   };
-  const { title, sentence, deed, computer, first = "", line, onsubmit, onclose }: Props = $props();
+  const {
+    title,
+    sentence,
+    action,
+    computer,
+    first = "",
+    line,
+    onsubmit,
+    onclose,
+  }: Props = $props();
   const id = $props.id();
 
   let folder = $state(untrack(() => first));
@@ -55,7 +64,7 @@
   {#snippet footer()}
     <Button onclick={onclose}>{busy ? "Close" : "Cancel"}</Button>
     <Button look="primary" type="submit" form={id} reason={path === "" ? "Enter a folder." : null}>
-      {busy ? "Copying…" : deed}
+      {busy ? "Copying…" : action}
     </Button>
   {/snippet}
 </Modal>

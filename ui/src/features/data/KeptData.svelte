@@ -46,7 +46,7 @@
   <FolderDialog
     title="Import an export"
     sentence="Starts the agents that were exported to this folder, each with its data. Existing agents are not replaced."
-    deed="Import"
+    action="Import"
     {computer}
     line={(folder) => lineOf("data.import", folder)}
     onsubmit={importData}

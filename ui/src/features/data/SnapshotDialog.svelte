@@ -30,8 +30,8 @@
   const { name, snapshot, newest, now, nodeName, reason, ondownload, onclose }: Props = $props();
 
   const PARTS = [
-    { value: "changes", word: "Differences" },
-    { value: "files", word: "Files" },
+    { value: "changes", label: "Differences" },
+    { value: "files", label: "Files" },
   ] as const;
   const KEPT = "The present files stay in the history.";
 
@@ -49,7 +49,7 @@
 
 {#snippet restorePath(path: string)}
   <Confirm
-    deed="Restore this path"
+    action="Restore this path"
     sentence="Stops {name}, puts back {path} as of {when}, and starts it again if it ran. All other files stay as they are."
     {reason}
     line="{line} --path {quoted(path)}"
@@ -69,13 +69,13 @@
     {/if}
     {#if part === "changes" && other !== undefined}
       <ChangeTable {name} from={id} to={other}>
-        {#snippet deeds({ path, kind })}
+        {#snippet actions({ path, kind })}
           {#if kind !== "added"}{@render restorePath(path)}{/if}
         {/snippet}
       </ChangeTable>
     {:else}
       <FileTable {name} snapshot={id} {now}>
-        {#snippet deeds(path)}
+        {#snippet actions(path)}
           <Button small aria-label="Download {path}" onclick={() => ondownload(path)}>
             Download…
           </Button>
@@ -87,7 +87,7 @@
   {#snippet footer()}
     {#if snapshot.standing === "removed"}
       <Confirm
-        deed="Discard for good"
+        action="Discard for good"
         sentence="Deletes the data of the removed agent on all computers. This cannot be undone."
         line={lineOf("data.discard", name, shortSnapshot(id))}
         onconfirm={() => {
@@ -99,7 +99,7 @@
     <Button small onclick={() => ondownload("")}>Download all…</Button>
     <Confirm
       look="primary"
-      deed="Restore all files"
+      action="Restore all files"
       sentence="Stops {name}, replaces all its files by those of {when}, and starts it again if it ran. {KEPT}"
       {reason}
       {line}

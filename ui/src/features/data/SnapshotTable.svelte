@@ -2,9 +2,9 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Table from "$design/Table.svelte";
-  import { SNAPSHOT_STANDINGS } from "$lib/format/data";
+  import { SNAPSHOT_STATUSES } from "$lib/format/data";
   import { bytes, count } from "$lib/format/number";
-  import { moment, timeWords } from "$lib/format/time";
+  import { moment, formatTime } from "$lib/format/time";
   import type { SnapshotView } from "$lib/ipc/bindings";
 
   type Props = {
@@ -26,18 +26,18 @@
       <th scope="col" class="number narrow roomy">Files</th>
       <th scope="col" class="number size">Size</th>
       <th scope="col" class="wide spare">Computers</th>
-      <th scope="col" class="deeds"><span class="unseen">Actions</span></th>
+      <th scope="col" class="actions"><span class="unseen">Actions</span></th>
     </tr>
   </thead>
   <tbody>
     {#each snapshots as snapshot (snapshot.id)}
       {@const { id, taken, standing, cause, files, size } = snapshot}
       {@const nodes = snapshot.nodes.map(nodeName).join(", ")}
-      {@const word = SNAPSHOT_STANDINGS[standing]}
-      <tr data-snapshot={id} data-standing={standing}>
-        <th scope="row" title={moment(taken)}>{timeWords(taken, now)}</th>
+      {@const label = SNAPSHOT_STATUSES[standing]}
+      <tr data-snapshot={id} data-status={standing}>
+        <th scope="row" title={moment(taken)}>{formatTime(taken, now)}</th>
         <td class="roomy" title={cause}>
-          {#if word !== ""}<b>{word}</b>{/if}
+          {#if label !== ""}<b>{label}</b>{/if}
           <span class="quiet">{cause}</span>
         </td>
         <td class="number roomy">{count(files)}</td>
@@ -47,7 +47,7 @@
           <Button
             small
             {reason}
-            aria-label="Open the snapshot of {timeWords(taken, now)}"
+            aria-label="Open the snapshot of {formatTime(taken, now)}"
             onclick={() => onopen(snapshot)}>Open…</Button
           >
         </td>
@@ -66,7 +66,7 @@
   }
 
   .size,
-  .deeds {
+  .actions {
     width: calc(var(--size-control) * 3);
   }
 </style>

@@ -74,7 +74,7 @@
       </Help>
     {/snippet}
     {#if history?.risk}
-      <p class="risk"><StatusMark tone="warn" word="At risk" bare /><span>{history.risk}</span></p>
+      <p class="risk"><StatusMark tone="warn" label="At risk" bare /><span>{history.risk}</span></p>
     {/if}
     {#if snapshots.length > 0}
       <SnapshotTable {snapshots} {now} {nodeName} {reason} onopen={open} />
@@ -112,7 +112,7 @@
       snapshot.taken,
       now,
     )} in a new or empty folder. {name} is not changed."
-    deed="Download"
+    action="Download"
     {computer}
     first="~/Downloads/{name}-{short}"
     line={(folder) =>
@@ -124,7 +124,7 @@
   <FolderDialog
     title="Put a folder into {name}"
     sentence="Stops {name}, replaces all its files by a copy of this folder, and starts it again if it ran. The present files stay in the history."
-    deed="Replace the files"
+    action="Replace the files"
     {computer}
     line={(folder) => lineOf("data.put", name, folder)}
     onsubmit={(folder) => putFolder(name, folder)}
@@ -134,7 +134,7 @@
   <FolderDialog
     title="Export {name}"
     sentence="Writes the newest snapshot and the specification to a folder outside Covey, best on another disk. A new cluster can continue from it."
-    deed="Export"
+    action="Export"
     {computer}
     line={(folder) => lineOf("data.export", folder, name)}
     onsubmit={(folder) => exportData(name, folder)}

@@ -33,7 +33,7 @@
     and nothing is lost.
   </p>
   <Confirm
-    deed="Start without {holder}"
+    action="Start without {holder}"
     sentence="{name} continues without {loss}. If {holder} returns, its files are kept as a conflict."
     keep="Keep waiting"
     {reason}

@@ -13,7 +13,7 @@
   );
 </script>
 
-{#snippet words(text: string)}
+{#snippet withCode(text: string)}
   {#each text.split("`") as part, place (place)}
     {#if place % 2 === 1}
       <code>{part}</code>{#if isCommand(part)}<Copy text={part} what={part} />{/if}
@@ -25,15 +25,19 @@
   {#each sorted as check (check.kind)}
     <li data-check={check.kind} data-verdict={check.verdict}>
       <span class="mark">
-        <StatusMark tone={VERDICTS[check.verdict].tone} word={VERDICTS[check.verdict].word} bare />
+        <StatusMark
+          tone={VERDICTS[check.verdict].tone}
+          label={VERDICTS[check.verdict].label}
+          bare
+        />
       </span>
       <div class="body">
         <h3>{check.title}</h3>
         {#each check.evidence as seen, place (place)}
-          <p class="seen">{@render words(seen)}</p>
+          <p class="seen">{@render withCode(seen)}</p>
         {/each}
         {#if check.fix}
-          <p class="fix"><span class="lead">Fix:</span> {@render words(check.fix)}</p>
+          <p class="fix"><span class="lead">Fix:</span> {@render withCode(check.fix)}</p>
         {/if}
       </div>
     </li>

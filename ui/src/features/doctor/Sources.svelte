@@ -10,16 +10,16 @@
 
 <ul>
   {#each sources as source (`${source.kind} ${source.target}`)}
-    {@const { word, what } = SOURCES[source.kind]}
+    {@const { label, what } = SOURCES[source.kind]}
     <li data-source={source.kind}>
       <div class="what">
-        <h3>{word}</h3>
+        <h3>{label}</h3>
         <p class="note">{source.target === "" ? what : source.target}</p>
       </div>
       <div class="how">
         <StatusMark
           tone={SOURCE_STATES[source.state].tone}
-          word={SOURCE_STATES[source.state].word}
+          label={SOURCE_STATES[source.state].label}
         />
         <p class="note">{sourceNote(source)}</p>
         {#if source.error}<p class="error">{source.error}</p>{/if}

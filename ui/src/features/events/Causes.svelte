@@ -21,10 +21,10 @@
   const HEAD = 28;
   /** Room for the name of a source, and for the words beside the last lifeline. */
   const LANE = 120;
-  const WORDS = 260;
+  const LABELS = 260;
 
   const shown = $derived(sequenceOf(events.slice(0, MOST), nodeName));
-  const width = $derived(LANE * shown.lanes.length + WORDS);
+  const width = $derived(LANE * shown.lanes.length + LABELS);
   const height = $derived(HEAD + STEP * (shown.steps.length + 1));
   const x = (lane: number) => LANE * (lane + 0.5);
   const y = (step: number) => HEAD + STEP * (step + 1);
@@ -49,7 +49,7 @@
     <svg {width} {height} role="img" aria-label="Causes of events: {count(events.length)}">
       {#each shown.lanes as lane, place (lane)}
         <text class="head" x={x(place)} y="16">{short(lane)}<title>{lane}</title></text>
-        <line class="life" x1={x(place)} x2={x(place)} y1={HEAD} y2={height} />
+        <line class="lifeline" x1={x(place)} x2={x(place)} y1={HEAD} y2={height} />
       {/each}
       {#each shown.steps as { event, lane }, place (place)}
         <path class="cause" d={arrow(place)} />
@@ -89,7 +89,7 @@
     text-anchor: middle;
   }
 
-  .life {
+  .lifeline {
     stroke: var(--color-line-strong);
   }
 

@@ -50,7 +50,7 @@
         {name} runs on {nodeName(node)}.
         {#if node !== loser}
           <Confirm
-            deed="Move to {nodeName(loser)}"
+            action="Move to {nodeName(loser)}"
             sentence="{name} stops on {nodeName(node)} and continues on {nodeName(loser)}."
             keep="Keep it there"
             line={lineOf("agent.move", name, nodeName(loser))}

@@ -15,30 +15,30 @@
   };
   const { events, nodes, filter, severity }: Props = $props();
 
-  type Option = { value: string; word: string };
+  type Option = { value: string; label: string };
 
   const counts = $derived(nodeCounts(events));
   const kinds = $derived.by((): Option[] => {
     const facets = kindFacets(events);
     const { kind } = filter;
-    const word = kind.includes(".") ? kind : kind.replaceAll("_", " ");
+    const label = kind.includes(".") ? kind : kind.replaceAll("_", " ");
     const missing = kind !== "" && !facets.some(({ key }) => key === kind);
     return [
-      ...(missing ? [{ value: kind, word: `${word} · 0` }] : []),
-      ...facets.map(({ key, word, count: much }) => ({
+      ...(missing ? [{ value: kind, label: `${label} · 0` }] : []),
+      ...facets.map(({ key, label, count: much }) => ({
         value: key,
-        word: `${word} · ${count(much)}`,
+        label: `${label} · ${count(much)}`,
       })),
     ];
   });
   const places = $derived(
-    nodes.map(({ id, name }) => ({ value: id, word: `${name} · ${count(counts.get(id) ?? 0)}` })),
+    nodes.map(({ id, name }) => ({ value: id, label: `${name} · ${count(counts.get(id) ?? 0)}` })),
   );
-  const severities = Object.entries(EVENT_SEVERITIES).map(([value, word]) => ({ value, word }));
+  const severities = Object.entries(EVENT_SEVERITIES).map(([value, label]) => ({ value, label }));
   const triggers = $derived([
-    { value: "people", word: "People" },
-    { value: "automatic", word: "Automatic" },
-    ...nodes.map(({ id, name }) => ({ value: id, word: `Person at ${name}` })),
+    { value: "people", label: "People" },
+    { value: "automatic", label: "Automatic" },
+    ...nodes.map(({ id, name }) => ({ value: id, label: `Person at ${name}` })),
   ]);
 </script>
 
@@ -50,7 +50,7 @@
   >
     <option value="">Any {label.toLowerCase()}</option>
     {#each options as option (option.value)}
-      <option value={option.value}>{option.word}</option>
+      <option value={option.value}>{option.label}</option>
     {/each}
   </select>
 {/snippet}

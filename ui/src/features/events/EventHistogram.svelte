@@ -3,7 +3,7 @@
   import type { EventRecord } from "$lib/ipc/bindings";
   import { histogram } from "$lib/format/facets";
   import { count } from "$lib/format/number";
-  import { moment, timeWords } from "$lib/format/time";
+  import { moment, formatTime } from "$lib/format/time";
   import { now } from "$lib/state/clock.svelte";
 
   type Props = { events: readonly EventRecord[] };
@@ -16,7 +16,7 @@
   const most = $derived(bars.reduce((most, bar) => Math.max(most, bar.count), 1));
   const first = $derived(bars[0]);
   const last = $derived(bars[bars.length - 1]);
-  const said = $derived(
+  const description = $derived(
     first && last
       ? `Events over time: ${count(events.length)} from ${moment(first.from)} to ${moment(last.until)}, ` +
           `with a peak of ${count(most)}`
@@ -26,7 +26,12 @@
 
 {#if first && last}
   <figure>
-    <svg viewBox="0 0 {BARS} {HEIGHT}" preserveAspectRatio="none" role="img" aria-label={said}>
+    <svg
+      viewBox="0 0 {BARS} {HEIGHT}"
+      preserveAspectRatio="none"
+      role="img"
+      aria-label={description}
+    >
       {#each bars as bar, i (i)}
         {@const height = bar.count === 0 ? 0 : Math.max(2, (bar.count / most) * HEIGHT)}
         <rect x={i + 0.1} y={HEIGHT - height} width="0.8" {height}>
@@ -35,10 +40,10 @@
       {/each}
     </svg>
     <figcaption class="quiet">
-      <time title={moment(first.from)}>{timeWords(first.from, now())}</time><span class="number"
+      <time title={moment(first.from)}>{formatTime(first.from, now())}</time><span class="number"
         >peak: {count(most)}</span
       >
-      <time title={moment(last.until)}>{timeWords(last.until, now())}</time>
+      <time title={moment(last.until)}>{formatTime(last.until, now())}</time>
     </figcaption>
   </figure>
 {/if}

@@ -1,7 +1,7 @@
 <!-- @component One event: the sentence, who saw it, who caused it, and the record as it is stored. -->
 <script lang="ts">
   import Copy from "$design/Copy.svelte";
-  import Facts from "$design/Facts.svelte";
+  import Properties from "$design/Properties.svelte";
   import Inspector from "$design/Inspector.svelte";
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
@@ -35,10 +35,10 @@
 <Inspector title={factWord(event.fact)} kind="Event" {onclose}>
   <Section title="Summary">
     <p class="sentence">
-      <StatusMark tone={factTone(event.fact)} word={factWord(event.fact)} bare />
+      <StatusMark tone={factTone(event.fact)} label={factWord(event.fact)} bare />
       <span><Sentence parts={sentence(event)} {nodeName} /></span>
     </p>
-    <Facts>
+    <Properties>
       <dt>Time</dt>
       <dd>
         {moment(event.stamp.wall)}<br /><span class="quiet">{ago(event.stamp.wall, now)}</span>
@@ -78,7 +78,7 @@
         <dt>Caused by</dt>
         <dd><a href={eventHref(parent)}>Earlier event</a></dd>
       {/if}
-    </Facts>
+    </Properties>
   </Section>
   {#if event.fact.kind === "claim_lost"}
     <Claims fact={event.fact} loser={event.origin} {nodeName} />

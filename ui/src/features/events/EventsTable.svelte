@@ -7,7 +7,7 @@
   import { EVENT_SEVERITIES, severityOf } from "$lib/format/facets";
   import { type Fold, foldOf, lineOf } from "$lib/format/fold";
   import { count } from "$lib/format/number";
-  import { ago, moment, timeWords } from "$lib/format/time";
+  import { ago, moment, formatTime } from "$lib/format/time";
 
   import Sentence from "./Sentence.svelte";
 
@@ -62,11 +62,11 @@
   {#snippet cell(fold, key)}
     {@const [event] = fold.events}
     {#if key === "tone"}
-      {@const { tone, word } = lineOf(fold)}
-      <StatusMark {tone} {word} bare />
+      {@const { tone, label } = lineOf(fold)}
+      <StatusMark {tone} {label} bare />
     {:else if key === "time"}
       <time class="quiet" title={moment(event.stamp.wall)}>
-        {absolute ? timeWords(event.stamp.wall, now) : ago(event.stamp.wall, now)}
+        {absolute ? formatTime(event.stamp.wall, now) : ago(event.stamp.wall, now)}
       </time>
     {:else if key === "text"}
       <span class="clip"><Sentence parts={lineOf(fold).parts} {nodeName} plain /></span>

@@ -17,10 +17,10 @@
 
 <ol>
   {#each folds as fold (fold.key)}
-    {@const { tone, word, parts } = lineOf(fold)}
+    {@const { tone, label, parts } = lineOf(fold)}
     {@const at = fold.events[0].stamp.wall}
     <li>
-      <span class="mark"><StatusMark {tone} {word} bare /></span>
+      <span class="mark"><StatusMark {tone} {label} bare /></span>
       <p><Sentence {parts} {nodeName} /></p>
       <time class="number quiet" title={moment(at)}>{ago(at, now)}</time>
     </li>

@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import Modal from "$design/Modal.svelte";
 
-  type Props = { agent: string; onanswer: (agreed: boolean) => void };
+  type Props = { agent: string; onanswer: (confirmed: boolean) => void };
   const { agent, onanswer }: Props = $props();
 </script>
 

@@ -8,11 +8,11 @@
     link: LinkState;
     node: string;
     /** When the node was heard last. */
-    heard: number;
+    updatedAt: number;
     now: number;
     onretry: () => void;
   };
-  const { link, node, heard, now, onretry }: Props = $props();
+  const { link, node, updatedAt, now, onretry }: Props = $props();
 
   const seconds = $derived(
     link.kind === "lost" ? Math.max(0, Math.ceil((link.retry_at - now) / 1_000)) : 0,
@@ -26,7 +26,7 @@
       This page shows the last known state.
     </p>
     <span class="number quiet" aria-hidden="true">
-      Last update {ago(heard, now)}.
+      Last update {ago(updatedAt, now)}.
       {seconds > 0 ? `Retrying in ${seconds} s` : "Retrying…"}
     </span>
     <Button small onclick={onretry}>Try now</Button>

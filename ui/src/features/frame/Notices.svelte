@@ -10,7 +10,7 @@
 <ol aria-live="polite" aria-label="Notices">
   {#each notices() as notice (notice.id)}
     <li>
-      <StatusMark tone={notice.tone} word={notice.tone === "ok" ? "Done" : "Failed"} bare />
+      <StatusMark tone={notice.tone} label={notice.tone === "ok" ? "Done" : "Failed"} bare />
       <span class="text">{notice.text}</span>
       {#if notice.undo}
         <Button

@@ -14,7 +14,7 @@
     {#each pastNotices() as { id, at, tone, text, code } (id)}
       <li>
         <time class="number quiet">{timeOfDay(at)}</time>
-        <StatusMark {tone} word={tone === "ok" ? "Done" : "Failed"} bare />
+        <StatusMark {tone} label={tone === "ok" ? "Done" : "Failed"} bare />
         <span
           >{text}{#if code}&nbsp;<code>{code}</code>{/if}</span
         >

@@ -15,19 +15,22 @@
   import { pins } from "$lib/state/pins.svelte";
   import { type Page, pageHref } from "$lib/state/route.svelte";
 
-  type Props = { page: Page; counts: Partial<Record<Page, { number: string; words: string }>> };
+  type Props = {
+    page: Page;
+    counts: Partial<Record<Page, { number: string; description: string }>>;
+  };
   const { page, counts }: Props = $props();
 
   const places = [
-    { page: "home", word: "Home", icon: House },
-    { page: "agents", word: "Agents", icon: Bot },
-    { page: "computers", word: "Computers", icon: Monitor },
-    { page: "sessions", word: "Sessions", icon: MessagesSquare },
-    { page: "models", word: "Models", icon: Brain },
-    { page: "auctions", word: "Auctions", icon: Gavel },
-    { page: "load", word: "Load", icon: Gauge },
-    { page: "activity", word: "Activity", icon: Activity },
-    { page: "settings", word: "Settings", icon: Settings },
+    { page: "home", label: "Home", icon: House },
+    { page: "agents", label: "Agents", icon: Bot },
+    { page: "computers", label: "Computers", icon: Monitor },
+    { page: "sessions", label: "Sessions", icon: MessagesSquare },
+    { page: "models", label: "Models", icon: Brain },
+    { page: "auctions", label: "Auctions", icon: Gavel },
+    { page: "load", label: "Load", icon: Gauge },
+    { page: "activity", label: "Activity", icon: Activity },
+    { page: "settings", label: "Settings", icon: Settings },
   ] as const;
   let bar = $state<HTMLElement>();
 
@@ -40,13 +43,13 @@
 <nav aria-label="Pages" bind:this={bar}>
   <ul>
     {#each places as place (place.page)}
-      {@const { page: to, word, icon: Icon } = place}
+      {@const { page: to, label, icon: Icon } = place}
       {#if to === "settings"}
         {#each pins() as { title, hash } (hash)}
           <li class="pin">
             <a href={hash} {title}>
               <Pin aria-hidden="true" />
-              <span class="word clip">{title}</span>
+              <span class="label clip">{title}</span>
             </a>
           </li>
         {/each}
@@ -55,14 +58,14 @@
         <a
           href={pageHref(to)}
           aria-current={page === to ? "page" : undefined}
-          title={word}
+          title={label}
           data-keys={keysFor(`go.${to}`)}
         >
           <Icon aria-hidden="true" />
-          <span class="word">{word}</span>
+          <span class="label">{label}</span>
           {#if counts[to]}
             <span class="count number" aria-hidden="true">{counts[to].number}</span>
-            <span class="unseen">{counts[to].words}</span>
+            <span class="unseen">{counts[to].description}</span>
           {/if}
         </a>
       </li>
@@ -132,7 +135,7 @@
   }
 
   @media (width < 1100px) {
-    .word,
+    .label,
     .count {
       display: none;
     }
@@ -187,7 +190,7 @@
       font-weight: inherit;
     }
 
-    .word {
+    .label {
       display: inline;
     }
   }

@@ -2,7 +2,7 @@
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import type { NodeView, StatusView } from "$lib/ipc/bindings";
-  import { isHeard } from "$lib/format/node";
+  import { isReachable } from "$lib/format/node";
   import { count, counted } from "$lib/format/number";
   import { took } from "$lib/format/number";
   import { pageHref } from "$lib/state/route.svelte";
@@ -32,7 +32,7 @@
   const { status, nodes, problems, live, cutOff }: Props = $props();
 
   const links = $derived(
-    nodes.flatMap(({ state, link }) => (link === null || !isHeard(state) ? [] : [link])),
+    nodes.flatMap(({ state, link }) => (link === null || !isReachable(state) ? [] : [link])),
   );
   const peers = $derived(nodes.filter((node) => !node.this).length);
   const rtt = $derived.by(
@@ -41,17 +41,17 @@
   const messages = $derived.by(steady(() => status?.messages_per_s));
   const sync = $derived.by(() => {
     if (status === undefined) return null;
-    if (cutOff) return { tone: "bad", word: "Cut off from the other computers" } as const;
+    if (cutOff) return { tone: "bad", label: "Cut off from the other computers" } as const;
     const { converged, nodes_alive } = status;
     return converged === nodes_alive
-      ? ({ tone: "ok", word: `In sync ${count(converged)}/${count(nodes_alive)}` } as const)
-      : ({ tone: "moving", word: `${counted(nodes_alive - converged, "node")} syncing` } as const);
+      ? ({ tone: "ok", label: `In sync ${count(converged)}/${count(nodes_alive)}` } as const)
+      : ({ tone: "moving", label: `${counted(nodes_alive - converged, "node")} syncing` } as const);
   });
 </script>
 
 <footer class="bar">
   {#if status && !live}
-    <span class="item"><StatusMark tone="bad" word="No connection to {status.name}" /></span>
+    <span class="item"><StatusMark tone="bad" label="No connection to {status.name}" /></span>
   {:else if status && sync}
     <span class="item"><StatusMark {...sync} /></span>
     <span class="item number">
@@ -62,7 +62,7 @@
     <a class="item problems" href={pageHref("home")}>
       <StatusMark
         tone={problems === 0 ? "ok" : "warn"}
-        word={problems === 0 ? "no problems" : counted(problems, "problem")}
+        label={problems === 0 ? "no problems" : counted(problems, "problem")}
       />
     </a>
   {/if}

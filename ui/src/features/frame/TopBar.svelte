@@ -20,7 +20,7 @@
   type Props = {
     status: StatusView | undefined;
     requests: number;
-    live: { tone: "ok" | "warn" | "bad" | "moving"; word: string };
+    live: { tone: "ok" | "warn" | "bad" | "moving"; label: string };
     /** Modes that are on; a click ends one. */
     modes: readonly Mode[];
     onsearch: () => void;
@@ -44,7 +44,7 @@
 
   <button type="button" class="search" aria-keyshortcuts="Control+K Meta+K" onclick={onsearch}>
     <Search aria-hidden="true" />
-    <span class="words clip">Search or command</span>
+    <span class="prompt clip">Search or command</span>
     <span class="shortcut" aria-hidden="true"><Keys keys="mod+k" /></span>
   </button>
 
@@ -59,12 +59,12 @@
         <span class="unseen">{counted(requests, "request")} to join</span>
       </a>
     {/if}
-    {#each modes as mode (mode.word)}
+    {#each modes as mode (mode.label)}
       <Button small title={mode.hint} onclick={mode.end}>
-        <Lock aria-hidden="true" /><span class="long">{mode.word}</span>
+        <Lock aria-hidden="true" /><span class="long">{mode.label}</span>
       </Button>
     {/each}
-    <span class="live"><StatusMark tone={live.tone} word={live.word} /></span>
+    <span class="live"><StatusMark tone={live.tone} label={live.label} /></span>
     <Button look="icon" aria-label="Switch between light and dark" title="Theme" onclick={ontheme}>
       <span class="sun"><Sun aria-hidden="true" /></span>
       <span class="moon"><Moon aria-hidden="true" /></span>
@@ -135,7 +135,7 @@
     height: var(--size-icon);
   }
 
-  .words {
+  .prompt {
     flex: 1;
   }
 
@@ -201,7 +201,7 @@
     }
 
     /* Out of sight, and still the name of the button. */
-    .words {
+    .prompt {
       position: absolute;
       clip-path: inset(50%);
     }

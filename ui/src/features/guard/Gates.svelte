@@ -2,7 +2,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import { breakerStanding, breakerWords, useWords } from "$lib/format/guard";
+  import { breakerStatus, describeBreaker, formatUsage } from "$lib/format/guard";
   import { count } from "$lib/format/number";
   import type { GateView } from "$lib/ipc/bindings";
 
@@ -44,12 +44,12 @@
       {#each gates as gate (gate.name)}
         <tr data-breaker={gate.breaker.phase}>
           <th scope="row" title={gate.name}>{gate.name}</th>
-          <td><StatusMark {...breakerStanding(gate.breaker)} /></td>
-          <td class="roomy" title={breakerWords(gate.breaker, nodeName)}>
-            {breakerWords(gate.breaker, nodeName)}
+          <td><StatusMark {...breakerStatus(gate.breaker)} /></td>
+          <td class="roomy" title={describeBreaker(gate.breaker, nodeName)}>
+            {describeBreaker(gate.breaker, nodeName)}
           </td>
           <td class="number roomy">{count(gate.succeeded)}, {count(gate.failed)}</td>
-          <td class="number roomy">{useWords(gate, atOnce)}</td>
+          <td class="number roomy">{formatUsage(gate, atOnce)}</td>
           <td class="number">{count(gate.rejected_by_breaker + gate.rejected_by_bulkhead)}</td>
           <td class="number">
             {#if gate.breaker.phase !== "closed"}

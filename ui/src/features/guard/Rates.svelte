@@ -1,7 +1,7 @@
 <!-- @component Rate limits, and the remaining calls of each caller. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
-  import { fullWords, leftWords, scopeWords } from "$lib/format/guard";
+  import { describeRefill, formatRemaining, formatScope } from "$lib/format/guard";
   import { count } from "$lib/format/number";
   import type { RateView } from "$lib/ipc/bindings";
 
@@ -39,10 +39,10 @@
       {#each rates as rate (`${rate.operation} ${rate.actor ?? "*"}`)}
         <tr data-rate={rate.operation}>
           <th scope="row" title={rate.rule}>{rate.rule}</th>
-          <td class="roomy" title={scopeWords(rate)}>{scopeWords(rate)}</td>
+          <td class="roomy" title={formatScope(rate)}>{formatScope(rate)}</td>
           <td>{rate.actor ?? (rate.share === "each" ? "No recent caller" : "All callers")}</td>
-          <td class="number" title={leftWords(rate)}>{leftWords(rate)}</td>
-          <td class="number roomy">{fullWords(rate)}</td>
+          <td class="number" title={formatRemaining(rate)}>{formatRemaining(rate)}</td>
+          <td class="number roomy">{describeRefill(rate)}</td>
           <td class="number roomy">{count(rate.admitted)}, {count(rate.rejected)}</td>
           <td class="number">
             {#if rate.full_ms > 0}

@@ -21,8 +21,8 @@
     "agent_restarts",
   ] as const satisfies Metric[];
   const FORMS = [
-    { value: "value", word: "Average" },
-    { value: "change", word: "Change", hint: "Since the time before, as long" },
+    { value: "value", label: "Average" },
+    { value: "change", label: "Change", hint: "Since the time before, as long" },
   ] as const;
   const MOST = 20;
 
@@ -48,7 +48,7 @@
       ),
   );
 
-  function words(row: MetricsNow, metric: (typeof COLUMNS)[number]): string {
+  function format(row: MetricsNow, metric: (typeof COLUMNS)[number]): string {
     const value = held(row, metric);
     const { unit } = METRICS[metric];
     if (value === undefined) return "–";
@@ -71,7 +71,7 @@
           {#each COLUMNS as metric (metric)}
             <th scope="col" class="number" aria-sort={metric === by ? "descending" : undefined}
               ><button class="title" onclick={() => (by = metric)}
-                >{METRICS[metric].word}{metric === by ? " ↓" : ""}</button
+                >{METRICS[metric].label}{metric === by ? " ↓" : ""}</button
               ></th
             >
           {/each}
@@ -91,7 +91,7 @@
             </th>
             <td>{nodeName(row.node)}</td>
             {#each COLUMNS as metric (metric)}
-              <td class="number">{words(row, metric)}</td>
+              <td class="number">{format(row, metric)}</td>
             {/each}
           </tr>
         {/each}

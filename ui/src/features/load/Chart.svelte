@@ -2,8 +2,8 @@
      nothing was measured there is nothing. -->
 <script lang="ts">
   import type { SeriesView } from "$lib/ipc/bindings";
-  import { ceiling, measure, metricWords } from "$lib/format/metric";
-  import { timeWords } from "$lib/format/time";
+  import { ceiling, measure, metricDisplay } from "$lib/format/metric";
+  import { formatTime } from "$lib/format/time";
 
   import { band, line } from "./chart";
   import { stepAt } from "./heat";
@@ -21,9 +21,9 @@
   let width = $state(0);
   let pointed = $state<number | null>(null);
 
-  const words = $derived(metricWords(series.metric));
+  const metric = $derived(metricDisplay(series.metric));
   const steps = $derived(series.mean.length);
-  const top = $derived(ceiling(words.unit, series.max));
+  const top = $derived(ceiling(metric.unit, series.max));
   const scale = $derived({ width, height: HEIGHT, top, steps });
   const hovered = $derived(pointed ?? stepAt({ from, step_s: stepS, steps }, moment));
   const last = $derived(series.mean.findLast((value) => value !== null));
@@ -40,23 +40,23 @@
 
 <figure>
   <figcaption>
-    <span>{words.word}</span>
+    <span>{metric.label}</span>
     <span class="number"
-      >{measure(words.unit, shown)}{#if hovered !== null}
-        <span class="quiet"> at {timeWords(at(hovered), at(steps))}</span>{/if}</span
+      >{measure(metric.unit, shown)}{#if hovered !== null}
+        <span class="quiet"> at {formatTime(at(hovered), at(steps))}</span>{/if}</span
     >
   </figcaption>
   <div class="plot">
     <div class="scale number quiet" aria-hidden="true">
-      <span>{measure(words.unit, top)}</span>
-      <span>{measure(words.unit, 0)}</span>
+      <span>{measure(metric.unit, top)}</span>
+      <span>{measure(metric.unit, 0)}</span>
     </div>
     <div class="area" bind:clientWidth={width}>
       <svg
         {width}
         height={HEIGHT}
         role="img"
-        aria-label="{words.word}: last {measure(words.unit, last)}"
+        aria-label="{metric.label}: last {measure(metric.unit, last)}"
         {onpointermove}
         onpointerleave={() => (pointed = null)}
       >
@@ -72,8 +72,8 @@
       </svg>
       {#if empty}<p class="none quiet">No data in this time range</p>{/if}
       <div class="axis number quiet" aria-hidden="true">
-        <span>{timeWords(from, at(steps))}</span>
-        <span>{timeWords(at(steps), at(steps))}</span>
+        <span>{formatTime(from, at(steps))}</span>
+        <span>{formatTime(at(steps), at(steps))}</span>
       </div>
     </div>
   </div>

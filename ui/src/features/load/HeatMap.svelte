@@ -2,10 +2,10 @@
      from cell to cell, and what it holds is said. -->
 <script lang="ts">
   import type { HeatView } from "$lib/ipc/bindings";
-  import { ceiling, measure, metricWords } from "$lib/format/metric";
-  import { moment as wholeTime, timeWords } from "$lib/format/time";
+  import { ceiling, measure, metricDisplay } from "$lib/format/metric";
+  import { moment as wholeTime, formatTime } from "$lib/format/time";
 
-  import { type Cell, cellAfter, cellAt, inkOf, paint } from "./heat";
+  import { type Cell, cellAfter, cellAt, colorsOf, paint } from "./heat";
 
   type Props = {
     heat: HeatView;
@@ -26,7 +26,7 @@
   /** How often the system went to other colours. */
   let recoloured = $state(0);
 
-  const unit = $derived(metricWords(heat.metric).unit);
+  const unit = $derived(metricDisplay(heat.metric).unit);
   const top = $derived(
     ceiling(
       unit,
@@ -37,11 +37,11 @@
   const until = $derived(heat.from + heat.steps * heat.step_s * 1_000);
   const at = (step: number) => heat.from + step * heat.step_s * 1_000;
   const cell = $derived(pointed ?? cellAt(heat, chosen, moment));
-  const said = $derived.by(() => {
+  const description = $derived.by(() => {
     if (cell === null) return "";
     const row = heat.rows[cell.row];
     if (row === undefined) return "";
-    const time = timeWords(at(cell.step), until);
+    const time = formatTime(at(cell.step), until);
     return `${row.name}, ${time}: ${measure(unit, row.values[cell.step])}`;
   });
   const stops = Array.from({ length: 10 }, (_, stop) => stop);
@@ -65,7 +65,7 @@
     canvas.height = Math.round(height * dense);
     context.setTransform(dense, 0, 0, dense, 0, 0);
     const { rows, steps } = heat;
-    paint(context, inkOf(canvas), { rows, steps, top, width, rowHeight: ROW, cell });
+    paint(context, colorsOf(canvas), { rows, steps, top, width, rowHeight: ROW, cell });
   });
 
   function point(event: PointerEvent): Cell {
@@ -110,7 +110,7 @@
     <button
       class="cells"
       bind:clientWidth={width}
-      aria-label="{metricWords(heat.metric).word} of {heat.rows
+      aria-label="{metricDisplay(heat.metric).label} of {heat.rows
         .length} nodes over time. Use the arrow keys to move between cells."
       {onkeydown}
       onpointermove={(event) => (pointed = point(event))}
@@ -121,13 +121,13 @@
       <canvas bind:this={canvas} style:height="{height}px"></canvas>
     </button>
     <div class="axis number">
-      <span>{timeWords(heat.from, until)}</span>
-      <span>{timeWords((heat.from + until) / 2, until)}</span>
-      <span>{timeWords(until, until)}</span>
+      <span>{formatTime(heat.from, until)}</span>
+      <span>{formatTime((heat.from + until) / 2, until)}</span>
+      <span>{formatTime(until, until)}</span>
     </div>
   </div>
   <figcaption>
-    <span class="said" role="status">{said}</span>
+    <span class="description" role="status">{description}</span>
     <span class="legend quiet">
       <span class="swatch none"></span> No data
       <span class="number">{measure(unit, 0)}</span>

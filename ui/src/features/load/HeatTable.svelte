@@ -2,7 +2,7 @@
      what is shown. -->
 <script lang="ts">
   import type { HeatView } from "$lib/ipc/bindings";
-  import { measure, metricWords } from "$lib/format/metric";
+  import { measure, metricDisplay } from "$lib/format/metric";
 
   type Props = {
     heat: HeatView;
@@ -11,7 +11,7 @@
   };
   const { heat, chosen, onchoose }: Props = $props();
 
-  const unit = $derived(metricWords(heat.metric).unit);
+  const unit = $derived(metricDisplay(heat.metric).unit);
   const rows = $derived(
     heat.rows.map((row) => {
       const known = row.values.filter((value) => value !== null);
@@ -29,7 +29,7 @@
 </script>
 
 <table>
-  <caption class="unseen">{metricWords(heat.metric).word} by node</caption>
+  <caption class="unseen">{metricDisplay(heat.metric).label} by node</caption>
   <thead>
     <tr>
       <th scope="col">Computer</th>

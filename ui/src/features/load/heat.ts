@@ -2,7 +2,7 @@
 
 import type { HeatRow, HeatView } from "$lib/ipc/bindings";
 
-export type Ink = { ramp: readonly string[]; hatch: string; ground: string; frame: string };
+export type Colors = { ramp: readonly string[]; hatch: string; ground: string; frame: string };
 export type Cell = { row: number; step: number };
 export type Plan = {
   rows: readonly HeatRow[];
@@ -20,7 +20,7 @@ const GAP = 2;
 const HATCH = 5;
 
 /** The colours of the theme as it is. */
-export function inkOf(element: Element): Ink {
+export function colorsOf(element: Element): Colors {
   const style = getComputedStyle(element);
   const role = (name: string) => style.getPropertyValue(`--color-${name}`).trim();
   return {
@@ -77,25 +77,30 @@ export function stopOf(value: number, top: number, stops = HEAT_STOPS): number {
   return Math.min(stops - 1, Math.max(0, Math.floor((value / top) * stops)));
 }
 
-export function paint(context: CanvasRenderingContext2D, ink: Ink, plan: Plan): void {
+export function paint(context: CanvasRenderingContext2D, colors: Colors, plan: Plan): void {
   const { rows, steps, top, width, rowHeight, cell } = plan;
   const wide = width / Math.max(1, steps);
-  context.fillStyle = ink.ground;
+  context.fillStyle = colors.ground;
   context.fillRect(0, 0, width, rows.length * rowHeight);
   rows.forEach((row, at) => {
     const y = at * rowHeight;
     for (const [first, last] of gaps(row, steps)) {
-      hatch(context, ink, { x: first * wide, y, width: (last - first) * wide, height: rowHeight });
+      hatch(context, colors, {
+        x: first * wide,
+        y,
+        width: (last - first) * wide,
+        height: rowHeight,
+      });
     }
     row.values.forEach((value, step) => {
       if (value === null) return;
-      context.fillStyle = ink.ramp[stopOf(value, top)] ?? ink.hatch;
+      context.fillStyle = colors.ramp[stopOf(value, top)] ?? colors.hatch;
       // A pixel more than it is wide, so that no seam shows between two.
       context.fillRect(step * wide, y, wide + 1, rowHeight - GAP);
     });
   });
   if (cell === null) return;
-  context.strokeStyle = ink.frame;
+  context.strokeStyle = colors.frame;
   context.lineWidth = 2;
   context.strokeRect(cell.step * wide, cell.row * rowHeight, Math.max(4, wide), rowHeight - GAP);
 }
@@ -120,12 +125,12 @@ export function gaps(row: HeatRow, steps: number): [number, number][] {
 
 type Box = { x: number; y: number; width: number; height: number };
 
-function hatch(context: CanvasRenderingContext2D, ink: Ink, box: Box): void {
+function hatch(context: CanvasRenderingContext2D, colors: Colors, box: Box): void {
   context.save();
   context.beginPath();
   context.rect(box.x, box.y, box.width, box.height - GAP);
   context.clip();
-  context.strokeStyle = ink.hatch;
+  context.strokeStyle = colors.hatch;
   context.lineWidth = 1;
   context.beginPath();
   // From one grid for all, so that hatchings beside each other meet.

@@ -7,7 +7,7 @@
 
   import type { Fill } from "./fill";
   import Hint from "./Hint.svelte";
-  import { type Ink, readInk, watchInk } from "./ink";
+  import { type Colors, readColors, watchColors } from "./colors";
   import { Layers } from "./layers";
   import { Motion } from "./motion";
   import { outline, type Scene, SceneBuilder } from "./scene";
@@ -32,7 +32,7 @@
    * wait, a start or a loss may not, but of a storm of those twenty pictures a second are enough.
    */
   const MEASURES_MS = 250;
-  const FACTS_MS = 50;
+  const EVENTS_MS = 50;
 
   /** Half the width of most hints. */
   const HINT_MARGIN = 70;
@@ -48,7 +48,7 @@
   const motion = new Motion();
   const layers = new Layers();
   let scene: Scene | undefined;
-  let ink: Ink | undefined;
+  let colors: Colors | undefined;
   let zoomed = 1;
   let drawnAt = 0;
   let drawn = "";
@@ -65,7 +65,7 @@
 
   $effect(() => {
     void [traffic, fill, width, height];
-    renewAt(drawnAt + (outline(nodes, agents) === drawn ? MEASURES_MS : FACTS_MS));
+    renewAt(drawnAt + (outline(nodes, agents) === drawn ? MEASURES_MS : EVENTS_MS));
   });
 
   $effect(() => {
@@ -91,7 +91,7 @@
   });
 
   $effect(() => {
-    const end = watchInk(recolour);
+    const end = watchColors(recolour);
     return () => {
       end();
       clearTimeout(due);
@@ -100,7 +100,7 @@
   });
 
   function recolour() {
-    ink = undefined;
+    colors = undefined;
     renewAt(0);
   }
 
@@ -127,10 +127,10 @@
   /** Draws the part on screen. */
   function redraw() {
     if (scene === undefined) return;
-    ink ??= readInk(probe);
+    colors ??= readColors(probe);
     const { scrollLeft: left, scrollTop: top } = box;
     const ratio = Math.min(2, devicePixelRatio);
-    layers.draw(canvas, scene, ink, { left, top, width, height, ratio });
+    layers.draw(canvas, scene, colors, { left, top, width, height, ratio });
     if (frame === 0) paint(performance.now());
   }
 
@@ -141,14 +141,14 @@
   function paint(at: number) {
     frame = 0;
     const context = canvas.getContext("2d");
-    if (context === null || scene === undefined || ink === undefined) return;
+    if (context === null || scene === undefined || colors === undefined) return;
     const lively = moving();
     context.setTransform(1, 0, 0, 1, 0, 0);
     context.clearRect(0, 0, canvas.width, canvas.height);
     layers.copy("links", context);
-    const pulses = lively && motion.drawBelow(context, scene, ink, at);
+    const pulses = lively && motion.drawBelow(context, scene, colors, at);
     layers.copy("nodes", context);
-    const flights = lively && motion.drawAbove(context, scene, ink, at);
+    const flights = lively && motion.drawAbove(context, scene, colors, at);
     if (pulses || flights) start();
   }
 
@@ -192,7 +192,7 @@
     <!-- What a click does here, the table does by keyboard. -->
     <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_noninteractive_element_interactions -->
     <div
-      class={["picture", { target: hint !== undefined }]}
+      class={["canvas", { target: hint !== undefined }]}
       style:width="{width}px"
       style:height="{height}px"
       role="img"
@@ -223,7 +223,7 @@
     position: relative;
   }
 
-  .picture {
+  .canvas {
     position: sticky;
     top: 0;
     left: 0;

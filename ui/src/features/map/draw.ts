@@ -4,26 +4,26 @@
 import type { Tone } from "$lib/format/agent";
 import { NODE_STATES } from "$lib/format/node";
 
-import type { Ink } from "./ink";
+import type { Colors } from "./colors";
 import { isNoted, rimOf } from "./layout";
 import type { Dot, Edge, NodeShape, Scene } from "./scene";
 
-const TONE_INK = {
+const TONE_COLORS = {
   ok: "status-ok",
   active: "status-active",
   warn: "status-warn",
   bad: "status-bad",
   moving: "status-moving",
   idle: "status-idle",
-} as const satisfies Record<Tone, keyof Ink>;
+} as const satisfies Record<Tone, keyof Colors>;
 
 /** A shorter link has no room for its note; the table has it. */
 const NOTE_LENGTH = 36;
 /** Between two lines of a hatching, in pixels. */
 const HATCH = 5;
 
-export function toneInk(tone: Tone, ink: Ink): string {
-  return ink[TONE_INK[tone]];
+export function toneColor(tone: Tone, colors: Colors): string {
+  return colors[TONE_COLORS[tone]];
 }
 
 /** Whether the link has a note, and is long enough for it. */
@@ -31,17 +31,17 @@ export function hasNote({ x1, y1, x2, y2, note }: Edge, { layout }: Scene): bool
   return note !== "" && layout.roomy && Math.hypot(x2 - x1, y2 - y1) >= NOTE_LENGTH;
 }
 
-export function drawLinks(context: CanvasRenderingContext2D, scene: Scene, ink: Ink): void {
-  for (const edge of scene.edges) drawEdge(context, edge, scene, ink);
+export function drawLinks(context: CanvasRenderingContext2D, scene: Scene, colors: Colors): void {
+  for (const edge of scene.edges) drawEdge(context, edge, scene, colors);
 }
 
-export function drawNodes(context: CanvasRenderingContext2D, scene: Scene, ink: Ink): void {
-  for (const node of scene.nodes) drawNode(context, node, scene, ink);
-  stampDots(context, scene, ink);
+export function drawNodes(context: CanvasRenderingContext2D, scene: Scene, colors: Colors): void {
+  for (const node of scene.nodes) drawNode(context, node, scene, colors);
+  stampDots(context, scene, colors);
 }
 
 /** A thousand paths take ten times as long as a thousand copies of six small pictures. */
-function stampDots(context: CanvasRenderingContext2D, scene: Scene, ink: Ink): void {
+function stampDots(context: CanvasRenderingContext2D, scene: Scene, colors: Colors): void {
   const radius = scene.layout.size < 28 ? 2.2 : 3.4;
   const side = Math.ceil(radius * 3);
   const ratio = context.getTransform().a;
@@ -53,15 +53,20 @@ function stampDots(context: CanvasRenderingContext2D, scene: Scene, ink: Ink): v
       stamp.width = stamp.height = Math.ceil(side * ratio);
       const brush = stamp.getContext("2d");
       brush?.scale(ratio, ratio);
-      if (brush) drawDot(brush, { ...dot, x: side / 2, y: side / 2 }, radius, ink);
+      if (brush) drawDot(brush, { ...dot, x: side / 2, y: side / 2 }, radius, colors);
       stamps.set(dot.tone, stamp);
     }
     context.drawImage(stamp, dot.x - side / 2, dot.y - side / 2, side, side);
   }
 }
 
-function drawEdge(context: CanvasRenderingContext2D, edge: Edge, scene: Scene, ink: Ink): void {
-  context.strokeStyle = edge.broken ? ink["status-warn"] : ink["map-edge"];
+function drawEdge(
+  context: CanvasRenderingContext2D,
+  edge: Edge,
+  scene: Scene,
+  colors: Colors,
+): void {
+  context.strokeStyle = edge.broken ? colors["status-warn"] : colors["map-edge"];
   context.lineWidth = edge.width;
   context.setLineDash(edge.broken ? [4, 4] : []);
   context.beginPath();
@@ -74,9 +79,9 @@ function drawEdge(context: CanvasRenderingContext2D, edge: Edge, scene: Scene, i
   const y = edge.y1 + (edge.y2 - edge.y1) * 0.5;
   context.font = '11px "Inter Variable", sans-serif';
   const width = context.measureText(edge.note).width + 8;
-  context.fillStyle = ink.surface;
+  context.fillStyle = colors.surface;
   context.fillRect(x - width / 2, y - 8, width, 16);
-  context.fillStyle = ink["text-quiet"];
+  context.fillStyle = colors["text-quiet"];
   context.textAlign = "center";
   context.textBaseline = "middle";
   context.fillText(edge.note, x, y + 0.5);
@@ -86,13 +91,13 @@ function drawNode(
   context: CanvasRenderingContext2D,
   node: NodeShape,
   { layout }: Scene,
-  ink: Ink,
+  colors: Colors,
 ): void {
   const { size, reach, roomy } = layout;
   const left = node.x - size / 2;
   const top = node.y - size / 2;
   const radius = Math.max(3, size * 0.2);
-  context.fillStyle = ink.surface;
+  context.fillStyle = colors.surface;
   context.beginPath();
   context.arc(node.x, node.y, rimOf(layout), 0, 2 * Math.PI);
   context.fill();
@@ -101,24 +106,24 @@ function drawNode(
   context.beginPath();
   context.roundRect(left, top, size, size, radius);
   context.clip();
-  context.fillStyle = ink["map-node"];
+  context.fillStyle = colors["map-node"];
   context.fillRect(left, top, size, size);
-  if (node.fill === null) hatch(context, { left, top, size }, ink);
+  if (node.fill === null) hatch(context, { left, top, size }, colors);
   else {
     context.globalAlpha = node.aging ? 0.5 : 1;
-    context.fillStyle = ink["map-fill"];
+    context.fillStyle = colors["map-fill"];
     context.fillRect(left, top + size * (1 - node.fill), size, size * node.fill);
   }
   context.restore();
 
   const line = {
-    alive: node.this ? ink.accent : ink["line-strong"],
-    suspect: ink["status-warn"],
-    down: ink["status-bad"],
-    left: ink["status-idle"],
-    sleeping: ink["status-idle"],
-    resuming: ink["line-strong"],
-    unseen: ink["status-idle"],
+    alive: node.this ? colors.accent : colors["line-strong"],
+    suspect: colors["status-warn"],
+    down: colors["status-bad"],
+    left: colors["status-idle"],
+    sleeping: colors["status-idle"],
+    resuming: colors["line-strong"],
+    unseen: colors["status-idle"],
   }[node.state];
   context.strokeStyle = line;
   context.lineWidth = node.this || node.state === "down" ? 2 : 1.5;
@@ -127,31 +132,31 @@ function drawNode(
   context.roundRect(left, top, size, size, radius);
   context.stroke();
   context.setLineDash([]);
-  if (node.state === "down") drawCross(context, node, size * 0.2, ink);
+  if (node.state === "down") drawCross(context, node, size * 0.2, colors);
 
   context.textAlign = "center";
   context.textBaseline = "alphabetic";
   const below = node.y + reach + (roomy ? 15 : 11);
   context.font = `${node.this ? 640 : 480} ${roomy ? 13 : 11}px "Inter Variable", sans-serif`;
-  context.fillStyle = node.state === "alive" ? ink.text : ink["text-quiet"];
+  context.fillStyle = node.state === "alive" ? colors.text : colors["text-quiet"];
   const name = clipped(context, node.name, layout.label);
-  write(context, name, node.x, below, ink);
+  write(context, name, node.x, below, colors);
   if (!isNoted(layout)) return;
   const crowd = node.hidden > 0 ? `+${node.hidden} agents` : "";
   const more = [node.badge, crowd].filter((part) => part !== "").join(" · ") || node.note;
-  const words = node.state === "alive" ? more : NODE_STATES[node.state].word.toLowerCase();
+  const caption = node.state === "alive" ? more : NODE_STATES[node.state].label.toLowerCase();
   context.font = '11px "Inter Variable", sans-serif';
-  context.fillStyle = ink["text-quiet"];
-  write(context, clipped(context, words, layout.label), node.x, below + 15, ink);
+  context.fillStyle = colors["text-quiet"];
+  write(context, clipped(context, caption, layout.label), node.x, below + 15, colors);
 }
 
 /** Marks a node without data: an empty one would read as zero. */
 function hatch(
   context: CanvasRenderingContext2D,
   { left, top, size }: { left: number; top: number; size: number },
-  ink: Ink,
+  colors: Colors,
 ): void {
-  context.strokeStyle = ink["map-fill"];
+  context.strokeStyle = colors["map-fill"];
   context.lineWidth = 1.5;
   context.beginPath();
   for (let x = left - size; x < left + size; x += HATCH) {
@@ -167,9 +172,9 @@ function write(
   text: string,
   x: number,
   y: number,
-  ink: Ink,
+  colors: Colors,
 ): void {
-  context.strokeStyle = ink.surface;
+  context.strokeStyle = colors.surface;
   context.lineWidth = 4;
   context.lineJoin = "round";
   context.strokeText(text, x, y);
@@ -180,9 +185,9 @@ function drawCross(
   context: CanvasRenderingContext2D,
   { x, y }: NodeShape,
   arm: number,
-  ink: Ink,
+  colors: Colors,
 ): void {
-  context.strokeStyle = ink["status-bad"];
+  context.strokeStyle = colors["status-bad"];
   context.lineWidth = 2;
   context.beginPath();
   context.moveTo(x - arm, y - arm);
@@ -193,8 +198,8 @@ function drawCross(
 }
 
 /** Shape and colour both say how the agent is. */
-function drawDot(context: CanvasRenderingContext2D, dot: Dot, r: number, ink: Ink): void {
-  context.fillStyle = toneInk(dot.tone, ink);
+function drawDot(context: CanvasRenderingContext2D, dot: Dot, r: number, colors: Colors): void {
+  context.fillStyle = toneColor(dot.tone, colors);
   context.strokeStyle = context.fillStyle;
   const { x, y } = dot;
   context.beginPath();

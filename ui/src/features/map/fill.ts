@@ -4,7 +4,7 @@ import type { NodeView } from "$lib/ipc/bindings";
 import { count, counted, memory, percent } from "$lib/format/number";
 
 type Measure = {
-  word: string;
+  label: string;
   value: (node: NodeView) => number;
   /** Value that fills a node; without, the highest of all nodes does. */
   full?: (node: NodeView) => number;
@@ -14,20 +14,20 @@ type Measure = {
 const cpu = (node: NodeView): number => (node.cpus === 0 ? 0 : node.cpu_percent / node.cpus);
 
 export const FILLS = {
-  cpu: { word: "CPU", value: cpu, full: () => 100, note: (node) => `CPU ${percent(cpu(node))}` },
+  cpu: { label: "CPU", value: cpu, full: () => 100, note: (node) => `CPU ${percent(cpu(node))}` },
   memory: {
-    word: "Memory",
+    label: "Memory",
     value: (node) => node.used_mib,
     full: (node) => node.memory_mib,
     note: (node) => memory(node.used_mib),
   },
   agents: {
-    word: "Agents",
+    label: "Agents",
     value: (node) => node.agents,
     note: (node) => counted(node.agents, "agent"),
   },
   messages: {
-    word: "Messages",
+    label: "Messages",
     value: (node) => node.messages_per_s,
     note: (node) => `${count(node.messages_per_s)}/s`,
   },
@@ -36,7 +36,7 @@ export const FILLS = {
 export type Fill = keyof typeof FILLS;
 
 /** Value of a full node, in words. */
-export function fullWords(nodes: readonly NodeView[], fill: Fill): string {
+export function formatFullValue(nodes: readonly NodeView[], fill: Fill): string {
   const { value, full, note }: Measure = FILLS[fill];
   const [first, ...others] = nodes;
   if (full !== undefined || first === undefined) return "100 %";

@@ -2,7 +2,7 @@
 // changes, and copied for each frame.
 
 import { drawLinks, drawNodes } from "./draw";
-import type { Ink } from "./ink";
+import type { Colors } from "./colors";
 import type { Scene } from "./scene";
 
 /** Part of the picture that is on screen, in its own pixels, and how many of the device one has. */
@@ -18,7 +18,7 @@ export class Layers {
   #part: Part = { left: 0, top: 0, width: 0, height: 0, ratio: 1 };
 
   /** Draws `part` of a scene, which `target` will show. */
-  draw(target: HTMLCanvasElement, scene: Scene, ink: Ink, part: Part): void {
+  draw(target: HTMLCanvasElement, scene: Scene, colors: Colors, part: Part): void {
     this.#part = part;
     const width = Math.round(part.width * part.ratio);
     const height = Math.round(part.height * part.ratio);
@@ -33,7 +33,7 @@ export class Layers {
       context.setTransform(1, 0, 0, 1, 0, 0);
       context.clearRect(0, 0, width, height);
       this.#enter(context);
-      LAYERS[layer](context, scene, ink);
+      LAYERS[layer](context, scene, colors);
     }
   }
 

@@ -34,7 +34,7 @@ export function layout(
   const order = self === undefined ? others : [self, ...others];
   if (order.length > RING_MAX) return rows(order, { width, height, agents });
   const size = clamp(Math.min(width, height) * (order.length <= 4 ? 0.15 : 0.12), 30, 58);
-  const reach = reachOf(size, agents);
+  const reach = timeRangeOf(size, agents);
   const box = {
     x: width / 2,
     y: (height - LABEL_HEIGHT) / 2,
@@ -76,7 +76,7 @@ function rows(
   const below = isNoted({ label }) ? LABEL_HEIGHT : 14;
   const size = clamp(Math.min(cell.width, cell.height) * 0.26, 12, 40);
   const room = Math.min(cell.width / 2, (cell.height - below - 2) / 2) - 2;
-  const reach = Math.min(reachOf(size, agents), Math.max(size * 0.75, room));
+  const reach = Math.min(timeRangeOf(size, agents), Math.max(size * 0.75, room));
   const slots = Array.from({ length: n }, (_, slot) => {
     const line = Math.floor(slot / columns);
     const inLine = line === lines - 1 ? n - line * columns : columns;
@@ -105,7 +105,7 @@ function distance(slot: { x: number; y: number }, width: number, height: number)
 }
 
 /** From the middle of a node to the outer edge of the rings that hold `agents` dots. */
-function reachOf(size: number, agents: number): number {
+function timeRangeOf(size: number, agents: number): number {
   let held = 0;
   for (let ring = 0; ring < 4; ring += 1) {
     held += ringCapacity(size, ring);

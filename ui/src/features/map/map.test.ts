@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { AgentView, NodeView } from "$lib/ipc/bindings";
 
-import { FILLS, fillsOf, fullWords } from "./fill";
+import { FILLS, fillsOf, formatFullValue } from "./fill";
 import { dotOffset, isNoted, labelBoxes, layout } from "./layout";
 import { crossingMs, pulsesFor } from "./motion";
 import { outline, SceneBuilder } from "./scene";
@@ -125,8 +125,8 @@ test("fill of a node shows the chosen measure, against its bound or the highest"
   expect([...fillsOf(nodes, "agents").values()]).toEqual([0.5, 1]);
   expect([...fillsOf(nodes, "memory").values()]).toEqual([0.25, 0.25]);
   expect(FILLS.agents.note(node)).toBe("3 agents");
-  expect(fullWords(nodes, "agents")).toBe("6 agents");
-  expect(fullWords(nodes, "memory")).toBe("100 %");
+  expect(formatFullValue(nodes, "agents")).toBe("6 agents");
+  expect(formatFullValue(nodes, "memory")).toBe("100 %");
 });
 
 test("closer look at fifty nodes has room for their notes", () => {
@@ -149,9 +149,9 @@ test("cut between two others is drawn, and each end sees the other as lost", () 
       height: 480,
     });
   const lost = { state: "down", link: null, sent_per_s: 0, received_per_s: 0 } as const;
-  const heard = { ...lost, state: "alive", link: row("b", false).link } as const;
+  const alive = { ...lost, state: "alive", link: row("b", false).link } as const;
   const links = [
-    { ...heard, node: "a" },
+    { ...alive, node: "a" },
     { ...lost, node: "c" },
   ];
 

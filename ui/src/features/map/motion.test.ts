@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 
 import { setAppearance } from "$lib/state/appearance.svelte";
 
-import type { Ink } from "./ink";
+import type { Colors } from "./colors";
 import { Motion } from "./motion";
 import type { Scene } from "./scene";
 
@@ -24,7 +24,7 @@ function drawn(motion: Motion, gap: number, start: number): boolean {
   const context = { fillRect: () => undefined } as unknown as CanvasRenderingContext2D;
   let pulses = false;
   for (let at = start; at < start + 5_000; at += gap) {
-    pulses = motion.drawBelow(context, scene, {} as Ink, at);
+    pulses = motion.drawBelow(context, scene, {} as Colors, at);
   }
   return pulses;
 }

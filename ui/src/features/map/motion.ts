@@ -3,8 +3,8 @@
 import type { Tone } from "$lib/format/agent";
 import { appearance } from "$lib/state/appearance.svelte";
 
-import { hasNote, toneInk } from "./draw";
-import type { Ink } from "./ink";
+import { hasNote, toneColor } from "./draw";
+import type { Colors } from "./colors";
 import type { Scene } from "./scene";
 
 const FLIGHT_MS = 700;
@@ -49,10 +49,10 @@ export class Motion {
   }
 
   /** Draws what flies over the nodes, and says whether there is anything. */
-  drawAbove(context: CanvasRenderingContext2D, scene: Scene, ink: Ink, at: number): boolean {
+  drawAbove(context: CanvasRenderingContext2D, scene: Scene, colors: Colors, at: number): boolean {
     this.#flights = this.#flights.filter(({ start }) => at - start < FLIGHT_MS);
     this.#ripples = this.#ripples.filter(({ start }) => at - start < RIPPLE_MS);
-    context.fillStyle = ink["status-moving"];
+    context.fillStyle = colors["status-moving"];
     for (const { from, to, start } of this.#flights) {
       const t = eased((at - start) / FLIGHT_MS);
       const x = from.x + (to.x - from.x) * t;
@@ -64,7 +64,7 @@ export class Motion {
       if (place === undefined) continue;
       const t = (at - start) / RIPPLE_MS;
       context.globalAlpha = 1 - t;
-      context.strokeStyle = toneInk(tone, ink);
+      context.strokeStyle = toneColor(tone, colors);
       context.lineWidth = 2;
       context.beginPath();
       context.arc(place.x, place.y, scene.layout.size * 0.6 + t * 26, 0, 2 * Math.PI);
@@ -75,12 +75,12 @@ export class Motion {
   }
 
   /** Draws messages on the links, below the nodes, and says whether there are any. */
-  drawBelow(context: CanvasRenderingContext2D, scene: Scene, ink: Ink, at: number): boolean {
+  drawBelow(context: CanvasRenderingContext2D, scene: Scene, colors: Colors, at: number): boolean {
     this.#govern(at);
     let left: number = BUDGETS[this.#level] ?? 0;
     const most = Math.max(1, Math.floor(left / 2 / Math.max(1, 2 * scene.edges.length)));
     let drawn = 0;
-    context.fillStyle = ink.accent;
+    context.fillStyle = colors.accent;
     for (const edge of scene.edges) {
       const length = Math.hypot(edge.x2 - edge.x1, edge.y2 - edge.y1);
       const crossing = crossingMs(edge.rtt_us);

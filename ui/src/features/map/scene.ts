@@ -1,8 +1,8 @@
 // The picture as plain arrays: built when data changes, drawn by `draw.ts`.
 
 import type { AgentView, NodeView, TrafficView } from "$lib/ipc/bindings";
-import { standing, STANDINGS, type Tone } from "$lib/format/agent";
-import { freshness, isHeard, nodeStanding, schedulingWords } from "$lib/format/node";
+import { statusOf, STATUSES, type Tone } from "$lib/format/agent";
+import { freshness, isReachable, nodeStatus, schedulingStatus } from "$lib/format/node";
 import { took } from "$lib/format/number";
 
 import { type Fill, FILLS, fillsOf } from "./fill";
@@ -59,8 +59,8 @@ const POOR_PERCENT = 10;
  * are equal if only measures changed.
  */
 export function outline(nodes: readonly NodeView[], agents: readonly AgentView[]): string {
-  const those = nodes.map((node) => `${node.id} ${node.state} ${nodeStanding(node).word}`);
-  const what = agents.map((agent) => `${agent.id} ${agent.node} ${standing(agent)}`);
+  const those = nodes.map((node) => `${node.id} ${node.state} ${nodeStatus(node).label}`);
+  const what = agents.map((agent) => `${agent.id} ${agent.node} ${statusOf(agent)}`);
   return `${those.join()};${what.join()}`;
 }
 
@@ -98,12 +98,12 @@ export class SceneBuilder {
         const offset = dotOffset(slots.get(agent.id) ?? 0, plan);
         if (offset === undefined) hidden += 1;
         else {
-          const { tone } = STANDINGS[standing(agent)];
+          const { tone } = STATUSES[statusOf(agent)];
           dots.push({ id: agent.id, x: x + offset.x, y: y + offset.y, tone });
         }
       }
       const badge =
-        node.scheduling === undefined ? "" : schedulingWords(node.scheduling).word.toLowerCase();
+        node.scheduling === undefined ? "" : schedulingStatus(node.scheduling).label.toLowerCase();
       const shape = { id, name: node.name, x, y, this: node.this, state: node.state };
       const age = freshness(node.state);
       return [
@@ -157,7 +157,7 @@ function edges(
   const rates = new Map(traffic.map((row) => [row.id, row]));
   return shapes.flatMap((shape): Edge[] => {
     const link = known.get(shape.id)?.link;
-    if (shape.this || link == null || !isHeard(shape.state)) return [];
+    if (shape.this || link == null || !isReachable(shape.state)) return [];
     const rate = rates.get(shape.id);
     const sent = rate?.sent_per_s ?? 0;
     const received = rate?.received_per_s ?? 0;

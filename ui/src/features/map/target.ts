@@ -1,8 +1,8 @@
 // What lies under the pointer on the map, and what is said of it.
 
 import type { AgentView, NodeView } from "$lib/ipc/bindings";
-import { standing, STANDINGS } from "$lib/format/agent";
-import { isHeard, nodeStanding } from "$lib/format/node";
+import { statusOf, STATUSES } from "$lib/format/agent";
+import { isReachable, nodeStatus } from "$lib/format/node";
 import { counted } from "$lib/format/number";
 
 import { type Fill, FILLS } from "./fill";
@@ -29,10 +29,10 @@ export function hintOf(
 ): { title: string; note: string } {
   const node = nodes.find((node) => node.id === id);
   if (kind === "node" && node !== undefined) {
-    const parts = [nodeStanding(node).word, counted(node.agents, "agent")];
-    if (fill !== "agents" && isHeard(node.state)) parts.push(FILLS[fill].note(node));
+    const parts = [nodeStatus(node).label, counted(node.agents, "agent")];
+    if (fill !== "agents" && isReachable(node.state)) parts.push(FILLS[fill].note(node));
     return { title: node.name, note: parts.join(", ") };
   }
   const agent = agents.find((agent) => agent.id === id);
-  return { title: id, note: agent ? STANDINGS[standing(agent)].word : "" };
+  return { title: id, note: agent ? STATUSES[statusOf(agent)].label : "" };
 }

@@ -3,7 +3,7 @@
   import DataGrid from "$design/DataGrid.svelte";
   import type { Column } from "$design/grid";
   import StatusMark from "$design/StatusMark.svelte";
-  import { accountWords, lastsMs } from "$lib/format/market";
+  import { formatAccount, lastsMs } from "$lib/format/market";
   import { byName } from "$lib/format/id";
   import { count } from "$lib/format/number";
   import { about } from "$lib/format/time";
@@ -23,9 +23,9 @@
   /** An account that is empty sooner is marked. */
   const SOON_MS = 24 * HOUR_MS;
 
-  const nameOf = ({ account }: AccountView): string => accountWords(account, nodeName);
+  const nameOf = ({ account }: AccountView): string => formatAccount(account, nodeName);
   const lasts = (account: AccountView): number | null => lastsMs(account, costs, HOUR_MS);
-  const lastsWords = (account: AccountView): string => {
+  const formatRunway = (account: AccountView): string => {
     const time = lasts(account);
     return time === null ? "–" : about(time);
   };
@@ -70,7 +70,7 @@
       align: "end",
       from: 420,
       order: (a, b) => (lasts(b) ?? Infinity) - (lasts(a) ?? Infinity),
-      plain: lastsWords,
+      plain: formatRunway,
     },
   ];
 </script>
@@ -85,9 +85,9 @@
 >
   {#snippet cell(account)}
     {#if (lasts(account) ?? Infinity) < SOON_MS}
-      <StatusMark tone="warn" word={lastsWords(account)} />
+      <StatusMark tone="warn" label={formatRunway(account)} />
     {:else}
-      <span title="By what hosting and tasks cost in the last hour">{lastsWords(account)}</span>
+      <span title="By what hosting and tasks cost in the last hour">{formatRunway(account)}</span>
     {/if}
   {/snippet}
 </DataGrid>

@@ -3,12 +3,12 @@
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
   import {
-    accountWords,
+    formatAccount,
     anyCanBid,
     type Bidder,
     cancelEffect,
     closeEffect,
-    outcomeWords,
+    describeOutcome,
   } from "$lib/format/market";
   import { counted } from "$lib/format/number";
   import { lineOf } from "$lib/format/shell";
@@ -51,7 +51,7 @@
 <div class="sheet">
   <p class="rule">
     <strong>{titled(auction.kind)}.</strong>
-    {auction.rule} Seller: {accountWords(auction.seller, nodeName)}.
+    {auction.rule} Seller: {formatAccount(auction.seller, nodeName)}.
     {#if auction.remaining_ms !== null}
       <span class="left">{span(auction.remaining_ms)} left.</span>
     {/if}
@@ -67,7 +67,7 @@
 
   {#if auction.outcome}
     <Section title="Outcome">
-      <p class="result">{outcomeWords(auction, nodeName)}</p>
+      <p class="result">{describeOutcome(auction, nodeName)}</p>
       <Flows flows={auction.outcome.payments} {nodeName} />
     </Section>
   {/if}
@@ -89,15 +89,15 @@
     />
   {:else if open && own}
     {#if !anyCanBid(auction.seller, accounts)}<NoBidders />{/if}
-    <div class="deeds">
+    <div class="actions">
       <Confirm
-        deed="Close auction {auction.auction}"
+        action="Close auction {auction.auction}"
         sentence={closeEffect(auction, nodeName)}
         line={lineOf("auction.close", auction.auction)}
         onconfirm={onclose}>Close now…</Confirm
       >
       <Confirm
-        deed="Cancel auction {auction.auction}"
+        action="Cancel auction {auction.auction}"
         sentence={cancelEffect(auction, nodeName)}
         keep="Keep auction"
         line={lineOf("auction.cancel", auction.auction)}
@@ -131,7 +131,7 @@
     font-size: var(--text-small);
   }
 
-  .deeds {
+  .actions {
     display: flex;
     gap: var(--space-2);
   }

@@ -3,7 +3,7 @@
   import RowName from "$design/RowName.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
-  import { accountWords, auctionWords, PHASES } from "$lib/format/market";
+  import { formatAccount, describeAuction, PHASES } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { titled } from "$lib/format/words";
   import type { AuctionView } from "$lib/ipc/bindings";
@@ -45,11 +45,11 @@
             />
           </th>
           <td class="spare">{titled(auction.kind)}</td>
-          <td class="roomy">{accountWords(auction.seller, nodeName)}</td>
+          <td class="roomy">{formatAccount(auction.seller, nodeName)}</td>
           <td><StatusMark {...PHASES[auction.phase]} /></td>
           <td class="number roomy">{count(auction.bids)}</td>
           <td class="number roomy">{auction.min_bid === null ? "–" : count(auction.min_bid)}</td>
-          <td title={auctionWords(auction, nodeName)}>{auctionWords(auction, nodeName)}</td>
+          <td title={describeAuction(auction, nodeName)}>{describeAuction(auction, nodeName)}</td>
         </tr>
       {/each}
     </tbody>

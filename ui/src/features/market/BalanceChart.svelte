@@ -1,6 +1,6 @@
 <!-- @component Balance of an account over the time of its statement. -->
 <script lang="ts">
-  import { moment, timeWords } from "$lib/format/time";
+  import { moment, formatTime } from "$lib/format/time";
   import type { Statement } from "$lib/ipc/bindings";
 
   import { balanceSteps, level, WIDTH } from "./plot";
@@ -23,7 +23,7 @@
     <Plot
       {most}
       marks={[most, statement.balance]}
-      times={[timeWords(from, until), timeWords(until, until)]}
+      times={[formatTime(from, until), formatTime(until, until)]}
     >
       <path d={steps} />
       <line

@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
   import SelectField from "$design/SelectField.svelte";
-  import { type Bidder, creditsWords } from "$lib/format/market";
+  import { type Bidder, formatCredits } from "$lib/format/market";
   import type { AuctionView } from "$lib/ipc/bindings";
 
   type Props = {
@@ -17,17 +17,17 @@
 
   const WAYS = {
     ascending: {
-      word: "Bid",
+      action: "Bid",
       label: "Your bid",
       hint: "Held while you lead, returned if you are outbid.",
     },
     descending: {
-      word: "Buy",
+      action: "Buy",
       label: "Maximum price",
       hint: "You pay the current price, if it is not higher.",
     },
     sealed: {
-      word: "Send sealed bid",
+      action: "Send sealed bid",
       label: "Your bid",
       hint: "Encrypted until bidding ends.",
     },
@@ -46,11 +46,11 @@
   const credits = $derived(bidder?.credits ?? 0);
   const owned = $derived(
     bidder?.agent
-      ? `${bidder.agent} has ${creditsWords(credits)}.`
-      : `You have ${creditsWords(credits)}.${credits === 0 ? " Ask an admin for some." : ""}`,
+      ? `${bidder.agent} has ${formatCredits(credits)}.`
+      : `You have ${formatCredits(credits)}.${credits === 0 ? " Ask an admin for some." : ""}`,
   );
   const names = $derived(
-    Object.fromEntries(bidders.map(({ agent }) => [agent ?? "", { word: agent ?? "Yourself" }])),
+    Object.fromEntries(bidders.map(({ agent }) => [agent ?? "", { label: agent ?? "Yourself" }])),
   );
   const least = $derived(auction.bidding?.kind === "ascending" ? (auction.min_bid ?? 1) : 1);
 
@@ -91,10 +91,10 @@
             (!whole
               ? "Enter an amount."
               : amount < least
-                ? `Minimum bid: ${creditsWords(least)}.`
+                ? `Minimum bid: ${formatCredits(least)}.`
                 : amount > credits
                   ? owned
-                  : null)}>{way.word}</Button
+                  : null)}>{way.action}</Button
         >
       </span>
     {/snippet}

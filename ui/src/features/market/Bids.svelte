@@ -2,7 +2,7 @@
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
-  import { accountWords, BID_STATES } from "$lib/format/market";
+  import { formatAccount, BID_STATES } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { period } from "$lib/format/time";
   import type { BidRow } from "$lib/ipc/bindings";
@@ -28,8 +28,8 @@
       {#each rows as row (row.position)}
         <tr data-state={row.state}>
           <td>{row.position}</td>
-          <th scope="row" title={accountWords(row.bidder, nodeName)}
-            >{accountWords(row.bidder, nodeName)}</th
+          <th scope="row" title={formatAccount(row.bidder, nodeName)}
+            >{formatAccount(row.bidder, nodeName)}</th
           >
           <td class="number">{row.amount === null ? "sealed" : count(row.amount)}</td>
           <td class="number">{period(row.after_ms)}</td>

@@ -3,7 +3,7 @@
   import DataGrid from "$design/DataGrid.svelte";
   import Empty from "$design/Empty.svelte";
   import type { Column } from "$design/grid";
-  import { accountWords, purposeWords } from "$lib/format/market";
+  import { formatAccount, describePurpose } from "$lib/format/market";
   import { byName } from "$lib/format/id";
   import { count } from "$lib/format/number";
   import type { CostView } from "$lib/ipc/bindings";
@@ -16,8 +16,8 @@
   };
   const { costs, nodeName, onselect }: Props = $props();
 
-  const nameOf = ({ account }: CostView): string => accountWords(account, nodeName);
-  const forOf = ({ purpose }: CostView): string => purposeWords(purpose);
+  const nameOf = ({ account }: CostView): string => formatAccount(account, nodeName);
+  const forOf = ({ purpose }: CostView): string => describePurpose(purpose);
   const idOf = (cost: CostView): string => `${cost.account} ${forOf(cost)}`;
 
   const columns: Column<CostView>[] = [

@@ -37,7 +37,7 @@
   const kind = $derived(kinds.find(({ name }) => name === chosen) ?? kinds[0]);
   const types = $derived(
     Object.fromEntries(
-      kinds.map(({ name, description }) => [name, { word: titled(name), hint: description }]),
+      kinds.map(({ name, description }) => [name, { label: titled(name), hint: description }]),
     ),
   );
   const options = $derived(

@@ -4,7 +4,7 @@
   import MailOpen from "@lucide/svelte/icons/mail-open";
 
   import Bars from "$design/Bars.svelte";
-  import { accountWords } from "$lib/format/market";
+  import { formatAccount } from "$lib/format/market";
   import { count, counted } from "$lib/format/number";
   import { period } from "$lib/format/time";
   import type { AuctionBidsView } from "$lib/ipc/bindings";
@@ -30,7 +30,7 @@
   const most = $derived(Math.max(1, price ?? 0, ...opened.map(({ amount }) => amount)));
   const bars = $derived(
     opened.slice(0, DRAWN).map(({ bidder, amount, state }) => ({
-      label: accountWords(bidder, nodeName),
+      label: formatAccount(bidder, nodeName),
       amount: count(amount),
       share: (100 * amount) / most,
       mark: price === null ? null : (100 * price) / most,
@@ -42,7 +42,7 @@
 <figure>
   <ul aria-label="Sealed bids">
     {#each bidding.rows.slice(0, DRAWN) as row (row.position)}
-      <li data-state={row.state} title={accountWords(row.bidder, nodeName)}>
+      <li data-state={row.state} title={formatAccount(row.bidder, nodeName)}>
         {#if row.amount === null}<Mail />{:else}<MailOpen />{/if}
         <span>{row.amount === null ? "sealed" : count(row.amount)}</span>
       </li>

@@ -1,7 +1,7 @@
 <!-- @component Payments at the end of an auction. -->
 <script lang="ts">
   import Table from "$design/Table.svelte";
-  import { accountWords, CAUSES } from "$lib/format/market";
+  import { formatAccount, CAUSES } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import type { AuctionPayment } from "$lib/ipc/bindings";
 
@@ -29,8 +29,8 @@
       {#each sorted as flow, at (at)}
         <tr>
           <td title={CAUSES[flow.reason]}>{CAUSES[flow.reason]}</td>
-          <td>{accountWords(flow.from, nodeName)}</td>
-          <td>{accountWords(flow.to, nodeName)}</td>
+          <td>{formatAccount(flow.from, nodeName)}</td>
+          <td>{formatAccount(flow.to, nodeName)}</td>
           <td class="number">{count(flow.amount)}</td>
         </tr>
       {/each}

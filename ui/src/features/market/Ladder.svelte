@@ -1,6 +1,6 @@
 <!-- @component Bids that go up: a step line of the best one, the reserve, and the ladder. -->
 <script lang="ts">
-  import { accountWords } from "$lib/format/market";
+  import { formatAccount } from "$lib/format/market";
   import { count, counted } from "$lib/format/number";
   import { period } from "$lib/format/time";
   import type { AuctionBidsView } from "$lib/ipc/bindings";
@@ -50,7 +50,7 @@
     <path class="best" d={steps} />
   </Plot>
   <figcaption>
-    {#if best}{accountWords(best.bidder, nodeName)} bid {count(best.amount ?? 0)}.{/if}
+    {#if best}{formatAccount(best.bidder, nodeName)} bid {count(best.amount ?? 0)}.{/if}
     {#if bidding.reserve > 0}Reserve (dashed): {count(bidding.reserve)}.{/if}
     {#if bidding.buy_now !== null}Buy now: {count(bidding.buy_now)}.{/if}
     Minimum increment: {count(bidding.increment)}.

@@ -5,7 +5,7 @@
 </script>
 
 <p>
-  <StatusMark tone="warn" word="No one else has credits to bid with." />
+  <StatusMark tone="warn" label="No one else has credits to bid with." />
   <a href={pageHref("auctions", { view: "ledger" })}>Issue credits</a>
 </p>
 

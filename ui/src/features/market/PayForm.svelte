@@ -3,10 +3,10 @@
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
   import TextField from "$design/TextField.svelte";
-  import { accountNamed, accountWords } from "$lib/format/market";
+  import { accountNamed, formatAccount } from "$lib/format/market";
   import type { Account } from "$lib/ipc/bindings";
 
-  type Deed = "ledger.issue" | "ledger.transfer";
+  type PayCommand = "ledger.issue" | "ledger.transfer";
   type Props = {
     nodes: readonly { id: string; name: string }[];
     agents: readonly { id: string }[];
@@ -15,7 +15,7 @@
     me: string;
     mayIssue: boolean;
     mayPay: boolean;
-    onpay: (deed: Deed, to: Account, amount: number, who: string) => Promise<boolean>;
+    onpay: (command: PayCommand, to: Account, amount: number, who: string) => Promise<boolean>;
   };
   const { nodes, agents, nodeName, me, mayIssue, mayPay, onpay }: Props = $props();
 
@@ -44,10 +44,10 @@
     return isAmount ? null : "Enter an amount.";
   });
 
-  async function pay(deed: Deed): Promise<void> {
+  async function pay(command: PayCommand): Promise<void> {
     if (target === null) return;
     busy = true;
-    const isPaid = await onpay(deed, target, amount, accountWords(target, nodeName));
+    const isPaid = await onpay(command, target, amount, formatAccount(target, nodeName));
     busy = false;
     if (isPaid) text = "";
   }

@@ -1,6 +1,6 @@
 <!-- @component A price that falls: where it is, when it falls next, and who took it. -->
 <script lang="ts">
-  import { accountWords } from "$lib/format/market";
+  import { formatAccount } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { period } from "$lib/format/time";
   import type { AuctionBidsView } from "$lib/ipc/bindings";
@@ -46,7 +46,7 @@
   <strong data-price={bidding.price}>{count(bidding.price)}</strong>
   <span class="quiet">
     {#if bidding.winning_bid}
-      sold to {accountWords(bidding.winning_bid.bidder, nodeName)}
+      sold to {formatAccount(bidding.winning_bid.bidder, nodeName)}
     {:else if bidding.next_step_ms === null}
       floor price reached
     {:else}

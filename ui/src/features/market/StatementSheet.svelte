@@ -1,9 +1,9 @@
 <!-- @component What a balance is made of: brought forward, and each change since. -->
 <script lang="ts">
   import Table from "$design/Table.svelte";
-  import { accountWords, lineWords } from "$lib/format/market";
+  import { formatAccount, describeEntry } from "$lib/format/market";
   import { count } from "$lib/format/number";
-  import { moment, timeWords } from "$lib/format/time";
+  import { moment, formatTime } from "$lib/format/time";
   import type { Statement } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
 
@@ -36,12 +36,12 @@
       {#each statement.lines.toReversed() as line (line.posting)}
         <tr>
           <td class="spare">{line.posting}</td>
-          <td title={moment(line.at)}>{timeWords(line.at, now())}</td>
-          <td title="{lineWords(line)}: proposal {line.proposal} of {nodeName(line.by)}"
-            >{lineWords(line)}</td
+          <td title={moment(line.at)}>{formatTime(line.at, now())}</td>
+          <td title="{describeEntry(line)}: proposal {line.proposal} of {nodeName(line.by)}"
+            >{describeEntry(line)}</td
           >
-          <td class="spare" title={accountWords(line.counterparty, nodeName)}
-            >{accountWords(line.counterparty, nodeName)}</td
+          <td class="spare" title={formatAccount(line.counterparty, nodeName)}
+            >{formatAccount(line.counterparty, nodeName)}</td
           >
           <td class="number">{signed(line.change)}</td>
           <td class="number">{count(line.balance)}</td>
@@ -54,7 +54,7 @@
       Held: {statement.holds
         .map(({ amount, auction, to }) =>
           auction === null
-            ? `${count(amount)}${to === null ? "" : ` for ${accountWords(to, nodeName)}`}`
+            ? `${count(amount)}${to === null ? "" : ` for ${formatAccount(to, nodeName)}`}`
             : `${count(amount)} in auction ${auction}`,
         )
         .join(", ")}.

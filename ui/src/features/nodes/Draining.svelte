@@ -3,7 +3,7 @@
   import Meter from "$design/Meter.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import type { SchedulingView } from "$lib/ipc/bindings";
-  import { schedulingWords } from "$lib/format/node";
+  import { schedulingStatus } from "$lib/format/node";
   import { count, counted } from "$lib/format/number";
   import { countdown, moment } from "$lib/format/time";
   import { agentHref } from "$lib/state/route.svelte";
@@ -15,7 +15,7 @@
 </script>
 
 <div class="state" role="status">
-  <StatusMark {...schedulingWords(scheduling)} />
+  <StatusMark {...schedulingStatus(scheduling)} />
   <p>
     {#if drain === null}
       {scheduling.leaving

@@ -16,12 +16,12 @@
     basis: string;
     reason: string | null;
     nodeName: (id: string) => string;
-    deeds: {
+    actions: {
       cordon: (node: string, on: boolean, name: string) => unknown;
       drain: (node: string, deadlineMs: number, name: string) => unknown;
     };
   };
-  const { node, basis, reason, nodeName, deeds }: Props = $props();
+  const { node, basis, reason, nodeName, actions }: Props = $props();
 
   const MINUTE = 60_000;
   const DEADLINES = [1, 5, 10, 30, 60];
@@ -35,20 +35,20 @@
 
 {#if scheduling?.cordoned}
   <Confirm
-    deed={draining ? `End drain of ${node.name}` : `Uncordon ${node.name}`}
+    action={draining ? `End drain of ${node.name}` : `Uncordon ${node.name}`}
     sentence="{cordonEffect(node.name, false)}{draining ? ' Agents that moved do not return.' : ''}"
     {reason}
     line={lineOf("node.uncordon", node.name)}
-    onconfirm={() => deeds.cordon(node.id, false, node.name)}
+    onconfirm={() => actions.cordon(node.id, false, node.name)}
     >{draining ? "End drain" : "Uncordon"}</Confirm
   >
 {:else if scheduling?.leaving !== true}
   <Confirm
-    deed="Cordon {node.name}"
+    action="Cordon {node.name}"
     sentence={cordonEffect(node.name, true)}
     {reason}
     line={lineOf("node.cordon", node.name)}
-    onconfirm={() => deeds.cordon(node.id, true, node.name)}>Cordon</Confirm
+    onconfirm={() => actions.cordon(node.id, true, node.name)}>Cordon</Confirm
   >
 {/if}
 {#if !draining && scheduling?.leaving !== true}
@@ -84,7 +84,7 @@
         look="primary"
         onclick={() => {
           asking = false;
-          deeds.drain(node.id, minutes * MINUTE, node.name);
+          actions.drain(node.id, minutes * MINUTE, node.name);
         }}>Drain {node.name}</Button
       >
     {/snippet}

@@ -5,14 +5,21 @@
 
   import Breakable from "$design/Breakable.svelte";
   import Copy from "$design/Copy.svelte";
-  import Facts from "$design/Facts.svelte";
+  import Properties from "$design/Properties.svelte";
   import Inspector from "$design/Inspector.svelte";
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import type { AgentView, MemberLink, NodeView } from "$lib/ipc/bindings";
-  import { standing, STANDINGS } from "$lib/format/agent";
+  import { statusOf, STATUSES } from "$lib/format/agent";
   import { shortId } from "$lib/format/id";
-  import { DISK_STATES, isHeard, NODE_STATES, osWord, pictureWords, ROLES } from "$lib/format/node";
+  import {
+    DISK_STATES,
+    isReachable,
+    NODE_STATES,
+    osLabel,
+    replicationStatus,
+    ROLES,
+  } from "$lib/format/node";
   import { counted, percent, took } from "$lib/format/number";
   import { ago, moment, span } from "$lib/format/time";
   import { WITNESSES } from "$lib/format/witness";
@@ -40,8 +47,8 @@
   const { node, agents, measured, basis, now, nodeName, onclose, events, actions }: Props =
     $props();
 
-  const heard = $derived(isHeard(node.state));
-  const picture = $derived(pictureWords(node));
+  const reachable = $derived(isReachable(node.state));
+  const replication = $derived(replicationStatus(node));
   const witness = $derived(
     cluster.status && cluster.status.nodes_known > 1 ? WITNESSES[cluster.status.witness] : null,
   );
@@ -59,9 +66,9 @@
     {@render actions()}
   {/snippet}
 
-  {#if heard && node.disk !== "healthy"}
+  {#if reachable && node.disk !== "healthy"}
     <Section title="Disk">
-      <StatusMark word={DISK_STATES[node.disk].word} tone={DISK_STATES[node.disk].tone} />
+      <StatusMark label={DISK_STATES[node.disk].label} tone={DISK_STATES[node.disk].tone} />
       <p class="quiet">{DISK_STATES[node.disk].now}</p>
     </Section>
   {/if}
@@ -73,7 +80,7 @@
   {/if}
 
   <Section title="Load">
-    {#if heard}
+    {#if reachable}
       <NodeLoad {node} agentMib={measured.agentMib} />
     {:else}
       <p class="quiet">No data for {span(now - node.since)}.</p>
@@ -84,13 +91,13 @@
     {#if node.this}
       <p class="quiet">This panel is connected to this node.</p>
       {#if witness}
-        <Facts>
+        <Properties>
           <dt>Witness</dt>
-          <dd>{witness.word}<br /><span class="quiet">{witness.meaning}</span></dd>
-        </Facts>
+          <dd>{witness.label}<br /><span class="quiet">{witness.meaning}</span></dd>
+        </Properties>
       {/if}
     {:else if node.link}
-      <Facts>
+      <Properties>
         <dt>Round trip</dt>
         <dd class="number">
           {took(node.link.rtt_us)}, 95 % within {took(node.link.rtt_p95_us)}
@@ -101,7 +108,7 @@
         <dd class="number">{node.link.silence_ms} ms ago</dd>
         <dt>Sync</dt>
         <dd>
-          {#if picture}<StatusMark {...picture} />{/if}
+          {#if replication}<StatusMark {...replication} />{/if}
         </dd>
         <dt>Encryption</dt>
         <dd
@@ -110,7 +117,7 @@
           <span class="lock"><Lock aria-hidden="true" /></span>
           ChaCha20-Poly1305 (Noise XX), over direct TCP
         </dd>
-      </Facts>
+      </Properties>
     {:else}
       <p class="quiet">Not connected.</p>
     {/if}
@@ -121,12 +128,12 @@
       <p class="views">
         This node reports <StatusMark {...NODE_STATES[node.state]} /> Others differ:
       </p>
-      <Facts>
+      <Properties>
         {#each node.seen_by as view (view.node)}
           <dt>{nodeName(view.node)} reports</dt>
           <dd><StatusMark {...NODE_STATES[view.state]} /></dd>
         {/each}
-      </Facts>
+      </Properties>
     {/if}
   </Section>
 
@@ -137,7 +144,7 @@
       <ul class="agents">
         {#each agents.slice(0, SHOWN) as agent (agent.id)}
           <li>
-            <StatusMark {...STANDINGS[standing(agent)]} bare />
+            <StatusMark {...STATUSES[statusOf(agent)]} bare />
             <a class="clip" href={agentHref(agent.id)}>{agent.id}</a>
           </li>
         {/each}
@@ -155,9 +162,9 @@
   {/if}
 
   <Section title="Details">
-    <Facts>
+    <Properties>
       <dt>Role</dt>
-      <dd>{ROLES[node.role].word}<br /><span class="quiet">{ROLES[node.role].can}</span></dd>
+      <dd>{ROLES[node.role].label}<br /><span class="quiet">{ROLES[node.role].can}</span></dd>
       <dt>Hosting</dt>
       <dd>
         {node.programs === "cluster"
@@ -174,7 +181,7 @@
         {:else}–{/each}
       </dd>
       <dt>System</dt>
-      <dd>{osWord(node.os)} {node.arch}</dd>
+      <dd>{osLabel(node.os)} {node.arch}</dd>
       <dt>Covey</dt>
       <dd>
         {node.version}{#if node.started}, <span title={moment(node.started)}
@@ -192,7 +199,7 @@
         <code>{shortId(node.id)}…</code>
         <Copy text={node.id} what="the key of {node.name}" />
       </dd>
-    </Facts>
+    </Properties>
   </Section>
 
   <Section title="Recent activity">{@render events()}</Section>

@@ -4,7 +4,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
   import type { NodeView } from "$lib/ipc/bindings";
-  import { isHeard, nodeStanding } from "$lib/format/node";
+  import { isReachable, nodeStatus } from "$lib/format/node";
   import { count, memory, percent } from "$lib/format/number";
   import { nodeHref } from "$lib/state/route.svelte";
   import type { Trend } from "$lib/state/trend.svelte";
@@ -15,7 +15,7 @@
   /** As many as fit on a screen beside the rest of Home. */
   const MOST = 6;
 
-  const isWell = (node: NodeView): boolean => nodeStanding(node).tone === "ok";
+  const isWell = (node: NodeView): boolean => nodeStatus(node).tone === "ok";
   /** Those with a fault come first if there is no room for all. */
   const shown = $derived(
     nodes.length > MOST
@@ -39,7 +39,7 @@
       <tr>
         <th scope="row" title={node.name}>
           <span class="name">
-            <StatusMark {...nodeStanding(node)} bare />
+            <StatusMark {...nodeStatus(node)} bare />
             <a class="clip" href={nodeHref(node.id)}>{node.name}</a>
             {#if node.this}<span class="quiet">you</span>{/if}
           </span>
@@ -53,10 +53,10 @@
               label="CPU"
             />
           {:else}
-            <span aria-hidden="true">{nodeStanding(node).word}</span>
+            <span aria-hidden="true">{nodeStatus(node).label}</span>
           {/if}
         </td>
-        <td class="spare number">{isHeard(node.state) ? memory(node.used_mib) : "–"}</td>
+        <td class="spare number">{isReachable(node.state) ? memory(node.used_mib) : "–"}</td>
         <td class="number">{count(node.agents)}</td>
       </tr>
     {/each}

@@ -1,6 +1,6 @@
 <!-- @component How busy a computer is, and which part of its memory agents use. -->
 <script lang="ts">
-  import Facts from "$design/Facts.svelte";
+  import Properties from "$design/Properties.svelte";
   import Meter from "$design/Meter.svelte";
   import type { NodeView } from "$lib/ipc/bindings";
   import { count, counted, memory, percent } from "$lib/format/number";
@@ -16,7 +16,7 @@
   const ofMemory = (mib: number) => (node.memory_mib === 0 ? 0 : mib / node.memory_mib);
 </script>
 
-<Facts>
+<Properties>
   <dt>CPU</dt>
   <dd>
     <Meter share={cpu} text="{percent(100 * cpu)} of {counted(node.cpus, 'core')}" label="CPU" />
@@ -33,4 +33,4 @@
   </dd>
   <dt>Messages</dt>
   <dd class="number">{count(node.messages_per_s)} /s</dd>
-</Facts>
+</Properties>

@@ -7,11 +7,11 @@
   import type { NodeView } from "$lib/ipc/bindings";
   import {
     freshness,
-    isHeard,
-    nodeStanding,
+    isReachable,
+    nodeStatus,
     NODE_STATES,
-    osWord,
-    pictureWords,
+    osLabel,
+    replicationStatus,
     ROLES,
     versionsOf,
   } from "$lib/format/node";
@@ -35,7 +35,7 @@
     node.memory_mib === 0 ? 0 : node.used_mib / node.memory_mib;
   const states = Object.keys(NODE_STATES);
   const uptimeOf = ({ state, started }: NodeView): string =>
-    started === null || !isHeard(state) ? "–" : about(now - started);
+    started === null || !isReachable(state) ? "–" : about(now - started);
 
   const uptime: Column<NodeView> = {
     key: "uptime",
@@ -67,7 +67,7 @@
       title: "State",
       width: "96px",
       order: (a, b) => states.indexOf(a.state) - states.indexOf(b.state),
-      plain: (node) => nodeStanding(node).word,
+      plain: (node) => nodeStatus(node).label,
     },
     {
       key: "cpu",
@@ -75,7 +75,7 @@
       width: "124px",
       from: 400,
       order: (a, b) => share(a) - share(b),
-      plain: (node) => (isHeard(node.state) ? percent(100 * share(node)) : ""),
+      plain: (node) => (isReachable(node.state) ? percent(100 * share(node)) : ""),
     },
     {
       key: "memory",
@@ -83,7 +83,7 @@
       width: "148px",
       from: 800,
       order: (a, b) => filled(a) - filled(b),
-      plain: (node) => (isHeard(node.state) ? memory(node.used_mib) : ""),
+      plain: (node) => (isReachable(node.state) ? memory(node.used_mib) : ""),
     },
     {
       key: "agents",
@@ -100,7 +100,7 @@
       align: "end",
       from: 640,
       order: (a, b) => a.messages_per_s - b.messages_per_s,
-      plain: (node) => (isHeard(node.state) ? count(node.messages_per_s) : ""),
+      plain: (node) => (isReachable(node.state) ? count(node.messages_per_s) : ""),
     },
     {
       key: "rtt",
@@ -117,21 +117,21 @@
       width: "112px",
       from: 930,
       order: (a, b) => Number(a.link?.converged ?? true) - Number(b.link?.converged ?? true),
-      plain: (node) => pictureWords(node)?.word ?? "",
+      plain: (node) => replicationStatus(node)?.label ?? "",
     },
     {
       key: "role",
       title: "Role",
       width: "72px",
       from: 1_020,
-      plain: (node) => ROLES[node.role].word,
+      plain: (node) => ROLES[node.role].label,
     },
     {
       key: "system",
       title: "System",
       width: "minmax(96px, 0.8fr)",
       from: 1_140,
-      plain: (node) => `${osWord(node.os)} ${node.arch}`,
+      plain: (node) => `${osLabel(node.os)} ${node.arch}`,
     },
   ];
   const skewed = $derived(versionsOf(nodes).length > 1);
@@ -151,7 +151,7 @@
     {#if key === "name"}
       <span class="clip name">{node.name}</span>{#if node.this}<span class="this">you</span>{/if}
     {:else if key === "state"}
-      <StatusMark {...nodeStanding(node)} />
+      <StatusMark {...nodeStatus(node)} />
       {#if node.seen_by.length > 0}
         <span
           class="otherwise"
@@ -165,10 +165,10 @@
     {:else if key === "version"}
       {node.version || "–"}
     {:else if key === "role"}
-      {ROLES[node.role].word}
+      {ROLES[node.role].label}
     {:else if key === "system"}
-      <span class="clip quiet">{osWord(node.os)} {node.arch}</span>
-    {:else if !isHeard(node.state)}
+      <span class="clip quiet">{osLabel(node.os)} {node.arch}</span>
+    {:else if !isReachable(node.state)}
       <span class="quiet" title="No data while the node is offline">–</span>
     {:else if key === "cpu"}
       <Meter
@@ -190,9 +190,9 @@
     {:else if key === "messages"}
       {count(node.messages_per_s)}
     {:else if key === "picture"}
-      {@const picture = pictureWords(node)}
-      {#if picture}
-        <StatusMark {...picture} />
+      {@const replication = replicationStatus(node)}
+      {#if replication}
+        <StatusMark {...replication} />
       {:else}
         <span class="quiet">–</span>
       {/if}

@@ -6,7 +6,7 @@
   import { whatIfLost } from "$lib/state/commands";
   import { agentHref, nodeHref } from "$lib/state/route.svelte";
 
-  import { gathered } from "./refuge";
+  import { groupByTarget } from "./failover";
 
   type Props = {
     node: string;
@@ -19,7 +19,7 @@
   /** Names of one group that one reads at a glance. */
   const FEW = 6;
 
-  let refuges = $state.raw<readonly FailoverTargetView[]>();
+  let targets = $state.raw<readonly FailoverTargetView[]>();
   let fault = $state<string>();
   let whole = $state.raw<ReadonlySet<string>>(new Set());
 
@@ -29,28 +29,28 @@
     void whatIfLost(node).then((result) => {
       if (!current) return;
       fault = result.ok ? undefined : result.text;
-      if (result.ok) refuges = result.value;
+      if (result.ok) targets = result.value;
     });
     return () => (current = false);
   });
 
-  const groups = $derived(gathered(refuges ?? []));
-  const lost = $derived((refuges ?? []).filter((refuge) => refuge.to === null).length);
+  const groups = $derived(groupByTarget(targets ?? []));
+  const lost = $derived((targets ?? []).filter((failover) => failover.to === null).length);
 </script>
 
 {#if fault}
   <p class="quiet">{fault}</p>
-{:else if refuges?.length === 0}
+{:else if targets?.length === 0}
   <p class="quiet">No agents to move.</p>
-{:else if refuges}
+{:else if targets}
   <p class="sum">
     {#if lost === 0}
-      {refuges.length === 1 ? "1 agent" : `All ${count(refuges.length)} agents`} would move to {counted(
+      {targets.length === 1 ? "1 agent" : `All ${count(targets.length)} agents`} would move to {counted(
         groups.length,
         "other node",
       )}.
     {:else}
-      {count(lost)} of {counted(refuges.length, "agent")} could not move.
+      {count(lost)} of {counted(targets.length, "agent")} could not move.
     {/if}
   </p>
   <ul class="groups">
@@ -60,7 +60,7 @@
         <p class="where">
           <StatusMark
             tone={group.to === null ? "warn" : "ok"}
-            word={group.to === null ? "Could not move" : "Would move to"}
+            label={group.to === null ? "Could not move" : "Would move to"}
             bare
           />
           {#if group.to === null}

@@ -3,7 +3,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
   import type { NodeView } from "$lib/ipc/bindings";
-  import { NODE_STATES, pictureWords } from "$lib/format/node";
+  import { NODE_STATES, replicationStatus } from "$lib/format/node";
   import { count, counted } from "$lib/format/number";
   import { span } from "$lib/format/time";
   import type { Lag } from "$lib/state/replication.svelte";
@@ -52,11 +52,12 @@
     </thead>
     <tbody>
       {#each others as node (node.id)}
-        {@const picture = pictureWords(node)}
+        {@const replication = replicationStatus(node)}
         <tr>
           <th scope="row"><a class="clip" href={nodeHref(node.id)}>{node.name}</a></th>
           <td>
-            {#if picture}<StatusMark {...picture} />{:else}<span class="quiet">Not connected</span
+            {#if replication}<StatusMark {...replication} />{:else}<span class="quiet"
+                >Not connected</span
               >{/if}
           </td>
           {#each [lagOf(node.id).entries, lagOf(node.id).events] as missing, kind (kind)}
@@ -64,9 +65,9 @@
               {#if missing === null}
                 <span class="quiet">–</span>
               {:else if missing === 0}
-                <StatusMark tone="ok" word="Complete" />
+                <StatusMark tone="ok" label="Complete" />
               {:else}
-                <StatusMark tone="moving" word="{count(missing)} behind" />
+                <StatusMark tone="moving" label="{count(missing)} behind" />
               {/if}
             </td>
           {/each}

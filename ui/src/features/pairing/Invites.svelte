@@ -22,9 +22,9 @@
   const { invites, now, newcomer, reason, oncreate, onrevoke }: Props = $props();
 
   const TIMES = [
-    { ms: 600_000, word: "10 minutes" },
-    { ms: 3_600_000, word: "1 hour" },
-    { ms: 86_400_000, word: "1 day" },
+    { ms: 600_000, label: "10 minutes" },
+    { ms: 3_600_000, label: "1 hour" },
+    { ms: 86_400_000, label: "1 day" },
   ];
 
   let chosen = $state<Role>();
@@ -49,13 +49,13 @@
   <label>
     <span>Role</span>
     <select bind:value={() => role, (next) => (chosen = next)} title={ROLES[role].can}>
-      {#each ROLE_ORDER as role (role)}<option value={role}>{ROLES[role].word}</option>{/each}
+      {#each ROLE_ORDER as role (role)}<option value={role}>{ROLES[role].label}</option>{/each}
     </select>
   </label>
   <label>
     <span>Expires in</span>
     <select bind:value={ttl}>
-      {#each TIMES as { ms, word } (ms)}<option value={ms}>{word}</option>{/each}
+      {#each TIMES as { ms, label } (ms)}<option value={ms}>{label}</option>{/each}
     </select>
   </label>
   <Button small {reason} onclick={create}>Create invite</Button>
@@ -72,7 +72,7 @@
     </p>
     <div class="line">
       <code class="link">{shown.link}</code>
-      <Copy text={shown.link} what="invite link" word="Copy" />
+      <Copy text={shown.link} what="invite link" label="Copy" />
       <QrCode
         link={shown.link}
         what="the invite link"
@@ -94,7 +94,7 @@
     {#each invites as invite (invite.id)}
       <li>
         <span>
-          <code>{invite.id.slice(0, 8)}</code> for one {ROLES[invite.role].word.toLowerCase()}
+          <code>{invite.id.slice(0, 8)}</code> for one {ROLES[invite.role].label.toLowerCase()}
         </span>
         <span class="number quiet">{countdown(invite.expires, now)} left</span>
         <Button

@@ -6,7 +6,7 @@
   import { count } from "$lib/format/number";
   import type { JoinPlan } from "$lib/ipc/bindings";
 
-  type Props = { plan: JoinPlan; onanswer: (agreed: boolean) => void };
+  type Props = { plan: JoinPlan; onanswer: (confirmed: boolean) => void };
   const { plan, onanswer }: Props = $props();
 
   /** A computer that is alone gives up its own cluster for the one that it joins. */

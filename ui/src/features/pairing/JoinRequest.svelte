@@ -2,7 +2,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import type { ProgramPolicy, RequestView, Role } from "$lib/ipc/bindings";
-  import { ROLE_ORDER, ROLES, osWord } from "$lib/format/node";
+  import { ROLE_ORDER, ROLES, osLabel } from "$lib/format/node";
   import { countdown } from "$lib/format/time";
 
   import Code from "./Code.svelte";
@@ -38,9 +38,9 @@
   const role = $derived(chosen ?? newcomer);
   let busy = $state(false);
 
-  async function answer(deed: () => unknown) {
+  async function answer(send: () => unknown) {
     busy = true;
-    await deed();
+    await send();
     busy = false;
   }
 </script>
@@ -49,7 +49,7 @@
   <div class="who">
     <h2 {id}><strong>{request.name}</strong> wants to join</h2>
     <p class="soft">
-      A {osWord(request.os)} computer. Accept only if its screen shows the same code.
+      A {osLabel(request.os)} computer. Accept only if its screen shows the same code.
       <span class="number quiet" title="Time until the request expires">
         {countdown(request.expires, now)} left
       </span>
@@ -61,7 +61,7 @@
       <span>Role</span>
       <select bind:value={() => role, (next) => (chosen = next)} title={ROLES[role].can}>
         {#each ROLE_ORDER as role (role)}
-          <option value={role}>{ROLES[role].word}</option>
+          <option value={role}>{ROLES[role].label}</option>
         {/each}
       </select>
     </label>

@@ -6,7 +6,7 @@
   import Table from "$design/Table.svelte";
   import type { NodeView, Role } from "$lib/ipc/bindings";
   import { fingerprint, shortId } from "$lib/format/id";
-  import { heardAt, addressHost, nodeStanding, ROLE_ORDER, ROLES } from "$lib/format/node";
+  import { lastSeenAt, addressHost, nodeStatus, ROLE_ORDER, ROLES } from "$lib/format/node";
   import { counted } from "$lib/format/number";
   import { ago, moment } from "$lib/format/time";
   import { nodeHref } from "$lib/state/route.svelte";
@@ -37,17 +37,17 @@
   </thead>
   <tbody>
     {#each nodes as node (node.id)}
-      {@const heard = heardAt(node, now)}
+      {@const lastSeen = lastSeenAt(node, now)}
       <tr>
         <th scope="row">
           <span class="name">
-            <StatusMark {...nodeStanding(node)} bare />
+            <StatusMark {...nodeStatus(node)} bare />
             <a class="clip" href={nodeHref(node.id)}>{node.name}</a>
           </span>
         </th>
         <td>
           {#if node.this || reason !== null}
-            <span title={ROLES[node.role].can}>{ROLES[node.role].word}</span>
+            <span title={ROLES[node.role].can}>{ROLES[node.role].label}</span>
           {:else}
             <select
               aria-label="Role of {node.name}"
@@ -55,13 +55,13 @@
               bind:value={() => node.role, (role) => onrole(node.id, role, node.name)}
             >
               {#each ROLE_ORDER as role (role)}
-                <option value={role}>{ROLES[role].word}</option>
+                <option value={role}>{ROLES[role].label}</option>
               {/each}
             </select>
           {/if}
         </td>
-        <td class="spare" title={heard === null ? undefined : moment(heard)}>
-          {heard === null ? "–" : ago(heard, now)}
+        <td class="spare" title={lastSeen === null ? undefined : moment(lastSeen)}>
+          {lastSeen === null ? "–" : ago(lastSeen, now)}
         </td>
         <td class="roomy">{node.version || "–"}</td>
         <td class="roomy" title={node.addresses.join("\n")}>{addressHost(node.addresses)}</td>
@@ -75,7 +75,7 @@
             <span class="quiet">You</span>
           {:else}
             <Danger
-              deed="Remove {node.name}"
+              action="Remove {node.name}"
               name={node.name}
               {reason}
               effects={[

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import type { NearbyView } from "$lib/ipc/bindings";
-  import { FOUND_BY, osWord } from "$lib/format/node";
+  import { FOUND_BY, osLabel } from "$lib/format/node";
   import { counted } from "$lib/format/number";
   import { ago } from "$lib/format/time";
 
@@ -58,7 +58,7 @@
           <span class="note">
             {host.members > 1
               ? `Cluster of ${counted(host.members, "computer")}`
-              : `${osWord(host.os)} · not in a cluster`} · {FOUND_BY[host.discovered_by]} ·
+              : `${osLabel(host.os)} · not in a cluster`} · {FOUND_BY[host.discovered_by]} ·
             <span class="whole">{ago(host.seen, now)}</span>{host.join_key === "other"
               ? " · different join key"
               : ""}

@@ -5,12 +5,12 @@
   import Breakable from "$design/Breakable.svelte";
   import Button from "$design/Button.svelte";
   import Copy from "$design/Copy.svelte";
-  import Facts from "$design/Facts.svelte";
+  import Properties from "$design/Properties.svelte";
   import Field from "$design/Field.svelte";
   import type { NodeView } from "$lib/ipc/bindings";
   import { fingerprint } from "$lib/format/id";
-  import { osWord, ROLES } from "$lib/format/node";
-  import { takeWish } from "$lib/state/route.svelte";
+  import { osLabel, ROLES } from "$lib/format/node";
+  import { takeIntent } from "$lib/state/route.svelte";
 
   type Props = {
     node: NodeView;
@@ -23,7 +23,7 @@
   let form = $state<HTMLFormElement>();
 
   $effect(() => {
-    if (takeWish("rename")) void rename();
+    if (takeIntent("rename")) void rename();
   });
 
   async function rename() {
@@ -58,13 +58,13 @@
   </form>
 {/if}
 
-<Facts>
+<Properties>
   <dt>Cluster</dt>
   <dd>{cluster}</dd>
   <dt>Role</dt>
-  <dd>{ROLES[node.role].word}<br /><span class="quiet">{ROLES[node.role].can}</span></dd>
+  <dd>{ROLES[node.role].label}<br /><span class="quiet">{ROLES[node.role].can}</span></dd>
   <dt>System</dt>
-  <dd>{osWord(node.os)} {node.arch}</dd>
+  <dd>{osLabel(node.os)} {node.arch}</dd>
   <dt>Fingerprint</dt>
   <dd class="key">
     <code>{fingerprint(node.id)}</code>
@@ -78,7 +78,7 @@
         >{/each}
     </dd>
   {/if}
-</Facts>
+</Properties>
 
 <style>
   .name {

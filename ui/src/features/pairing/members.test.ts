@@ -36,8 +36,8 @@ const member: NodeView = {
 };
 
 test("member is listed with role, last contact, version, address, key, and who admitted it", () => {
-  const deeds = { onrole: () => undefined, onrevoke: () => undefined };
-  const props = { nodes: [member], now: NOW, nodeName: () => "studio", reason: null, ...deeds };
+  const actions = { onrole: () => undefined, onrevoke: () => undefined };
+  const props = { nodes: [member], now: NOW, nodeName: () => "studio", reason: null, ...actions };
 
   const text = render(Members, { props }).body.replaceAll(/<[^>]*>|\s+/g, " ");
 

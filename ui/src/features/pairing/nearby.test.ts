@@ -23,8 +23,8 @@ const member = (name: string, admits: boolean): NearbyView => ({
 test("cluster has one row, whose button asks a member that admits others", () => {
   const nearby = [member("operator", false), member("admin", true)];
   const rows = (asked?: string) => {
-    const deeds = { onask: () => undefined, onadd: () => Promise.resolve(true) };
-    const props = { nearby, now: 0, alone: true, asked, reason: null, ...deeds };
+    const actions = { onask: () => undefined, onadd: () => Promise.resolve(true) };
+    const props = { nearby, now: 0, alone: true, asked, reason: null, ...actions };
     return render(Nearby, { props }).body.match(/<li.*?<\/li>/gs) ?? [];
   };
 

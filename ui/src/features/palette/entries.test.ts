@@ -6,13 +6,21 @@ import type { Verb } from "$lib/state/verbs";
 import { search } from "./entries";
 
 function entry(title: string, more: Partial<PaletteEntry> = {}): PaletteEntry {
-  return { id: title, kind: "action", title, note: "", words: "", run: () => undefined, ...more };
+  return {
+    id: title,
+    kind: "action",
+    title,
+    note: "",
+    keywords: "",
+    run: () => undefined,
+    ...more,
+  };
 }
 
 const stop: Verb = {
   id: "agent.stop",
-  word: "Stop",
-  words: ["stop", "halt"],
+  label: "Stop",
+  keywords: ["stop", "halt"],
   on: "agent",
   act: (name) => ({ effect: `Stops ${name}.`, run: () => undefined }),
 };

@@ -38,10 +38,10 @@ export function search(
   const acts = kind === undefined || kind === "action" ? actsOf(text, entries, verbs) : [];
   // The verb without an object leads to these.
   const others = acts.length > 0 ? inOrder.filter(({ next }) => next === undefined) : inOrder;
-  return ranked(text, [...others, ...acts], wordsOf).slice(0, SHOWN);
+  return ranked(text, [...others, ...acts], searchTexts).slice(0, SHOWN);
 }
 
-const wordsOf = ({ title, words }: PaletteEntry): [string, string] => [title, words];
+const searchTexts = ({ title, keywords }: PaletteEntry): [string, string] => [title, keywords];
 
 /** Actions on single objects, if `text` is a verb and a space, or more. */
 function actsOf(
@@ -52,22 +52,22 @@ function actsOf(
   const [first = "", ...rest] = text.toLowerCase().split(/\s+/);
   if (rest.length === 0) return [];
   return verbs
-    .filter(({ words }) => words.includes(first))
+    .filter(({ keywords }) => keywords.includes(first))
     .flatMap((verb) => {
       const objects = entries.filter(({ kind }) => kind === verb.on);
-      return ranked(rest.join(" "), objects, wordsOf)
+      return ranked(rest.join(" "), objects, searchTexts)
         .slice(0, FEW)
         .map((object) => actOn(object, verb));
     });
 }
 
-function actOn(entry: PaletteEntry, { id, word, words, act }: Verb): PaletteEntry {
+function actOn(entry: PaletteEntry, { id, label, keywords, act }: Verb): PaletteEntry {
   return {
     id: `${id}-${entry.id}`,
     kind: "action",
-    title: `${word} ${entry.title}`,
+    title: `${label} ${entry.title}`,
     note: entry.note,
-    words: words.map((other) => `${other} ${entry.title}`).join(", "),
+    keywords: keywords.map((other) => `${other} ${entry.title}`).join(", "),
     line: lineOf(id, entry.title),
     ...act(entry.object ?? entry.title),
   };

@@ -53,7 +53,7 @@ const entry = (id: string, what: string, run: () => void): PaletteEntry => ({
   kind: "action",
   title: `Export ${what}`,
   note: "This page",
-  words: "save download file table chart",
+  keywords: "save download file table chart",
   run,
 });
 

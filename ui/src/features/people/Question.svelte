@@ -2,7 +2,7 @@
      answers as buttons or a form. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
-  import { answerWords, askerOf, defaultWords } from "$lib/format/question";
+  import { formatAnswer, askerOf, describeDefault } from "$lib/format/question";
   import { moment, span } from "$lib/format/time";
   import type { QuestionView } from "$lib/ipc/bindings";
 
@@ -26,12 +26,12 @@
     await onanswer(value);
     busy = false;
   }
-  const hindrance = $derived(busy ? "In progress." : reason);
+  const disabledReason = $derived(busy ? "In progress." : reason);
 </script>
 
-{#snippet choice(value: unknown, word: string, first: boolean)}
-  <Button look={first ? "primary" : "plain"} reason={hindrance} onclick={() => answer(value)}>
-    {word}
+{#snippet choice(value: unknown, label: string, first: boolean)}
+  <Button look={first ? "primary" : "plain"} reason={disabledReason} onclick={() => answer(value)}>
+    {label}
   </Button>
 {/snippet}
 
@@ -40,7 +40,7 @@
   <p class="soft">
     {askerOf(question, nodeName)} waits for an answer; the first one counts.
     <span title={moment(question.deadline)}>
-      In {span(question.deadline - now)}: {defaultWords(question)}.
+      In {span(question.deadline - now)}: {describeDefault(question)}.
     </span>
   </p>
   {#if question.form === "approval"}
@@ -51,11 +51,11 @@
   {:else if "choice" in question.form}
     <div class="answers">
       {#each question.form.choice.options as option (option)}
-        {@render choice(option, answerWords(option), false)}
+        {@render choice(option, formatAnswer(option), false)}
       {/each}
     </div>
   {:else}
-    <QuestionForm schema={question.form.fields.schema} reason={hindrance} onanswer={answer} />
+    <QuestionForm schema={question.form.fields.schema} reason={disabledReason} onanswer={answer} />
   {/if}
 </section>
 

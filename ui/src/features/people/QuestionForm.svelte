@@ -18,13 +18,15 @@
 
   const fields = $derived(fieldsOf(schema));
   const answer = $derived(formAnswer(fields, typed));
-  const hindrance = $derived(reason ?? (answer === null ? "Fill in the required fields." : null));
+  const disabledReason = $derived(
+    reason ?? (answer === null ? "Fill in the required fields." : null),
+  );
 </script>
 
 <form
   onsubmit={(event) => {
     event.preventDefault();
-    if (hindrance === null) onanswer(answer);
+    if (disabledReason === null) onanswer(answer);
   }}
 >
   <Columns>
@@ -54,7 +56,7 @@
       </Field>
     {/each}
   </Columns>
-  <div><Button type="submit" look="primary" reason={hindrance}>Send answer</Button></div>
+  <div><Button type="submit" look="primary" reason={disabledReason}>Send answer</Button></div>
 </form>
 
 <style>

@@ -7,7 +7,7 @@
   import type { ProblemKind, ProblemView, Remedy, RemedyAction } from "$lib/ipc/bindings";
   import { count } from "$lib/format/number";
   import { folded, isNotice, remedyLabel } from "$lib/format/problem";
-  import { moment, timeWords } from "$lib/format/time";
+  import { moment, formatTime } from "$lib/format/time";
 
   type Props = {
     problems: readonly ProblemView[];
@@ -19,9 +19,9 @@
   const { problems, now, reason, onremedy }: Props = $props();
 
   const MARKS = {
-    critical: { tone: "bad", word: "Critical" },
-    warning: { tone: "warn", word: "Warning" },
-    notice: { tone: "idle", word: "Notice" },
+    critical: { tone: "bad", label: "Critical" },
+    warning: { tone: "warn", label: "Warning" },
+    notice: { tone: "idle", label: "Notice" },
   } as const satisfies Record<ProblemView["severity"], object>;
 
   let unfolded = $state.raw<ProblemKind[]>([]);
@@ -34,7 +34,7 @@
     <CommandLine {line} />
   {:else if warning !== null}
     <Confirm
-      deed={remedy.label}
+      action={remedy.label}
       sentence={warning}
       keep="Not now"
       {reason}
@@ -59,7 +59,7 @@
           <strong class={isNotice(problem) ? "notice" : "what"}>{problem.text}</strong>
           {#if problem.since !== null}
             <time class="quiet" title={moment(problem.since)}
-              >since {timeWords(problem.since, now)}</time
+              >since {formatTime(problem.since, now)}</time
             >
           {/if}
           {#if problem.detail !== ""}<span class="quiet detail">{problem.detail}</span>{/if}

@@ -24,7 +24,7 @@
     {#each changes as { node, before, after } (node)}
       <tr>
         <th scope="row"><span class="clip">{nodeName(node)}</span></th>
-        <td class="picture" aria-hidden="true">
+        <td class="bars" aria-hidden="true">
           <span class="bar">
             {#if before > 0}<i class="before" style:width={share(before)}></i>{/if}
             <i class="after" style:width={share(after)}></i>

@@ -24,7 +24,7 @@
 
   function markOf(move: PlannedMove | PlannedMoveView) {
     if (!("state" in move)) return null;
-    if (over && move.state === "waiting") return { tone: "idle", word: "Not started" } as const;
+    if (over && move.state === "waiting") return { tone: "idle", label: "Not started" } as const;
     return MOVE_STATES[move.state];
   }
 </script>

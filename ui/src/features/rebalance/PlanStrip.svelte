@@ -3,19 +3,19 @@
   import Meter from "$design/Meter.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import { count } from "$lib/format/number";
-  import { PLAN_STANDINGS, planStanding, tally } from "$lib/format/plan";
+  import { PLAN_STATUSES, planStatus, tally } from "$lib/format/plan";
   import type { PlanView } from "$lib/ipc/bindings";
   import { pageHref } from "$lib/state/route.svelte";
 
   type Props = { plan: PlanView };
   const { plan }: Props = $props();
 
-  const standing = $derived(PLAN_STANDINGS[planStanding(plan)]);
+  const status = $derived(PLAN_STATUSES[planStatus(plan)]);
   const sums = $derived(tally(plan));
 </script>
 
 <section aria-label="Planned moves">
-  <StatusMark tone={standing.tone} word="Rebalance {standing.word.toLowerCase()}" />
+  <StatusMark tone={status.tone} label="Rebalance {status.label.toLowerCase()}" />
   <Meter
     share={sums.done / sums.all}
     text="{count(sums.done)} of {count(sums.all)} moved"

@@ -5,7 +5,7 @@
   import Empty from "$design/Empty.svelte";
   import Field from "$design/Field.svelte";
   import { count, counted } from "$lib/format/number";
-  import { durationWords, RATES, rateWord } from "$lib/format/plan";
+  import { describeDuration, RATES, rateLabel } from "$lib/format/plan";
   import type { NodeView, PlannedMove, RebalancePreview } from "$lib/ipc/bindings";
   import { previewRebalance } from "$lib/state/commands";
 
@@ -71,20 +71,20 @@
   </p>
   <Balance changes={gains} {nodeName} />
   <div class="start">
-    <Field label="Rate" hint="Takes {durationWords(moves.length, interval)}.">
+    <Field label="Rate" hint="Takes {describeDuration(moves.length, interval)}.">
       {#snippet children({ id, describedby })}
         <select {id} bind:value={interval} aria-describedby={describedby}>
           {#each RATES as rate (rate.interval_ms)}
-            <option value={rate.interval_ms}>{rate.word}</option>
+            <option value={rate.interval_ms}>{rate.label}</option>
           {/each}
         </select>
       {/snippet}
     </Field>
     <Confirm
-      deed="Move {counted(moves.length, 'agent')}"
+      action="Move {counted(moves.length, 'agent')}"
       sentence="{counted(moves.length, 'agent moves', 'agents move')}{moves.length === 1
         ? ''
-        : `, ${rateWord(interval)}`}. You can pause or end this at any time. Moved agents do not return."
+        : `, ${rateLabel(interval)}`}. You can pause or end this at any time. Moved agents do not return."
       look="primary"
       {reason}
       onconfirm={() => onstart(moves, interval)}>Start…</Confirm

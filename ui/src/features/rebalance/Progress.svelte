@@ -5,7 +5,7 @@
   import Meter from "$design/Meter.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import { count, counted } from "$lib/format/number";
-  import { dues, isOpen, PLAN_STANDINGS, planStanding, rateWord, tally } from "$lib/format/plan";
+  import { dues, isOpen, PLAN_STATUSES, planStatus, rateLabel, tally } from "$lib/format/plan";
   import { lineOf } from "$lib/format/shell";
   import { ago, countdown, moment } from "$lib/format/time";
   import type { PlanView, RebalanceStep } from "$lib/ipc/bindings";
@@ -22,7 +22,7 @@
   };
   const { plan, now, reason, nodeName, onsteer }: Props = $props();
 
-  const standing = $derived(planStanding(plan));
+  const status = $derived(planStatus(plan));
   const open = $derived(isOpen(plan));
   const sums = $derived(tally(plan));
   const due = $derived(dues(plan, now));
@@ -34,12 +34,12 @@
       sums.failed > 0 ? `${count(sums.failed)} failed` : "",
       sums.superseded > 0 ? `${count(sums.superseded)} skipped` : "",
       !open && sums.waiting > 0 ? `${count(sums.waiting)} not started` : "",
-    ].filter((words) => words !== ""),
+    ].filter((caption) => caption !== ""),
   );
 </script>
 
 <div class="state">
-  <span role="status"><StatusMark {...PLAN_STANDINGS[standing]} /></span>
+  <span role="status"><StatusMark {...PLAN_STATUSES[status]} /></span>
   <Meter
     share={sums.done / sums.all}
     text="{count(sums.done)} of {count(sums.all)} moved"
@@ -48,31 +48,31 @@
 </div>
 {#if rest.length > 0}<p class="rest">{rest.join(", ")}</p>{/if}
 <p class="quiet when">
-  {#if standing === "running"}
-    Rate: {rateWord(plan.interval_ms)}.
+  {#if status === "running"}
+    Rate: {rateLabel(plan.interval_ms)}.
     {#if due}
       Next in <span class="number">{countdown(due.next, now)}</span>, last in
       <span class="number">{countdown(due.last, now)}</span>.
     {:else}
       {counted(left, "agent")} left; a node moves up to 4 at a time.
     {/if}
-  {:else if standing === "paused"}
+  {:else if status === "paused"}
     No new moves until resumed. Current moves finish.
   {:else}
     <span title={moment(plan.started)}
-      >Started {ago(plan.started, now)}, {rateWord(plan.interval_ms)}.</span
+      >Started {ago(plan.started, now)}, {rateLabel(plan.interval_ms)}.</span
     >
   {/if}
 </p>
 {#if open}
-  <div class="deeds">
-    {#if standing === "paused"}
+  <div class="actions">
+    {#if status === "paused"}
       <Button small look="primary" {reason} onclick={() => onsteer("resume")}>Resume</Button>
     {:else}
       <Button small {reason} onclick={() => onsteer("pause")}>Pause</Button>
     {/if}
     <Confirm
-      deed="End rebalance"
+      action="End rebalance"
       sentence="{counted(left, 'agent stays', 'agents stay')} where {left === 1
         ? 'it is'
         : 'they are'}. Moved agents do not return."
@@ -90,7 +90,7 @@
 {/if}
 <details open={open || sums.failed > 0}>
   <summary>{counted(sums.all, "move")}</summary>
-  <Moves label="Planned moves" moves={plan.moves} over={standing === "ended"} {nodeName} />
+  <Moves label="Planned moves" moves={plan.moves} over={status === "ended"} {nodeName} />
 </details>
 
 <style>
@@ -106,7 +106,7 @@
     margin-top: var(--space-1);
   }
 
-  .deeds {
+  .actions {
     display: flex;
     flex-wrap: wrap;
     gap: var(--space-2);

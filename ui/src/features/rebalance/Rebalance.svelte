@@ -17,14 +17,14 @@
     now: number;
     reason: string | null;
     nodeName: (id: string) => string;
-    deeds: {
+    actions: {
       start: (moves: readonly PlannedMove[], interval_ms: number) => unknown;
       steer: (step: RebalanceStep) => unknown;
       read: () => unknown;
     };
     onclose: () => void;
   };
-  const { plan, fault, nodes, now, reason, nodeName, deeds, onclose }: Props = $props();
+  const { plan, fault, nodes, now, reason, nodeName, actions, onclose }: Props = $props();
 
   const open = $derived(isOpen(plan));
   /** Changes with how many agents each node has and with who could take some: not with each measure. */
@@ -46,23 +46,23 @@
   {#if fault}
     <Section title="In progress">
       <p class="fault" role="alert">Status unknown. {fault}</p>
-      <Button small onclick={deeds.read}>Try again</Button>
+      <Button small onclick={actions.read}>Try again</Button>
     </Section>
   {:else if plan === undefined}
     <p class="quiet loading" role="status">Loading…</p>
   {:else}
     {#if plan !== null && open}
       <Section title="In progress">
-        <Progress {plan} {now} {reason} {nodeName} onsteer={deeds.steer} />
+        <Progress {plan} {now} {reason} {nodeName} onsteer={actions.steer} />
       </Section>
     {:else}
       <Section title="Preview">
-        <Preview {nodes} {basis} {reason} {nodeName} onstart={deeds.start} />
+        <Preview {nodes} {basis} {reason} {nodeName} onstart={actions.start} />
       </Section>
     {/if}
     {#if plan !== null && !open}
       <Section title="Last rebalance">
-        <Progress {plan} {now} {reason} {nodeName} onsteer={deeds.steer} />
+        <Progress {plan} {now} {reason} {nodeName} onsteer={actions.steer} />
       </Section>
     {/if}
   {/if}

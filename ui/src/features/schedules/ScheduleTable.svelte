@@ -4,9 +4,9 @@
   import Confirm from "$design/Confirm.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
-  import { runMark, runWords } from "$lib/format/schedule";
+  import { runMark, describeRun } from "$lib/format/schedule";
   import { lineOf } from "$lib/format/shell";
-  import { moment, span, timeWords } from "$lib/format/time";
+  import { moment, span, formatTime } from "$lib/format/time";
   import type { ScheduleView } from "$lib/ipc/bindings";
 
   /** Latest runs that a row has room for. */
@@ -32,7 +32,7 @@
       <th scope="col" class="slim roomy">Timeout</th>
       <th scope="col">Next run</th>
       <th scope="col">Latest runs</th>
-      <th scope="col" class="deeds"><span class="unseen">Actions</span></th>
+      <th scope="col" class="actions"><span class="unseen">Actions</span></th>
     </tr>
   </thead>
   <tbody>
@@ -45,11 +45,11 @@
         <td class="roomy" title={work}>{work}</td>
         <td class="roomy">{timeout_ms ? span(timeout_ms) : "–"}</td>
         <td title={next === null ? undefined : moment(next)}>
-          {next === null ? "–" : timeWords(next, now)}
+          {next === null ? "–" : formatTime(next, now)}
         </td>
         <td>
           {#each runs.slice(-SHOWN) as run, i (i)}
-            <span title={runWords(run, now)}><StatusMark {...runMark(run)} bare /></span>
+            <span title={describeRun(run, now)}><StatusMark {...runMark(run)} bare /></span>
           {:else}–{/each}
         </td>
         <td>
@@ -57,7 +57,7 @@
             Run now
           </Button>
           <Confirm
-            deed="Remove {name}"
+            action="Remove {name}"
             sentence="Its current run continues."
             keep="Keep schedule"
             {reason}
@@ -79,7 +79,7 @@
     width: 24%;
   }
 
-  .deeds {
+  .actions {
     width: 24%;
   }
 </style>

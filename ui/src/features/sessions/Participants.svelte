@@ -17,7 +17,7 @@
 
   const matching = $derived.by(() => {
     const text = sought.trim().toLowerCase();
-    const fits = (word: string) => word.toLowerCase().includes(text);
+    const fits = (label: string) => label.toLowerCase().includes(text);
     return agents
       .filter(({ id, capabilities }) => [id, ...capabilities].some(fits))
       .map(({ id }) => id);

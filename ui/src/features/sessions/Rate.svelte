@@ -17,7 +17,7 @@
   let efficiency = $state<number | null>(100);
 
   const agent = $derived(agents.includes(chosen) ? chosen : (agents[0] ?? ""));
-  const options = $derived(Object.fromEntries(agents.map((word) => [word, { word }])));
+  const options = $derived(Object.fromEntries(agents.map((label) => [label, { label }])));
   const isShare = (value: number | null): value is number =>
     value !== null && Number.isInteger(value) && value >= 0 && value <= 100;
 </script>

@@ -5,7 +5,7 @@
   import type { Column } from "$design/grid";
   import { byName } from "$lib/format/id";
   import { count } from "$lib/format/number";
-  import { ratingOf, shareWords } from "$lib/format/session";
+  import { ratingOf, formatShare } from "$lib/format/session";
   import type { ParticipantRecordView } from "$lib/ipc/bindings";
 
   type Props = {
@@ -32,7 +32,7 @@
       width: "84px",
       align: "end",
       order: (a, b) => rate(a.agreed, a.judged) - rate(b.agreed, b.judged),
-      text: ({ agreed, judged }) => shareWords(agreed, judged),
+      text: ({ agreed, judged }) => formatShare(agreed, judged),
       hint: ({ agreed, judged }) => `With ${count(agreed)} of ${count(judged)} results`,
     },
     {
@@ -41,7 +41,7 @@
       width: "84px",
       align: "end",
       order: (a, b) => rate(a.answered, a.asked) - rate(b.answered, b.asked),
-      text: ({ answered, asked }) => shareWords(answered, asked),
+      text: ({ answered, asked }) => formatShare(answered, asked),
       hint: ({ answered, asked }) => `In ${count(answered)} of ${count(asked)} sessions`,
     },
     {
@@ -51,7 +51,7 @@
       align: "end",
       from: 420,
       order: (a, b) => (ratingOf(a) ?? -1) - (ratingOf(b) ?? -1),
-      text: (record) => shareWords(ratingOf(record) ?? 0, ratingOf(record) === null ? 0 : 100),
+      text: (record) => formatShare(ratingOf(record) ?? 0, ratingOf(record) === null ? 0 : 100),
     },
     {
       key: "trend",

@@ -3,7 +3,7 @@
 <script lang="ts">
   import Bars from "$design/Bars.svelte";
   import { count, took } from "$lib/format/number";
-  import { acceptances, noteWords, share } from "$lib/format/session";
+  import { acceptances, describeNote, share } from "$lib/format/session";
   import type { SessionView } from "$lib/ipc/bindings";
 
   import Sequence from "./Sequence.svelte";
@@ -17,8 +17,8 @@
   const last = $derived(session.journal.length - 1);
   const step = $derived(Math.min(chosen ?? last, last));
   const note = $derived(session.journal[step]);
-  const words = $derived(
-    note === undefined ? "" : `After ${took(note.after_us)}: ${noteWords(note, null)}`,
+  const caption = $derived(
+    note === undefined ? "" : `After ${took(note.after_us)}: ${describeNote(note, null)}`,
   );
   const rounds = $derived(
     acceptances(session.journal).map(({ round, accepted, asked }) => ({
@@ -40,12 +40,12 @@
       min="0"
       max={last}
       value={step}
-      aria-valuetext={words}
+      aria-valuetext={caption}
       oninput={({ currentTarget: { valueAsNumber } }) =>
         (chosen = valueAsNumber === last ? undefined : valueAsNumber)}
     />
   </label>
-  <p class="quiet">{words}</p>
+  <p class="quiet">{caption}</p>
 {/if}
 
 <style>

@@ -1,7 +1,7 @@
 <!-- @component What went between the session and its participants, as it followed in time: a lifeline
      each, an arrow for each question and each word. The journal says the same in a table. -->
 <script lang="ts">
-  import { wordsOf } from "$lib/format/session";
+  import { utterancesOf } from "$lib/format/session";
   import { took } from "$lib/format/number";
   import type { SessionView } from "$lib/ipc/bindings";
 
@@ -20,7 +20,7 @@
   const agents = $derived([
     ...new Set([
       ...session.participants.map(({ agent }) => agent),
-      ...wordsOf(session.journal).map(({ agent }) => agent),
+      ...utterancesOf(session.journal).map(({ agent }) => agent),
     ]),
   ]);
   let room = $state(0);
@@ -56,17 +56,17 @@
       aria-label="Sequence of messages"
     >
       <text class="head" x={middle} y="16">session {session.row.id}</text>
-      <line class="life" x1={middle} x2={middle} y1={HEAD} y2={height} />
+      <line class="lifeline" x1={middle} x2={middle} y1={HEAD} y2={height} />
       {#each agents as agent (agent)}
         <text class="head" x={x(agent)} y="16">{short(agent)}<title>{agent}</title></text>
-        <line class="life" x1={x(agent)} x2={x(agent)} y1={HEAD} y2={height} />
+        <line class="lifeline" x1={x(agent)} x2={x(agent)} y1={HEAD} y2={height} />
       {/each}
       {#each lines as { kind, agent, note, at }, place (place)}
         {@const later = at > step}
         {#if kind === "phase" || kind === "ended"}
           <g class={{ later }}>
             <line class="phase" x1="0" x2={width} y1={y(place)} y2={y(place)} />
-            <text class="word" x={width - 4} y={y(place) - 4}
+            <text class="caption" x={width - 4} y={y(place) - 4}
               >{kind === "ended" ? "ended" : note.text}{note.after_us === 0
                 ? ""
                 : `, after ${took(note.after_us)}`}</text
@@ -117,7 +117,7 @@
   }
 
   /* Lines pass below it. */
-  .word {
+  .caption {
     stroke: var(--color-surface);
     stroke-width: var(--space-1);
     paint-order: stroke;
@@ -134,7 +134,7 @@
     fill: currentcolor;
   }
 
-  .life {
+  .lifeline {
     color: var(--color-line-strong);
   }
 

@@ -4,7 +4,13 @@
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
   import { counted, took } from "$lib/format/number";
-  import { noteWords, saidWords, sessionWords, standingWord, wordsOf } from "$lib/format/session";
+  import {
+    describeNote,
+    formatReply,
+    describeSession,
+    participantLabel,
+    utterancesOf,
+  } from "$lib/format/session";
   import { lineOf } from "$lib/format/shell";
   import { spaced, titled } from "$lib/format/words";
   import type { SessionView } from "$lib/ipc/bindings";
@@ -43,37 +49,39 @@
       (tokens > 0 ? `, ${counted(tokens, "token")}` : "") +
       (credits > 0 ? `, ${credits.toFixed(3)} credits` : ""),
   );
-  const heard = $derived(
+  const answered = $derived(
     new Set(
-      wordsOf(session.journal).flatMap(({ note }) => (note.kind === "answered" ? note.agent : [])),
+      utterancesOf(session.journal).flatMap(({ note }) =>
+        note.kind === "answered" ? note.agent : [],
+      ),
     ),
   );
   const save = () =>
     saveFile(`session-${row.id}.json`, JSON.stringify(session, null, 2), "application/json");
   const unrated = $derived(
     session.participants
-      .filter(({ agent, assessed }) => assessed === null && heard.has(agent))
+      .filter(({ agent, assessed }) => assessed === null && answered.has(agent))
       .map(({ agent }) => agent),
   );
   const participants = $derived(
     session.participants.map(({ agent, node, state, remark }) => [
       agent,
       name(node),
-      standingWord(state, heard.has(agent), row.state),
+      participantLabel(state, answered.has(agent), row.state),
       remark,
     ]),
   );
   const journal = $derived(
     session.journal.map((note) => [
       took(note.after_us),
-      noteWords(note, note.submitted_by === null ? null : nodeName(note.submitted_by)),
-      saidWords(note.text),
+      describeNote(note, note.submitted_by === null ? null : nodeName(note.submitted_by)),
+      formatReply(note.text),
     ]),
   );
 </script>
 
 <div class="sheet">
-  <p class="words" role="status">{sessionWords(row)}</p>
+  <p class="description" role="status">{describeSession(row)}</p>
   <p class="quiet small">
     {titled(row.protocol)}, version {session.version}: {options}.
     {#if row.quorum > 0}Quorum: {counted(row.quorum, "response")}.{/if}
@@ -114,10 +122,10 @@
       rows={journal}
     />
   </Section>
-  <div class="deeds">
+  <div class="actions">
     {#if !over && may}
       <Confirm
-        deed="Cancel session {row.id}"
+        action="Cancel session {row.id}"
         sentence="The session ends without a result."
         keep="Keep session"
         line={lineOf("session.cancel", row.id)}
@@ -136,11 +144,11 @@
     padding-top: var(--space-3);
   }
 
-  .words {
+  .description {
     font-size: var(--text-lead);
   }
 
-  .deeds {
+  .actions {
     display: flex;
     gap: var(--space-2);
   }

@@ -5,7 +5,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import { byName } from "$lib/format/id";
   import { count, counted, took } from "$lib/format/number";
-  import { sessionTitle, sessionWords, stateMark, STATES } from "$lib/format/session";
+  import { sessionTitle, describeSession, stateMark, STATES } from "$lib/format/session";
   import { span } from "$lib/format/time";
   import { spaced } from "$lib/format/words";
   import type { SessionRow } from "$lib/ipc/bindings";
@@ -49,7 +49,7 @@
       title: "State",
       width: "116px",
       order: (a, b) => ranks.indexOf(a.state) - ranks.indexOf(b.state),
-      plain: (row) => stateMark(row).word,
+      plain: (row) => stateMark(row).label,
     },
     {
       key: "answered",
@@ -77,7 +77,7 @@
       title: "Result",
       width: "minmax(140px, 1.6fr)",
       from: 760,
-      text: sessionWords,
+      text: describeSession,
       look: "quiet",
     },
   ];

@@ -9,7 +9,7 @@
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
   import { count } from "$lib/format/number";
-  import { docWords, type SessionModel } from "$lib/format/session";
+  import { formatDoc, type SessionModel } from "$lib/format/session";
   import { sessionLine } from "$lib/format/shell";
   import { spaced, titled } from "$lib/format/words";
   import type { AgentView, ProtocolView } from "$lib/ipc/bindings";
@@ -45,7 +45,7 @@
     Object.fromEntries(
       protocols.map(({ name, description }) => [
         name,
-        { word: spaced(name), hint: docWords(description) },
+        { label: spaced(name), hint: formatDoc(description) },
       ]),
     ),
   );
@@ -128,9 +128,9 @@
         {#if option.kind === "choice"}
           <SelectField
             {label}
-            hint={docWords(option.description)}
+            hint={formatDoc(option.description)}
             options={Object.fromEntries(
-              option.choices.map((choice) => [choice, { word: spaced(choice) }]),
+              option.choices.map((choice) => [choice, { label: spaced(choice) }]),
             )}
             bind:value={
               () => typed[option.name] ?? option.default, (text) => (typed[option.name] = text)
@@ -139,7 +139,7 @@
         {:else}
           <TextField
             {label}
-            hint={docWords(option.description)}
+            hint={formatDoc(option.description)}
             placeholder={option.default}
             inputmode={option.kind === "integer" ? "numeric" : "text"}
             bind:value={() => typed[option.name] ?? "", (text) => (typed[option.name] = text)}

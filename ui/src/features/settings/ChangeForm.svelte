@@ -108,7 +108,7 @@
       </select>
     {/snippet}
   </Field>
-  <div class="deeds">
+  <div class="actions">
     <Button type="submit" look="primary" {reason}>Save</Button>
     {#if isSet}<Button {reason} onclick={() => set(null, false)}>Reset</Button>{/if}
     {#if mayWait}
@@ -133,7 +133,7 @@
     background: var(--color-sunken);
   }
 
-  .deeds {
+  .actions {
     display: flex;
     flex-wrap: wrap;
     gap: var(--space-2);
@@ -145,7 +145,7 @@
       grid-template-columns: minmax(0, 1fr);
     }
 
-    .deeds {
+    .actions {
       padding-top: 0;
     }
   }

@@ -18,10 +18,10 @@
 
   const text = $derived(route().query["q"] ?? "");
   const shown = $derived.by(() => {
-    const words = text.toLowerCase().split(/\s+/u).filter(Boolean);
+    const terms = text.toLowerCase().split(/\s+/u).filter(Boolean);
     return view.settings.filter(({ key, description }) => {
       const where = `${key} ${description}`.toLowerCase();
-      return words.every((word) => where.includes(word));
+      return terms.every((term) => where.includes(term));
     });
   });
 </script>

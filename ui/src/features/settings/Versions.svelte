@@ -1,7 +1,7 @@
 <!-- @component Who changed which settings and when, the newest first, and the way back. -->
 <script lang="ts">
   import Confirm from "$design/Confirm.svelte";
-  import { editWords, howWords, targetWords } from "$lib/format/setting";
+  import { describeEdit, describeChangeKind, formatTarget } from "$lib/format/setting";
   import { lineOf } from "$lib/format/shell";
   import { ago, moment } from "$lib/format/time";
   import type { SettingsVersionView } from "$lib/ipc/bindings";
@@ -29,12 +29,12 @@
         <div class="head">
           <span>
             <span class="number">{version}</span>
-            {howWords(how)} by {nodeName(by)}
+            {describeChangeKind(how)} by {nodeName(by)}
             <time class="quiet" title={moment(at)}>{ago(at, now)}</time>
           </span>
           {#if place > 0}
             <Confirm
-              deed="Roll back"
+              action="Roll back"
               sentence="Restores all settings of version {version}. This can be reverted."
               {reason}
               line={lineOf("setting.roll_back", version)}
@@ -47,7 +47,7 @@
         {#each edits.slice(0, SHOWN) as edit (JSON.stringify([edit.key, edit.target]))}
           <p class="edit">
             <code>{edit.key}</code>
-            {editWords(edit)} <span class="quiet">{targetWords(edit.target, nodeName)}</span>
+            {describeEdit(edit)} <span class="quiet">{formatTarget(edit.target, nodeName)}</span>
           </p>
         {/each}
         {#if edits.length > SHOWN}<p class="quiet edit">and {edits.length - SHOWN} more</p>{/if}

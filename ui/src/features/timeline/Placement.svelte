@@ -3,21 +3,21 @@
   import { untrack } from "svelte";
 
   import { counted } from "$lib/format/number";
-  import { timeWords } from "$lib/format/time";
+  import { formatTime } from "$lib/format/time";
   import type { AgentView, NodeView } from "$lib/ipc/bindings";
   import { Past } from "$lib/state/past.svelte";
-  import type { Reach } from "$lib/state/reach";
+  import type { TimeRange } from "$lib/state/range";
 
   import { absencesOf } from "./absences";
-  import { LIFE_KINDS, livesOf } from "./lives";
-  import LivesTable from "./LivesTable.svelte";
+  import { INSTANCE_KINDS, instancesOf } from "./instances";
+  import InstancesTable from "./InstancesTable.svelte";
   import Timeline from "./Timeline.svelte";
 
   type Props = {
     agents: readonly AgentView[];
     nodes: readonly NodeView[];
     now: number;
-    reach: Reach;
+    reach: TimeRange;
     asTable: boolean;
     /** Part of a name; if no agent has it, all are shown. */
     text?: string;
@@ -43,7 +43,7 @@
   /** Less is not worth an axis. */
   const LEAST = 60_000;
 
-  const past = new Past(LIFE_KINDS);
+  const past = new Past(INSTANCE_KINDS);
   /** From when on facts are asked for. */
   const since = $derived(reach.ms === null ? 0 : Date.now() - reach.ms);
 
@@ -66,23 +66,25 @@
   /** Reading thousands of events each second would take longer than a frame. */
   const history = $derived.by(() => {
     void present;
-    return livesOf(
+    return instancesOf(
       past.events,
       untrack(() => ({ agents, nodes })),
       start,
     );
   });
-  const recent = $derived(history.lives.filter((life) => (life.until ?? now) >= now - shown));
+  const recent = $derived(
+    history.instances.filter((instance) => (instance.until ?? now) >= now - shown),
+  );
   const named = $derived(
     recent.filter(({ agent }) => only?.includes(agent) ?? agent.includes(text)),
   );
-  const lives = $derived(named.length > 0 || only ? named : recent);
+  const instances = $derived(named.length > 0 || only ? named : recent);
   const lanes = $derived(
-    only ? nodes.filter(({ id }) => lives.some((life) => life.node === id)) : nodes,
+    only ? nodes.filter(({ id }) => instances.some((instance) => instance.node === id)) : nodes,
   );
   const what = $derived(
     reach.ms === null
-      ? `all events since ${timeWords(beginning, now)}`
+      ? `all events since ${formatTime(beginning, now)}`
       : reach.hint.replace("The", "the"),
   );
 </script>
@@ -95,13 +97,13 @@
   </p>
 {/if}
 {#if asTable}
-  <LivesTable {lives} {now} {nodeName} {onselect} />
+  <InstancesTable {instances} {now} {nodeName} {onselect} />
 {:else if lanes.length === 0}
   <p class="note">Not placed in this time range.</p>
 {:else}
   <Timeline
     nodes={lanes}
-    {lives}
+    {instances}
     closures={history.closures}
     absences={absencesOf(past.events)}
     {now}

@@ -1,24 +1,24 @@
 <!-- @component Where agents ran in the last minutes: a lane for each node, a bar for each life. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
-  import { nodeStanding } from "$lib/format/node";
+  import { nodeStatus } from "$lib/format/node";
   import { count, counted } from "$lib/format/number";
-  import { moment, timeWords } from "$lib/format/time";
+  import { moment, formatTime } from "$lib/format/time";
   import type { NodeView } from "$lib/ipc/bindings";
   import { nodeHref } from "$lib/state/route.svelte";
 
   import type { Absence } from "./absences";
-  import { axisOf, markWord } from "./axis";
+  import { axisOf, tickLabel } from "./axis";
   import { lanesOf, leftOf, movesOf, shadesOf, stripOf } from "./chart";
   import Hatching from "./Hatching.svelte";
-  import LifeBar from "./LifeBar.svelte";
-  import type { Closure, Life } from "./lives";
-  import { lifeSentence } from "./sentence";
+  import InstanceBar from "./InstanceBar.svelte";
+  import type { Closure, Instance } from "./instances";
+  import { describeInstance } from "./sentence";
   import TimelineKey from "./TimelineKey.svelte";
 
   type Props = {
     nodes: readonly NodeView[];
-    lives: readonly Life[];
+    instances: readonly Instance[];
     closures: readonly Closure[];
     absences: readonly Absence[];
     now: number;
@@ -28,7 +28,7 @@
     what: string;
     nodeName: (id: string) => string;
   };
-  const { nodes, lives, closures, absences, now, reach, what, nodeName }: Props = $props();
+  const { nodes, instances, closures, absences, now, reach, what, nodeName }: Props = $props();
 
   /** Pixels of a label of the axis. */
   const LABEL = 64;
@@ -37,7 +37,7 @@
 
   let width = $state(0);
   let chart = $state<HTMLElement>();
-  let looked = $state<string>();
+  let hoveredId = $state<string>();
   let stop = $state(0);
 
   const scale = $derived({ start: now - reach, now, width });
@@ -45,11 +45,13 @@
   const axis = $derived(axisOf([scale.start, now], { width, room: LABEL }));
   const marks = $derived(axis.marks.map((at) => ({ at, left: leftOf(at, scale) })));
   const shades = $derived(shadesOf(closures, absences));
-  const lanes = $derived(lanesOf(nodes, { lives, shades }, scale));
+  const lanes = $derived(lanesOf(nodes, { instances, shades }, scale));
   const height = $derived(lanes.reduce((sum, lane) => sum + lane.height, 0));
   const bars = $derived(lanes.flatMap((lane) => lane.bars));
   const moves = $derived(movesOf(bars, scale));
-  const told = $derived(bars.find(({ life }) => life.id === looked)?.life);
+  const hoveredInstance = $derived(
+    bars.find(({ instance }) => instance.id === hoveredId)?.instance,
+  );
 
   /** One of the bars is a stop of the Tab key; arrows go from it to the others. */
   function onkeydown(event: KeyboardEvent) {
@@ -80,14 +82,15 @@
 </script>
 
 <div class="timeline">
-  <p class="told" role="status">
-    {#if told}{lifeSentence(told, today, nodeName)}{:else}<TimelineKey />{/if}
+  <p class="description" role="status">
+    {#if hoveredInstance}{describeInstance(hoveredInstance, today, nodeName)}{:else}<TimelineKey
+      />{/if}
   </p>
   <div class="scroller">
     <div class="axis" aria-hidden="true">
       {#each marks as { at, left } (at)}
         {#if left > EDGE && left < width - BEFORE_NOW}
-          <span style:left="{left}px" title={moment(at)}>{markWord(at, axis.step)}</span>
+          <span style:left="{left}px" title={moment(at)}>{tickLabel(at, axis.step)}</span>
         {/if}
       {/each}
       <span class="now">now</span>
@@ -106,22 +109,22 @@
       {#each lanes as lane (lane.view.id)}
         <div class="lane" style:top="{lane.top}px" style:height="{lane.height}px">
           <p>
-            <StatusMark {...nodeStanding(lane.view)} bare />
+            <StatusMark {...nodeStatus(lane.view)} bare />
             <a class="clip" href={nodeHref(lane.view.id)}>{lane.view.name}</a>
-            {#if lane.view.scheduling}<span class="quiet">{nodeStanding(lane.view).word}</span>{/if}
+            {#if lane.view.scheduling}<span class="quiet">{nodeStatus(lane.view).label}</span>{/if}
             {#if lane.bars.length === 0}<span class="quiet">no agents</span>{/if}
             {#if lane.hidden > 0}
               <span class="quiet">{count(lane.hidden)} more in the table</span>
             {/if}
           </p>
           <div class="floor">
-            {#each lane.shades as shade (`${shade.word} ${shade.from}`)}
+            {#each lane.shades as shade (`${shade.label} ${shade.from}`)}
               <Hatching
                 away={shade.away}
                 {...stripOf(shade, scale)}
-                title="{shade.word} from {timeWords(shade.from, today)}{shade.until === null
+                title="{shade.label} from {formatTime(shade.from, today)}{shade.until === null
                   ? ''
-                  : ` until ${timeWords(shade.until, today)}`}"
+                  : ` until ${formatTime(shade.until, today)}`}"
               />
             {/each}
           </div>
@@ -129,16 +132,16 @@
       {/each}
       <svg {width} {height} aria-hidden="true">
         {#each moves as move (move.id)}
-          <path d={move.path} class={{ looked: move.id === looked }} />
+          <path d={move.path} class={{ hovered: move.id === hoveredId }} />
         {/each}
       </svg>
-      {#each bars as bar, i (bar.life.id)}
-        <LifeBar
+      {#each bars as bar, i (bar.instance.id)}
+        <InstanceBar
           {bar}
           {today}
           stop={i === Math.min(stop, bars.length - 1)}
           {nodeName}
-          onlook={(on) => (looked = on ? bar.life.id : undefined)}
+          onhover={(on) => (hoveredId = on ? bar.instance.id : undefined)}
           onfocus={() => (stop = i)}
         />
       {/each}
@@ -154,7 +157,7 @@
     min-height: 0;
   }
 
-  .told {
+  .description {
     display: flex;
     flex-wrap: wrap;
     align-items: center;
@@ -240,7 +243,7 @@
     stroke-width: 1.5;
   }
 
-  .looked {
+  .hovered {
     stroke-width: 3;
   }
 </style>

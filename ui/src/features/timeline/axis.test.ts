@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { axisOf, markWord } from "./axis";
+import { axisOf, tickLabel } from "./axis";
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
@@ -35,7 +35,7 @@ test("marks stand on whole hours and days of local time", () => {
 test("day is written where it begins, the time of day elsewhere", () => {
   const midnight = new Date(2026, 10, 27).getTime();
 
-  expect(markWord(midnight + 6 * HOUR, 6 * HOUR)).toMatch(/^0?6:00/);
-  expect(markWord(midnight, 6 * HOUR)).toMatch(/27/);
-  expect(markWord(midnight + DAY, DAY)).toMatch(/28/);
+  expect(tickLabel(midnight + 6 * HOUR, 6 * HOUR)).toMatch(/^0?6:00/);
+  expect(tickLabel(midnight, 6 * HOUR)).toMatch(/27/);
+  expect(tickLabel(midnight + DAY, DAY)).toMatch(/28/);
 });

@@ -34,6 +34,6 @@ export function axisOf(
 }
 
 /** The time of day; the day where one begins, and where marks are whole days. */
-export function markWord(at: number, step: number, ahead = zone(at)): string {
+export function tickLabel(at: number, step: number, ahead = zone(at)): string {
   return step >= DAY || (at + ahead) % DAY === 0 ? dayOfYear(at) : minuteOfDay(at);
 }

@@ -3,7 +3,7 @@
 import type { NodeView } from "$lib/ipc/bindings";
 
 import type { Absence } from "./absences";
-import { type Closure, type Life, packed } from "./lives";
+import { type Closure, type Instance, packed } from "./instances";
 
 /** Rows of a lane; other lives are counted. */
 const MOST_ROWS = 8;
@@ -22,12 +22,12 @@ export type Shade = {
   node: string;
   from: number;
   until: number | null;
-  word: string;
+  label: string;
   away: boolean;
 };
 
 export type Bar = {
-  life: Life;
+  instance: Instance;
   left: number;
   top: number;
   width: number;
@@ -59,12 +59,12 @@ export function shadesOf(closures: readonly Closure[], absences: readonly Absenc
     ...closures.map(({ drain, ...time }) => ({
       ...time,
       away: false,
-      word: drain ? "Drained" : "Cordoned",
+      label: drain ? "Drained" : "Cordoned",
     })),
     ...absences.map(({ cut, ...time }) => ({
       ...time,
       away: true,
-      word: cut ? "Cut off" : "Offline",
+      label: cut ? "Cut off" : "Offline",
     })),
   ];
 }
@@ -81,14 +81,14 @@ export type ChartLane = {
 
 export function lanesOf(
   nodes: readonly NodeView[],
-  { lives, shades }: { lives: readonly Life[]; shades: readonly Shade[] },
+  { instances, shades }: { instances: readonly Instance[]; shades: readonly Shade[] },
   scale: Scale,
 ): ChartLane[] {
   const isShown = ({ until }: { until: number | null }): boolean =>
     (until ?? scale.now) >= scale.start;
   let top = 0;
   return nodes.map((view) => {
-    const own = lives.filter((life) => life.node === view.id && isShown(life));
+    const own = instances.filter((instance) => instance.node === view.id && isShown(instance));
     const { bars, rows, hidden } = packed(view.id, own, scale.now, MOST_ROWS);
     const lane = {
       view,
@@ -96,22 +96,22 @@ export function lanesOf(
       top,
       height: NAME + rows * ROW + FOOT,
       hidden,
-      bars: bars.map(({ life, row }) => barOf(life, top + NAME + row * ROW, scale)),
+      bars: bars.map(({ instance, row }) => barOf(instance, top + NAME + row * ROW, scale)),
     };
     top += lane.height;
     return lane;
   });
 }
 
-function barOf(life: Life, top: number, scale: Scale): Bar {
-  const strip = stripOf(life, scale);
-  const restarts = life.restarts.filter((at) => at >= scale.start);
+function barOf(instance: Instance, top: number, scale: Scale): Bar {
+  const strip = stripOf(instance, scale);
+  const restarts = instance.restarts.filter((at) => at >= scale.start);
   return {
-    life,
+    instance,
     ...strip,
     top,
     restarts: restarts.map((at) => leftOf(at, scale) - strip.left),
-    arrived: life.cameFrom !== null && life.from >= scale.start,
+    arrived: instance.cameFrom !== null && instance.from >= scale.start,
   };
 }
 
@@ -120,16 +120,16 @@ export function movesOf(bars: readonly Bar[], scale: Scale): Move[] {
   const endOf = (agent: string, node: string, at: number | null): string =>
     `${agent} ${node} ${at}`;
   const ends = new Map(
-    bars.map((bar) => [endOf(bar.life.agent, bar.life.node, bar.life.until), bar]),
+    bars.map((bar) => [endOf(bar.instance.agent, bar.instance.node, bar.instance.until), bar]),
   );
-  return bars.flatMap(({ life, left, top, arrived }) => {
-    const from = life.cameFrom;
-    const source = from === null ? undefined : ends.get(endOf(life.agent, from.node, from.at));
+  return bars.flatMap(({ instance, left, top, arrived }) => {
+    const from = instance.cameFrom;
+    const source = from === null ? undefined : ends.get(endOf(instance.agent, from.node, from.at));
     if (!arrived || from === null || source === undefined) return [];
     const start = leftOf(from.at, scale);
     const [y0, y1] = [source.top + BAR / 2, top + BAR / 2];
     const bend = Math.max(BEND, Math.abs(left - start) / 2);
     const [x0, x1, x2, x3] = [start, start + bend, left - bend, left].map((x) => x.toFixed(1));
-    return [{ id: life.id, path: `M${x0} ${y0} C${x1} ${y0}, ${x2} ${y1}, ${x3} ${y1}` }];
+    return [{ id: instance.id, path: `M${x0} ${y0} C${x1} ${y0}, ${x2} ${y1}, ${x3} ${y1}` }];
   });
 }

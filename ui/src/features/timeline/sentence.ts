@@ -1,9 +1,9 @@
 // A life in words, for a hover and for screen readers.
 
 import { counted } from "$lib/format/number";
-import { timeWords } from "$lib/format/time";
+import { formatTime } from "$lib/format/time";
 
-import type { End, Life } from "./lives";
+import type { End, Instance } from "./instances";
 
 const ENDS = {
   runs: "running",
@@ -14,20 +14,31 @@ const ENDS = {
 } as const satisfies Record<End, string>;
 
 /** Sentence about a life; times of `today` have no date. */
-export function lifeSentence(life: Life, today: number, nodeName: (id: string) => string): string {
-  const begun = life.known ? `from ${timeWords(life.from, today)}` : "from earlier";
+export function describeInstance(
+  instance: Instance,
+  today: number,
+  nodeName: (id: string) => string,
+): string {
+  const begun = instance.known ? `from ${formatTime(instance.from, today)}` : "from earlier";
   const over =
-    life.until === null ? "until now" : `until ${timeWords(life.until, today)}: ${life.how}`;
+    instance.until === null
+      ? "until now"
+      : `until ${formatTime(instance.until, today)}: ${instance.how}`;
   const again =
-    life.restarts.length === 0 ? "" : `, restarted ${counted(life.restarts.length, "time")}`;
-  return `${life.agent} on ${nodeName(life.node)} ${begun} ${over}${again}.${arrival(life, nodeName)}`;
+    instance.restarts.length === 0
+      ? ""
+      : `, restarted ${counted(instance.restarts.length, "time")}`;
+  return `${instance.agent} on ${nodeName(instance.node)} ${begun} ${over}${again}.${arrival(instance, nodeName)}`;
 }
 
 /** Name of a bar: the sentence, and the end in a word. */
-export const lifeLabel = (life: Life, today: number, nodeName: (id: string) => string): string =>
-  `${lifeSentence(life, today, nodeName)} ${ENDS[life.end]}`;
+export const instanceLabel = (
+  instance: Instance,
+  today: number,
+  nodeName: (id: string) => string,
+): string => `${describeInstance(instance, today, nodeName)} ${ENDS[instance.end]}`;
 
-function arrival({ cameFrom }: Life, nodeName: (id: string) => string): string {
+function arrival({ cameFrom }: Instance, nodeName: (id: string) => string): string {
   if (cameFrom === null) return "";
   const why = cameFrom.why === "" ? "" : `: ${cameFrom.why}`;
   return ` Moved from ${nodeName(cameFrom.node)}${why}.`;

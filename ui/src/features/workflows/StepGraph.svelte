@@ -27,7 +27,7 @@
     {#each graph.lines as line (line)}<path d={line} />{/each}
     {#each graph.places as { step, x, y } (step.name)}
       <g data-tone={stepMark(step).tone} transform="translate({x} {y})">
-        <title>{step.name}: {stepMark(step).word}</title>
+        <title>{step.name}: {stepMark(step).label}</title>
         <rect class="box" width={BOX.width} height={BOX.height} rx="4" />
         <rect class="bar" y={BOX.height - 3} width={progress(step)} height="3" />
         <text x="8" y={BOX.height / 2 + 4}>{short(step.name)}</text>

@@ -32,7 +32,7 @@
           <th scope="col" class="number">Steps</th>
           <th scope="col" class="number roomy">Started</th>
           <th scope="col" class="number roomy">Duration</th>
-          <th scope="col" class="deeds"><span class="unseen">Actions</span></th>
+          <th scope="col" class="actions"><span class="unseen">Actions</span></th>
         </tr>
       </thead>
       <tbody>
@@ -53,7 +53,7 @@
               >
               {#if row.state === "running"}
                 <Confirm
-                  deed="Cancel {row.name}"
+                  action="Cancel {row.name}"
                   sentence="Running steps stop, and the effects of the others are undone."
                   keep="Keep workflow"
                   reason={row.owner === cluster.self?.id ? workerReason() : operatorReason()}
@@ -100,7 +100,7 @@
 </Section>
 
 <style>
-  .deeds {
+  .actions {
     width: 24%;
   }
 

@@ -15,32 +15,32 @@ import { span } from "./time";
 export type Tone = "ok" | "active" | "warn" | "bad" | "moving" | "idle";
 
 /** What a person wants to know first of an agent; `phase` alone does not say that it is not wanted. */
-export type Standing = AgentPhase | "stopped" | "unplaced";
+export type AgentStatus = AgentPhase | "stopped" | "unplaced";
 
-export function standing(agent: Pick<AgentView, "phase" | "should_run">): Standing {
+export function statusOf(agent: Pick<AgentView, "phase" | "should_run">): AgentStatus {
   if (agent.phase !== null && (agent.should_run || agent.phase === "stopping")) return agent.phase;
   return agent.should_run ? "unplaced" : "stopped";
 }
 
 /** True for an agent that does not run until a person starts it again. */
 export function isIdle(agent: Pick<AgentView, "phase" | "should_run">): boolean {
-  return ["stopped", "finished", "failed"].includes(standing(agent));
+  return ["stopped", "finished", "failed"].includes(statusOf(agent));
 }
 
-export const STANDINGS = {
-  running: { word: "Running", tone: "ok" },
-  starting: { word: "Starting", tone: "moving" },
-  migrating: { word: "Moving", tone: "moving" },
-  arriving: { word: "Arriving", tone: "moving" },
-  backing_off: { word: "Restarting", tone: "warn" },
-  stopping: { word: "Stopping", tone: "moving" },
-  finished: { word: "Finished", tone: "idle" },
-  failed: { word: "Failed", tone: "bad" },
-  stopped: { word: "Stopped", tone: "idle" },
-  unplaced: { word: "Pending", tone: "warn" },
-} as const satisfies Record<Standing, { word: string; tone: Tone }>;
+export const STATUSES = {
+  running: { label: "Running", tone: "ok" },
+  starting: { label: "Starting", tone: "moving" },
+  migrating: { label: "Moving", tone: "moving" },
+  arriving: { label: "Arriving", tone: "moving" },
+  backing_off: { label: "Restarting", tone: "warn" },
+  stopping: { label: "Stopping", tone: "moving" },
+  finished: { label: "Finished", tone: "idle" },
+  failed: { label: "Failed", tone: "bad" },
+  stopped: { label: "Stopped", tone: "idle" },
+  unplaced: { label: "Pending", tone: "warn" },
+} as const satisfies Record<AgentStatus, { label: string; tone: Tone }>;
 
-export function runtimeWord(runtime: Runtime): string {
+export function runtimeLabel(runtime: Runtime): string {
   if (runtime.kind === "builtin") return runtime.agent;
   if (runtime.kind === "endpoint") return runtime.url ?? `port ${runtime.port}`;
   return runtime.kind === "container" ? runtime.image : programName(runtime.command);

@@ -11,7 +11,7 @@ import { several } from "./words";
 type Part = string | { node: string } | { agent: string };
 type FactOf<K extends EventKind["kind"]> = Extract<EventKind, { kind: K }>;
 
-type Words = {
+type Display = {
   /** Name of the problem. */
   name: string;
   /** The value and its unit. */
@@ -30,10 +30,10 @@ const RULES = {
   restarts: { name: "Crashes", value: (ends) => count(ends) },
   mailbox: { name: "Mailbox almost full", value: percent },
   clock_skew: { name: "Clock out of sync", value: (ms) => span(Math.abs(ms)) },
-} as const satisfies Record<Exclude<AlertRule, object>, Words>;
+} as const satisfies Record<Exclude<AlertRule, object>, Display>;
 
 /** Users name their own rules, whose values are in thousandths. */
-export function ruleWords(rule: AlertRule): Words {
+export function ruleWords(rule: AlertRule): Display {
   if (typeof rule === "string") return RULES[rule];
   if ("problem" in rule) {
     const name = rule.problem.replaceAll("_", " ");
@@ -47,9 +47,9 @@ export const ruleKey = (rule: AlertRule): string =>
   typeof rule === "string" ? rule : "own" in rule ? `own/${rule.own}` : rule.problem;
 
 export const SEVERITIES = {
-  warning: { word: "Warning", tone: "warn" },
-  critical: { word: "Critical", tone: "bad" },
-} as const satisfies Record<AlertSeverity, { word: string; tone: Tone }>;
+  warning: { label: "Warning", tone: "warn" },
+  critical: { label: "Critical", tone: "bad" },
+} as const satisfies Record<AlertSeverity, { label: string; tone: Tone }>;
 
 export const subjectKey = (subject: Subject): string => Object.entries(subject).flat().join("/");
 

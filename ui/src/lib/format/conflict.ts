@@ -11,22 +11,22 @@ export const PRECEDENCES = {
   smaller_id: "claimed at the same time, lower node key",
 } as const satisfies Record<Precedence, string>;
 
-type Told = Record<string, string | string[]>;
+type ClaimFields = Record<string, string | string[]>;
 
 /** What each claim told of the name, a line for each field that either told. */
 export function compared(
-  kept: Told,
-  dropped: Told,
+  kept: ClaimFields,
+  dropped: ClaimFields,
 ): { field: string; kept: string; dropped: string }[] {
   const fields = [...new Set([...Object.keys(kept), ...Object.keys(dropped)])].sort();
   return fields.map((field) => ({
     field,
-    kept: words(kept[field]),
-    dropped: words(dropped[field]),
+    kept: format(kept[field]),
+    dropped: format(dropped[field]),
   }));
 }
 
-function words(value: string | string[] | undefined): string {
+function format(value: string | string[] | undefined): string {
   if (value === undefined) return "–";
   return typeof value === "string" ? value : value.join(", ");
 }

@@ -5,7 +5,7 @@ import type { PathChange, SnapshotStanding, SnapshotView } from "$lib/ipc/bindin
 import { bytes, counted } from "./number";
 import { dayOfYear, minuteOfDay } from "./time";
 
-export const SNAPSHOT_STANDINGS = {
+export const SNAPSHOT_STATUSES = {
   newest: "Newest",
   earlier: "",
   conflict: "Conflict",

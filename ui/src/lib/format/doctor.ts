@@ -7,33 +7,33 @@ import { counted } from "./number";
 import { span } from "./time";
 
 export const VERDICTS = {
-  fail: { word: "Failed", tone: "bad" },
-  warn: { word: "Warning", tone: "warn" },
-  unknown: { word: "Skipped", tone: "idle" },
-  ok: { word: "Passed", tone: "ok" },
-} as const satisfies Record<Verdict, { word: string; tone: Tone }>;
+  fail: { label: "Failed", tone: "bad" },
+  warn: { label: "Warning", tone: "warn" },
+  unknown: { label: "Skipped", tone: "idle" },
+  ok: { label: "Passed", tone: "ok" },
+} as const satisfies Record<Verdict, { label: string; tone: Tone }>;
 
 /** Verdicts from the worst to the best. */
 export const VERDICT_ORDER = Object.keys(VERDICTS) as Verdict[];
 
 export const SOURCES = {
-  mdns: { word: "Multicast", what: "Announcements on the local network" },
-  same_machine: { word: "This computer", what: "Other nodes on this computer" },
-  address_book: { word: "Address book", what: "Known addresses of members" },
-  address: { word: "Address", what: "Set under peers in covey.toml" },
-  dns: { word: "DNS name", what: "Set under dns in covey.toml, resolved every 30 s" },
-  routing: { word: "Members", what: "Addresses shared by members" },
-  join_key: { word: "Join key", what: "Admits nodes with the same key" },
-} as const satisfies Record<SourceKind, { word: string; what: string }>;
+  mdns: { label: "Multicast", what: "Announcements on the local network" },
+  same_machine: { label: "This computer", what: "Other nodes on this computer" },
+  address_book: { label: "Address book", what: "Known addresses of members" },
+  address: { label: "Address", what: "Set under peers in covey.toml" },
+  dns: { label: "DNS name", what: "Set under dns in covey.toml, resolved every 30 s" },
+  routing: { label: "Members", what: "Addresses shared by members" },
+  join_key: { label: "Join key", what: "Admits nodes with the same key" },
+} as const satisfies Record<SourceKind, { label: string; what: string }>;
 
 export const SOURCE_STATES = {
-  failing: { word: "Failing", tone: "bad" },
-  found: { word: "Found", tone: "ok" },
-  searching: { word: "Searching", tone: "moving" },
-  none_found: { word: "None found", tone: "idle" },
-  only_self: { word: "This node", tone: "idle" },
-  off: { word: "Off", tone: "idle" },
-} as const satisfies Record<SourceState, { word: string; tone: Tone }>;
+  failing: { label: "Failing", tone: "bad" },
+  found: { label: "Found", tone: "ok" },
+  searching: { label: "Searching", tone: "moving" },
+  none_found: { label: "None found", tone: "idle" },
+  only_self: { label: "This node", tone: "idle" },
+  off: { label: "Off", tone: "idle" },
+} as const satisfies Record<SourceState, { label: string; tone: Tone }>;
 
 /** Whether a quoted text can be run as it stands, without a name or an address to fill in. */
 export function isCommand(text: string): boolean {

@@ -12,15 +12,15 @@ export function toNdjson(events: readonly EventRecord[]): string {
 /** A row an event. */
 export function toCsv(events: readonly EventRecord[]): string {
   const row = ({ origin, seq, stamp, fact }: EventRecord) => {
-    const told = fact.kind === "reported" ? fact : undefined;
+    const report = fact.kind === "reported" ? fact : undefined;
     return [
       origin,
       String(seq),
       new Date(stamp.wall).toISOString(),
       fact.kind,
-      told?.type ?? "",
-      told?.correlation ?? "",
-      told?.parent ?? "",
+      report?.type ?? "",
+      report?.correlation ?? "",
+      report?.parent ?? "",
       JSON.stringify(fact),
     ];
   };

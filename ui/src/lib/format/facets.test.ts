@@ -7,12 +7,12 @@ import { factTone } from "./fact";
 import { histogram, kindFacets, severityOf } from "./facets";
 
 test("facets count kinds and types, the most frequent first", () => {
-  const told = event(1, reported("shop.order"));
-  const events = [event(2, { kind: "agent_start_requested", name: "a" }), told, told];
+  const record = event(1, reported("shop.order"));
+  const events = [event(2, { kind: "agent_start_requested", name: "a" }), record, record];
 
   expect(kindFacets(events)).toEqual([
-    { key: "shop.order", word: "shop.order", count: 2 },
-    { key: "agent_start_requested", word: "agent start requested", count: 1 },
+    { key: "shop.order", label: "shop.order", count: 2 },
+    { key: "agent_start_requested", label: "agent start requested", count: 1 },
   ]);
 });
 
@@ -37,10 +37,10 @@ test("events of one moment are one bar", () => {
 });
 
 test("files hold an event a line, quoted where it must be", () => {
-  const told = event(0, { ...reported("shop.order"), body: { text: 'a "b", c' } });
+  const record = event(0, { ...reported("shop.order"), body: { text: 'a "b", c' } });
 
-  expect(JSON.parse(toNdjson([told]))).toEqual(told);
-  const [head, row] = toCsv([told]).split("\r\n");
+  expect(JSON.parse(toNdjson([record]))).toEqual(record);
+  const [head, row] = toCsv([record]).split("\r\n");
   expect(head).toBe("origin,seq,time,kind,type,correlation,parent,fact");
   expect(row).toContain('n1,1,1970-01-01T00:00:00.000Z,reported,shop.order,,,"{""kind""');
 });

@@ -13,7 +13,7 @@ export function severityOf(tone: Tone): keyof typeof EVENT_SEVERITIES {
   return tone === "warn" ? "warning" : "info";
 }
 
-export type Facet = { key: string; word: string; count: number };
+export type Facet = { key: string; label: string; count: number };
 
 /** Kinds and types with how many events are of each, the most frequent first. */
 export function kindFacets(events: readonly EventRecord[]): Facet[] {
@@ -31,9 +31,9 @@ export function nodeCounts(events: readonly EventRecord[]): ReadonlyMap<string, 
 function counted(keys: readonly string[]): Facet[] {
   const counts = new Map<string, number>();
   for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
-  const word = (key: string) => (key.includes(".") ? key : key.replaceAll("_", " "));
+  const label = (key: string) => (key.includes(".") ? key : key.replaceAll("_", " "));
   return [...counts]
-    .map(([key, count]) => ({ key, word: word(key), count }))
+    .map(([key, count]) => ({ key, label: label(key), count }))
     .toSorted((a, b) => b.count - a.count || (a.key < b.key ? -1 : 1));
 }
 

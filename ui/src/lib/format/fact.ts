@@ -158,7 +158,7 @@ const SPEECH = {
       { node: origin },
       " admitted ",
       { node },
-      ` as ${ROLES[role].word.toLowerCase()}`,
+      ` as ${ROLES[role].label.toLowerCase()}`,
     ],
   },
   role_changed: {
@@ -168,7 +168,7 @@ const SPEECH = {
       { node: origin },
       " changed the role of ",
       { node },
-      ` to ${ROLES[role].word}`,
+      ` to ${ROLES[role].label}`,
     ],
   },
   member_revoked: {
@@ -224,7 +224,7 @@ const SPEECH = {
     tone: "active",
     say: ({ role }, origin) => [
       { node: origin },
-      ` created an invite for one ${ROLES[role].word.toLowerCase()}`,
+      ` created an invite for one ${ROLES[role].label.toLowerCase()}`,
     ],
   },
   agent_handed_over: {

@@ -18,7 +18,7 @@ export type Fold = {
 };
 
 /** A fold as a person reads it. */
-export type Line = { tone: Tone; word: string; parts: Part[] };
+export type Line = { tone: Tone; label: string; parts: Part[] };
 
 /** Events of one cause follow each other within a minute: a node is given up after some seconds, and
  * what ran twice is found as soon as it is back. */
@@ -150,7 +150,7 @@ function topicOf({ origin, fact }: EventRecord): string {
 export function lineOf({ events }: Fold): Line {
   const [newest] = events;
   const { fact } = newest;
-  const line = { tone: factTone(fact), word: factWord(fact), parts: sentence(newest) };
+  const line = { tone: factTone(fact), label: factWord(fact), parts: sentence(newest) };
   if (events.length === 1 && fact.names === undefined) return line;
   if (topicOf(newest) === "connection") return connection(newest, events);
   if (fact.kind === "alert_raised" || fact.kind === "alert_cleared") {
@@ -192,31 +192,31 @@ function crowd(failed: boolean, agents: readonly Burst[]): Line {
   const having = (test: (event: EventRecord) => boolean) =>
     agents.filter((own) => own.some(test)).length;
   const all = `${count(agents.length)} agents`;
-  if (failed) return { tone: "bad", word: "Failed", parts: [`${all} keep crashing`] };
+  if (failed) return { tone: "bad", label: "Failed", parts: [`${all} keep crashing`] };
   const twice = having(({ fact }) => fact.kind === "claim_lost");
   if (twice > 0) {
     const text = `${count(twice)} agents ran twice during a network split. Duplicates were stopped.`;
-    return { tone: "idle", word: "Resolved", parts: [text] };
+    return { tone: "idle", label: "Resolved", parts: [text] };
   }
   const moved = having(({ fact }) => fact.kind === "agent_placed" && fact.reason === "node_down");
   if (moved > 0) {
     const text = `${count(moved)} agents restarted on other computers: theirs went offline`;
-    return { tone: "moving", word: "Moved", parts: [text] };
+    return { tone: "moving", label: "Moved", parts: [text] };
   }
   const started = agents.filter(([{ fact }]) => fact.kind === "agent_started").length;
   const stopped = agents.filter(([{ fact }]) => fact.kind === "agent_exited").length;
   const tone = started + stopped < agents.length ? "moving" : "ok";
-  if (started === agents.length) return { tone, word: "Started", parts: [`${all} started`] };
+  if (started === agents.length) return { tone, label: "Started", parts: [`${all} started`] };
   if (stopped === agents.length)
-    return { tone: "idle", word: "Stopped", parts: [`${all} stopped`] };
+    return { tone: "idle", label: "Stopped", parts: [`${all} stopped`] };
   const outcomes = [
-    { word: "started", many: started },
-    { word: "stopped", many: stopped },
-    { word: "starting", many: agents.length - started - stopped },
+    { label: "started", many: started },
+    { label: "stopped", many: stopped },
+    { label: "starting", many: agents.length - started - stopped },
   ];
   const found = outcomes.filter(({ many }) => many > 0);
-  const text = found.map(({ word, many }) => `${count(many)} ${word}`).join(", ");
-  return { tone, word: "Changed", parts: [`${all}: ${text}`] };
+  const text = found.map(({ label, many }) => `${count(many)} ${label}`).join(", ");
+  return { tone, label: "Changed", parts: [`${all}: ${text}`] };
 }
 
 /** One line for all reports of an outage, with the node that they have in common, if any. It
@@ -245,18 +245,18 @@ function connection(newest: EventRecord, events: readonly EventRecord[]): Line {
   const [first] = reports;
   if (first === undefined) {
     if (up.size === 0) {
-      return { tone: factTone(newest.fact), word: factWord(newest.fact), parts: sentence(newest) };
+      return { tone: factTone(newest.fact), label: factWord(newest.fact), parts: sentence(newest) };
     }
     const nodes = [...up].map((node): Part => ({ node }));
     const are = up.size === 1 ? " is online" : " are online";
-    return { tone: "ok", word: "Online", parts: [...listed(nodes), are] };
+    return { tone: "ok", label: "Online", parts: [...listed(nodes), are] };
   }
   const back = until !== undefined && reports.every(({ of }) => up.has(of));
   const once = back && until !== undefined ? ` for ${span(until - from)}` : "";
   const time = often > 1 ? ` ${count(often)} times` : once;
   const mark = back
-    ? ({ tone: "idle", word: "Resolved" } as const)
-    : ({ tone: lost ? "bad" : "warn", word: "Offline" } as const);
+    ? ({ tone: "idle", label: "Resolved" } as const)
+    : ({ tone: lost ? "bad" : "warn", label: "Offline" } as const);
   const subjects = new Set(reports.map(({ of }) => of));
   const common = [first.of, first.by].filter((node) =>
     reports.every(({ by, of }) => by === node || of === node),

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { EventKind, ExitReason, Port } from "$lib/ipc/bindings";
 
-import { addressOf, exitSentence, lanAddressOf, standing } from "./agent";
+import { addressOf, exitSentence, lanAddressOf, statusOf } from "./agent";
 import { FACT_KINDS, factGroup, factTone, factWord, mentions, sentence } from "./fact";
 import { codeDigits, fingerprint, nameFault } from "./id";
 import { bytes, counted, memory, took } from "./number";
@@ -67,11 +67,11 @@ test("names follow the rule of the registry", () => {
 });
 
 test("agent that nobody wants is stopped, one that nobody holds is unplaced", () => {
-  expect(standing({ phase: null, should_run: false })).toBe("stopped");
-  expect(standing({ phase: null, should_run: true })).toBe("unplaced");
-  expect(standing({ phase: "running", should_run: true })).toBe("running");
-  expect(standing({ phase: "finished", should_run: false })).toBe("stopped");
-  expect(standing({ phase: "stopping", should_run: false })).toBe("stopping");
+  expect(statusOf({ phase: null, should_run: false })).toBe("stopped");
+  expect(statusOf({ phase: null, should_run: true })).toBe("unplaced");
+  expect(statusOf({ phase: "running", should_run: true })).toBe("running");
+  expect(statusOf({ phase: "finished", should_run: false })).toBe("stopped");
+  expect(statusOf({ phase: "stopping", should_run: false })).toBe("stopping");
 });
 
 test("address of an agent has the port of the panel, and copies share one", () => {
@@ -130,12 +130,12 @@ test.each(["agent_cloned", "constructor"])("fact %s of a newer node is told plai
   const fact = { kind, name: "planner", copies: 2 } as unknown as EventKind;
   const event = { origin: "n1", seq: 1, stamp: { wall: 0, counter: 0, node: "n1" }, actor: null };
 
-  const word = kind.replace("_", " ");
+  const label = kind.replace("_", " ");
   expect(sentence({ ...event, fact })).toEqual([
     { node: "n1" },
-    `: ${word}  {"name":"planner","copies":2}`,
+    `: ${label}  {"name":"planner","copies":2}`,
   ]);
-  expect(factWord(fact)).toBe(word);
+  expect(factWord(fact)).toBe(label);
   expect([factGroup(fact.kind), factTone(fact)]).toEqual(["nodes", "idle"]);
   expect(mentions({ ...event, fact })).toEqual({ nodes: ["n1"], agents: [] });
 });

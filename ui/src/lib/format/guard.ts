@@ -7,19 +7,19 @@ import { count } from "./number";
 import { span } from "./time";
 
 /** Whether calls of an agent pass. */
-export function breakerStanding(breaker: BreakerPhase): { word: string; tone: Tone } {
+export function breakerStatus(breaker: BreakerPhase): { label: string; tone: Tone } {
   switch (breaker.phase) {
     case "closed":
-      return { word: "Closed", tone: "ok" };
+      return { label: "Closed", tone: "ok" };
     case "open":
-      return { word: "Open", tone: "bad" };
+      return { label: "Open", tone: "bad" };
     case "half_open":
-      return { word: "Half-open", tone: "moving" };
+      return { label: "Half-open", tone: "moving" };
   }
 }
 
 /** Who stopped calls, and what comes next. */
-export function breakerWords(breaker: BreakerPhase, nodeName: (id: string) => string): string {
+export function describeBreaker(breaker: BreakerPhase, nodeName: (id: string) => string): string {
   switch (breaker.phase) {
     case "closed":
       return "–";
@@ -31,13 +31,13 @@ export function breakerWords(breaker: BreakerPhase, nodeName: (id: string) => st
 }
 
 /** How full the bulkhead of an agent is. */
-export function useWords({ running, queued }: GateView, atOnce: number): string {
+export function formatUsage({ running, queued }: GateView, atOnce: number): string {
   const wait = queued > 0 ? `, ${count(queued)} queued` : "";
   return `${count(running)} of ${count(atOnce)}${wait}`;
 }
 
 /** What is left of a rate, and of which. */
-export function leftWords(rate: RateView): string {
+export function formatRemaining(rate: RateView): string {
   const here = `${count(rate.remaining)} of ${count(rate.burst)}`;
   if (rate.scope === "node") return here;
   if (rate.no_majority) return "No majority";
@@ -46,12 +46,12 @@ export function leftWords(rate: RateView): string {
 }
 
 /** When all of a rate is there again if nobody asks. */
-export function fullWords({ full_ms }: RateView): string {
+export function describeRefill({ full_ms }: RateView): string {
   return full_ms === 0 ? "Full" : span(full_ms);
 }
 
 /** Where a rate is counted. */
-export function scopeWords({ scope }: RateView): string {
+export function formatScope({ scope }: RateView): string {
   if (scope === "node") return "This node";
   return scope.cluster === "open" ? "Cluster or local share" : "Cluster";
 }

@@ -2,11 +2,11 @@
 
 import type { AgentView, ProblemView, StatusView } from "$lib/ipc/bindings";
 
-import { standing, type Standing } from "./agent";
+import { statusOf, type AgentStatus } from "./agent";
 import { count } from "./number";
 
 /** Standings of agents that should run and do not. */
-const AILING: readonly Standing[] = ["failed", "backing_off", "unplaced"];
+const UNHEALTHY: readonly AgentStatus[] = ["failed", "backing_off", "unplaced"];
 
 export function healthSentence(
   status: Pick<StatusView, "nodes_alive" | "nodes_known"> & {
@@ -19,7 +19,7 @@ export function healthSentence(
     return "Only this computer is reachable";
   }
   const wanted = agents.filter((agent) => agent.should_run);
-  const healthy = wanted.filter((agent) => !AILING.includes(standing(agent)));
+  const healthy = wanted.filter((agent) => !UNHEALTHY.includes(statusOf(agent)));
   const parts: string[] = [];
   if (wanted.length > 0) parts.push(share(healthy.length, wanted.length, "agent", "healthy"));
   if (status.nodes_known > 1) {
@@ -29,8 +29,8 @@ export function healthSentence(
   return sentence.charAt(0).toUpperCase() + sentence.slice(1);
 }
 
-function share(good: number, all: number, noun: string, word: string): string {
-  if (all === 1) return `1 ${noun} is ${good === 1 ? "" : "not "}${word}`;
-  if (good === all) return `all ${count(all)} ${noun}s are ${word}`;
-  return `${count(good)} of ${count(all)} ${noun}s ${good === 1 ? "is" : "are"} ${word}`;
+function share(good: number, all: number, noun: string, label: string): string {
+  if (all === 1) return `1 ${noun} is ${good === 1 ? "" : "not "}${label}`;
+  if (good === all) return `all ${count(all)} ${noun}s are ${label}`;
+  return `${count(good)} of ${count(all)} ${noun}s ${good === 1 ? "is" : "are"} ${label}`;
 }

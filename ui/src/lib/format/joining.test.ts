@@ -4,11 +4,11 @@ import type { Archive, JoinPlan } from "$lib/ipc/bindings";
 
 import {
   archiveLines,
-  conflictWords,
+  describeConflict,
   inviteAddresses,
   matters,
   planLines,
-  replayedWords,
+  describeReplay,
 } from "./joining";
 
 const NONE = { count: 0, names: [] };
@@ -75,11 +75,11 @@ test("replay says how much was made and how much was not", () => {
   const hits = { kind: "counter", name: "hits" } as const;
   const conflict = { ...hits, archived: "7", existing: "9", reason: "it counts otherwise" };
 
-  expect(replayedWords({ restored: [hits], existing: [], conflicts: [conflict] })).toBe(
+  expect(describeReplay({ restored: [hits], existing: [], conflicts: [conflict] })).toBe(
     "1 restored, 0 already present, 1 conflict",
   );
-  expect(conflictWords(conflict)).toBe("was 7, 9 here: it counts otherwise");
-  expect(conflictWords({ ...conflict, archived: null, existing: null })).toBe(
+  expect(describeConflict(conflict)).toBe("was 7, 9 here: it counts otherwise");
+  expect(describeConflict({ ...conflict, archived: null, existing: null })).toBe(
     "was several values: it counts otherwise",
   );
 });

@@ -68,12 +68,12 @@ export function archiveLines({ group, state }: Archive): ArchiveLine[] {
 }
 
 /** What came of a replay. */
-export function replayedWords({ restored, existing, conflicts }: Replayed): string {
+export function describeReplay({ restored, existing, conflicts }: Replayed): string {
   return `${count(restored.length)} restored, ${count(existing.length)} already present, ${counted(conflicts.length, "conflict")}`;
 }
 
 /** What an archive holds otherwise than the cluster, and why it was not made. */
-export function conflictWords({
+export function describeConflict({
   archived,
   existing,
   reason,

@@ -22,23 +22,23 @@ import { span } from "./time";
 import { several, spaced } from "./words";
 
 export const PHASES = {
-  open: { word: "Open", tone: "active" },
-  revealing: { word: "Revealing", tone: "moving" },
-  sold: { word: "Sold", tone: "ok" },
-  unsold: { word: "Unsold", tone: "idle" },
-  cancelled: { word: "Cancelled", tone: "idle" },
-} as const satisfies Record<AuctionPhase, { word: string; tone: Tone }>;
+  open: { label: "Open", tone: "active" },
+  revealing: { label: "Revealing", tone: "moving" },
+  sold: { label: "Sold", tone: "ok" },
+  unsold: { label: "Unsold", tone: "idle" },
+  cancelled: { label: "Cancelled", tone: "idle" },
+} as const satisfies Record<AuctionPhase, { label: string; tone: Tone }>;
 
 export const BID_STATES = {
-  leads: { word: "Leading", tone: "active" },
-  outbid: { word: "Outbid", tone: "idle" },
-  won: { word: "Won", tone: "ok" },
-  sealed: { word: "Sealed", tone: "moving" },
-  revealed: { word: "Revealed", tone: "active" },
-  below_reserve: { word: "Below reserve", tone: "warn" },
-  forfeited: { word: "Deposit forfeited", tone: "bad" },
-  returned: { word: "Returned", tone: "idle" },
-} as const satisfies Record<BidState, { word: string; tone: Tone }>;
+  leads: { label: "Leading", tone: "active" },
+  outbid: { label: "Outbid", tone: "idle" },
+  won: { label: "Won", tone: "ok" },
+  sealed: { label: "Sealed", tone: "moving" },
+  revealed: { label: "Revealed", tone: "active" },
+  below_reserve: { label: "Below reserve", tone: "warn" },
+  forfeited: { label: "Deposit forfeited", tone: "bad" },
+  returned: { label: "Returned", tone: "idle" },
+} as const satisfies Record<BidState, { label: string; tone: Tone }>;
 
 export const CAUSES = {
   payment: "Payment",
@@ -47,7 +47,7 @@ export const CAUSES = {
 } as const;
 
 /** Whose account it is. */
-export function accountWords(account: Account, nodeName: (id: string) => string): string {
+export function formatAccount(account: Account, nodeName: (id: string) => string): string {
   const [sort, ...rest] = account.split("/");
   if (sort === "owner") return nodeName(rest.join("/"));
   if (sort === "agent") return rest.join("/");
@@ -68,7 +68,7 @@ export function accountNamed(
   return agent ? `agent/${text}` : null;
 }
 
-export function creditsWords(amount: number): string {
+export function formatCredits(amount: number): string {
   return counted(amount, "credit");
 }
 
@@ -117,19 +117,19 @@ export function closeEffect({ bidding }: AuctionView, nodeName: (id: string) => 
   const amount = best.amount ?? 0;
   return amount < bidding.reserve
     ? `Nothing is sold: the best bid of ${count(amount)} is below the reserve.`
-    : `${accountWords(best.bidder, nodeName)} wins for ${creditsWords(amount)}.`;
+    : `${formatAccount(best.bidder, nodeName)} wins for ${formatCredits(amount)}.`;
 }
 
 /** What the end without a sale gives back. */
 export function cancelEffect({ bidding }: AuctionView, nodeName: (id: string) => string): string {
   const best = bidding?.kind === "ascending" ? bidding.rows[0] : undefined;
   if (best !== undefined) {
-    const leader = accountWords(best.bidder, nodeName);
-    return `Nothing is sold. ${creditsWords(best.amount ?? 0)} go back to ${leader}.`;
+    const leader = formatAccount(best.bidder, nodeName);
+    return `Nothing is sold. ${formatCredits(best.amount ?? 0)} go back to ${leader}.`;
   }
   const sealed = bidding?.kind === "sealed" ? bidding.rows : [];
   if (sealed.length === 0) return "Nothing is sold. No credits are held.";
-  const names = sealed.map(({ bidder }) => accountWords(bidder, nodeName));
+  const names = sealed.map(({ bidder }) => formatAccount(bidder, nodeName));
   return `Nothing is sold. The deposits of ${several(names, "bidder").join("")} go back.`;
 }
 
@@ -142,7 +142,7 @@ const PURPOSES = {
   [K in CostPurpose["kind"]]: (purpose: Extract<CostPurpose, { kind: K }>) => string;
 };
 
-export function purposeWords(purpose: CostPurpose): string {
+export function describePurpose(purpose: CostPurpose): string {
   return (PURPOSES[purpose.kind] as (purpose: CostPurpose) => string)(purpose);
 }
 
@@ -160,43 +160,43 @@ export function lastsMs(
 }
 
 /** How much longer it takes bids, or how it ended. */
-export function auctionWords(auction: AuctionView, nodeName: (id: string) => string): string {
+export function describeAuction(auction: AuctionView, nodeName: (id: string) => string): string {
   const sale = auction.outcome?.sale;
-  if (sale) return `${accountWords(sale.winner, nodeName)} for ${count(sale.price)}`;
+  if (sale) return `${formatAccount(sale.winner, nodeName)} for ${count(sale.price)}`;
   if (auction.remaining_ms !== null) {
     const leads =
-      auction.leader === null ? "" : `, ${accountWords(auction.leader, nodeName)} leads`;
+      auction.leader === null ? "" : `, ${formatAccount(auction.leader, nodeName)} leads`;
     return `${span(auction.remaining_ms)} left${leads}`;
   }
   return auction.reason === null || auction.reason === "" ? "Not sold" : auction.reason;
 }
 
 /** The outcome worked out, as a sentence. */
-export function outcomeWords(auction: AuctionView, nodeName: (id: string) => string): string {
+export function describeOutcome(auction: AuctionView, nodeName: (id: string) => string): string {
   const sale = auction.outcome?.sale;
   if (!sale) {
     return auction.phase === "cancelled" ? "Cancelled by the seller." : "Not sold.";
   }
-  const winner = accountWords(sale.winner, nodeName);
-  const seller = accountWords(auction.seller, nodeName);
+  const winner = formatAccount(sale.winner, nodeName);
+  const seller = formatAccount(auction.seller, nodeName);
   return `${winner} won with a bid of ${count(sale.bid)} and pays ${count(sale.price)} to ${seller}.`;
 }
 
-export function takenWords(taken: OfferTaken): string {
+export function describeTaken(taken: OfferTaken): string {
   if (taken === "revealed") return "Bid revealed";
   if ("leads" in taken) return "Your bid leads";
-  if ("won" in taken) return `You won for ${creditsWords(taken.won.price)}`;
-  return `Sealed bid sent. ${creditsWords(taken.committed.deposit)} held until it is revealed`;
+  if ("won" in taken) return `You won for ${formatCredits(taken.won.price)}`;
+  return `Sealed bid sent. ${formatCredits(taken.committed.deposit)} held until it is revealed`;
 }
 
 /** What a line of a statement is for. */
-export function lineWords(line: StatementLine): string {
+export function describeEntry(line: StatementLine): string {
   const reason =
     typeof line.reason === "string" ? line.reason : (Object.keys(line.reason)[0] ?? "");
-  const word = reason.charAt(0).toUpperCase() + reason.slice(1);
-  if (line.hosted_agent !== null) return `${word}, hosting ${line.hosted_agent}`;
-  if (line.task !== null) return `${word}, task ${line.task}`;
-  return line.auction === null ? word : `${word}, auction ${line.auction}`;
+  const label = reason.charAt(0).toUpperCase() + reason.slice(1);
+  if (line.hosted_agent !== null) return `${label}, hosting ${line.hosted_agent}`;
+  if (line.task !== null) return `${label}, task ${line.task}`;
+  return line.auction === null ? label : `${label}, auction ${line.auction}`;
 }
 
 /** The number that a person typed for an option; null if it is none within its bounds. */
@@ -215,7 +215,7 @@ function party(account: Account): Part {
 }
 
 export function creditsIssued({ to, amount }: Of<"credits_issued">): Part[] {
-  return [party(to), ` received ${creditsWords(amount)}`];
+  return [party(to), ` received ${formatCredits(amount)}`];
 }
 
 export function agentUnpaid({ name, reason }: Of<"agent_unpaid">): Part[] {
@@ -230,7 +230,7 @@ export function auctionOpened(fact: Of<"auction_opened">): Part[] {
 export function auctionClosed(fact: Of<"auction_closed">): Part[] {
   const { auction, lot, winner, price, seller } = fact;
   if (winner === null) return [`Auction ${auction} ended: ${lot} not sold`];
-  const paid = ` bought ${lot} for ${creditsWords(price ?? 0)} from `;
+  const paid = ` bought ${lot} for ${formatCredits(price ?? 0)} from `;
   return [`Auction ${auction}: `, party(winner), paid, party(seller)];
 }
 

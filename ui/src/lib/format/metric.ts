@@ -4,41 +4,41 @@ import type { Metric, MetricUnit } from "$lib/ipc/bindings";
 
 import { bytes, count, LANGUAGE } from "./number";
 
-type Words = { word: string; unit: MetricUnit };
+type Display = { label: string; unit: MetricUnit };
 
 export const METRICS = {
-  cpu: { word: "CPU", unit: "percent" },
-  memory: { word: "Memory", unit: "bytes" },
-  memory_share: { word: "Memory used", unit: "percent" },
-  disk_free: { word: "Disk free", unit: "bytes" },
-  disk_share: { word: "Disk used", unit: "percent" },
-  disk_read: { word: "Disk reads", unit: "bytes_per_second" },
-  disk_write: { word: "Disk writes", unit: "bytes_per_second" },
-  network_in: { word: "Received", unit: "bytes_per_second" },
-  network_out: { word: "Sent", unit: "bytes_per_second" },
-  process_cpu: { word: "CPU of Covey", unit: "percent" },
-  process_memory: { word: "Memory of Covey", unit: "bytes" },
-  agents: { word: "Agents", unit: "count" },
-  messages: { word: "Messages", unit: "per_second" },
-  errors: { word: "Errors", unit: "per_second" },
-  clock_offset: { word: "Clock offset", unit: "milliseconds" },
-  latency_p50: { word: "Latency p50", unit: "milliseconds" },
-  latency_p95: { word: "Latency p95", unit: "milliseconds" },
-  latency_p99: { word: "Latency p99", unit: "milliseconds" },
-  agent_cpu: { word: "CPU", unit: "percent" },
-  agent_memory: { word: "Memory", unit: "bytes" },
-  agent_mailbox: { word: "Mailbox", unit: "count" },
-  agent_messages: { word: "Messages", unit: "per_second" },
-  agent_errors: { word: "Errors", unit: "per_second" },
-  agent_restarts: { word: "Crashes", unit: "count" },
-  agent_latency_p50: { word: "Latency p50", unit: "milliseconds" },
-  agent_latency_p95: { word: "Latency p95", unit: "milliseconds" },
-  agent_latency_p99: { word: "Latency p99", unit: "milliseconds" },
-} as const satisfies Record<Exclude<Metric, object>, Words>;
+  cpu: { label: "CPU", unit: "percent" },
+  memory: { label: "Memory", unit: "bytes" },
+  memory_share: { label: "Memory used", unit: "percent" },
+  disk_free: { label: "Disk free", unit: "bytes" },
+  disk_share: { label: "Disk used", unit: "percent" },
+  disk_read: { label: "Disk reads", unit: "bytes_per_second" },
+  disk_write: { label: "Disk writes", unit: "bytes_per_second" },
+  network_in: { label: "Received", unit: "bytes_per_second" },
+  network_out: { label: "Sent", unit: "bytes_per_second" },
+  process_cpu: { label: "CPU of Covey", unit: "percent" },
+  process_memory: { label: "Memory of Covey", unit: "bytes" },
+  agents: { label: "Agents", unit: "count" },
+  messages: { label: "Messages", unit: "per_second" },
+  errors: { label: "Errors", unit: "per_second" },
+  clock_offset: { label: "Clock offset", unit: "milliseconds" },
+  latency_p50: { label: "Latency p50", unit: "milliseconds" },
+  latency_p95: { label: "Latency p95", unit: "milliseconds" },
+  latency_p99: { label: "Latency p99", unit: "milliseconds" },
+  agent_cpu: { label: "CPU", unit: "percent" },
+  agent_memory: { label: "Memory", unit: "bytes" },
+  agent_mailbox: { label: "Mailbox", unit: "count" },
+  agent_messages: { label: "Messages", unit: "per_second" },
+  agent_errors: { label: "Errors", unit: "per_second" },
+  agent_restarts: { label: "Crashes", unit: "count" },
+  agent_latency_p50: { label: "Latency p50", unit: "milliseconds" },
+  agent_latency_p95: { label: "Latency p95", unit: "milliseconds" },
+  agent_latency_p99: { label: "Latency p99", unit: "milliseconds" },
+} as const satisfies Record<Exclude<Metric, object>, Display>;
 
 /** Agents name the metrics that they report themselves. */
-export function metricWords(metric: Metric): Words {
-  return typeof metric === "string" ? METRICS[metric] : { word: metric.own, unit: "count" };
+export function metricDisplay(metric: Metric): Display {
+  return typeof metric === "string" ? METRICS[metric] : { label: metric.own, unit: "count" };
 }
 
 /** Metrics of nodes that a heat map shows well. */

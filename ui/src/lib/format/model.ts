@@ -11,8 +11,8 @@ export function modelsUrl(port = String(globalThis.coveyPort ?? location.port)):
 
 type Load = Pick<ModelRow, "node" | "in_flight" | "is_used_up">;
 
-export function modelMark({ node, in_flight, is_used_up }: Load): { tone: Tone; word: string } {
-  if (node === null) return { tone: "warn", word: "Offline" };
-  if (is_used_up) return { tone: "warn", word: "Budget used up" };
-  return in_flight > 0 ? { tone: "active", word: "Answering" } : { tone: "ok", word: "Ready" };
+export function modelMark({ node, in_flight, is_used_up }: Load): { tone: Tone; label: string } {
+  if (node === null) return { tone: "warn", label: "Offline" };
+  if (is_used_up) return { tone: "warn", label: "Budget used up" };
+  return in_flight > 0 ? { tone: "active", label: "Answering" } : { tone: "ok", label: "Ready" };
 }

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { heardAt, addressHost, updateAdvice, versionsOf } from "./node";
+import { lastSeenAt, addressHost, updateAdvice, versionsOf } from "./node";
 
 test("node that is connected was heard with its latest heartbeat, another when its state began", () => {
   const link = {
@@ -9,9 +9,9 @@ test("node that is connected was heard with its latest heartbeat, another when i
   };
   const node = { this: false, state: "alive", since: 100, link } as const;
 
-  expect(heardAt(node, 5_000)).toBe(4_960);
-  expect(heardAt({ ...node, state: "down", link: null }, 5_000)).toBe(100);
-  expect(heardAt({ ...node, state: "unseen", link: null }, 5_000)).toBeNull();
+  expect(lastSeenAt(node, 5_000)).toBe(4_960);
+  expect(lastSeenAt({ ...node, state: "down", link: null }, 5_000)).toBe(100);
+  expect(lastSeenAt({ ...node, state: "unseen", link: null }, 5_000)).toBeNull();
 });
 
 test("address of a member is told without its port", () => {

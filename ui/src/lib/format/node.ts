@@ -15,84 +15,87 @@ import type { Tone } from "./agent";
 import { byName } from "./id";
 
 export const NODE_STATES = {
-  alive: { word: "Up", tone: "ok" },
-  suspect: { word: "Slow", tone: "warn" },
+  alive: { label: "Up", tone: "ok" },
+  suspect: { label: "Slow", tone: "warn" },
   // True also where it is this computer that is cut off.
-  down: { word: "Unreachable", tone: "bad" },
-  left: { word: "Shut down", tone: "idle" },
-  sleeping: { word: "Sleeping", tone: "idle" },
-  resuming: { word: "Resuming", tone: "moving" },
-  unseen: { word: "Unknown", tone: "idle" },
-} as const satisfies Record<NodeState, { word: string; tone: Tone }>;
+  down: { label: "Unreachable", tone: "bad" },
+  left: { label: "Shut down", tone: "idle" },
+  sleeping: { label: "Sleeping", tone: "idle" },
+  resuming: { label: "Resuming", tone: "moving" },
+  unseen: { label: "Unknown", tone: "idle" },
+} as const satisfies Record<NodeState, { label: string; tone: Tone }>;
 
 /** How the disk of a node is: in a word, as a sentence, and what to do. */
 export const DISK_STATES = {
-  healthy: { word: "Healthy", tone: "ok", now: "" },
+  healthy: { label: "Healthy", tone: "ok", now: "" },
   filling: {
-    word: "Restoring",
+    label: "Restoring",
     tone: "moving",
     now: "Other nodes send the data. This takes about a minute.",
   },
   full: {
-    word: "Disk full",
+    label: "Disk full",
     tone: "bad",
     now: "Free some space there. Until then it rejects changes.",
   },
   read_only: {
-    word: "Read-only",
+    label: "Read-only",
     tone: "bad",
     now: "Remount the disk as writable. Until then the node rejects changes.",
   },
   failing: {
-    word: "Disk error",
+    label: "Disk error",
     tone: "bad",
     now: "Open the panel on that computer for the cause.",
   },
   damaged: {
-    word: "Damaged",
+    label: "Damaged",
     tone: "bad",
     now: "Open the panel on that computer for the cause and the remedy.",
   },
-} as const satisfies Record<DiskState, { word: string; tone: Tone; now: string }>;
+} as const satisfies Record<DiskState, { label: string; tone: Tone; now: string }>;
 
 /** Whether a node takes agents, for one that does not; a drain comes before what it stems from. */
-export function schedulingWords({ leaving, drain }: SchedulingView): { word: string; tone: Tone } {
+export function schedulingStatus({ leaving, drain }: SchedulingView): {
+  label: string;
+  tone: Tone;
+} {
   if (drain !== null) {
     return drain.remaining > 0
-      ? { word: "Draining", tone: "moving" }
-      : { word: "Drained", tone: "idle" };
+      ? { label: "Draining", tone: "moving" }
+      : { label: "Drained", tone: "idle" };
   }
-  return leaving ? { word: "Leaving", tone: "moving" } : { word: "Cordoned", tone: "idle" };
+  return leaving ? { label: "Leaving", tone: "moving" } : { label: "Cordoned", tone: "idle" };
 }
 
 /** What a person wants to know first of a node: that it is not up, or else what is wrong with its disk,
  * or that it takes no agents. */
-export function nodeStanding(node: Pick<NodeView, "state" | "disk" | "scheduling" | "away">): {
-  word: string;
+export function nodeStatus(node: Pick<NodeView, "state" | "disk" | "scheduling" | "away">): {
+  label: string;
   tone: Tone;
 } {
-  if (isHeard(node.state) && node.disk !== "healthy") {
-    const { word, tone } = DISK_STATES[node.disk];
-    return { word, tone };
+  if (isReachable(node.state) && node.disk !== "healthy") {
+    const { label, tone } = DISK_STATES[node.disk];
+    return { label, tone };
   }
-  if (node.state === "alive" && node.away === true) return { word: "Away", tone: "warn" };
+  if (node.state === "alive" && node.away === true) return { label: "Away", tone: "warn" };
   return node.state === "alive" && node.scheduling !== undefined
-    ? schedulingWords(node.scheduling)
+    ? schedulingStatus(node.scheduling)
     : NODE_STATES[node.state];
 }
 
 /** Whether a node has the same picture as the one that reports; nothing to say of one not connected. */
-export function pictureWords(
+export function replicationStatus(
   node: Pick<NodeView, "this" | "link">,
-): { word: string; tone: Tone } | null {
+): { label: string; tone: Tone } | null {
   if (node.this || node.link === null) return null;
   return node.link.converged
-    ? { word: "In sync", tone: "ok" }
-    : { word: "Syncing", tone: "moving" };
+    ? { label: "In sync", tone: "ok" }
+    : { label: "Syncing", tone: "moving" };
 }
 
 /** Whether what a node says of itself is current. */
-export function isHeard(state: NodeState): boolean {
+export function isReachable(state: NodeState): boolean {
   return state === "alive" || state === "suspect" || state === "resuming";
 }
 
@@ -101,7 +104,7 @@ export const canWake = (state: NodeState): boolean => state === "down" || state 
 
 /** Age of what a node says of itself each second: `aging` once it is late, `none` once it is gone. */
 export function freshness(state: NodeState): "fresh" | "aging" | "none" {
-  if (!isHeard(state)) return "none";
+  if (!isReachable(state)) return "none";
   return state === "suspect" ? "aging" : "fresh";
 }
 
@@ -110,12 +113,12 @@ export const cordonEffect = (name: string, on: boolean): string =>
   on ? `${name} accepts no new agents. Running agents stay.` : `${name} accepts agents again.`;
 
 /** When a node was heard last; null: not since this node started. */
-export function heardAt(
+export function lastSeenAt(
   node: Pick<NodeView, "this" | "state" | "since" | "link">,
   now: number,
 ): number | null {
   if (node.this) return now;
-  if (node.link !== null && isHeard(node.state)) return now - node.link.silence_ms;
+  if (node.link !== null && isReachable(node.state)) return now - node.link.silence_ms;
   return node.state === "unseen" ? null : node.since;
 }
 
@@ -131,11 +134,11 @@ export function versionsOf(nodes: readonly Pick<NodeView, "version">[]): string[
 }
 
 export const ROLES = {
-  admin: { word: "Admin", can: "Full access, including members." },
-  operator: { word: "Operator", can: "Starts, stops, moves and hosts agents." },
-  worker: { word: "Worker", can: "Hosts and calls agents." },
-  observer: { word: "Observer", can: "Read-only access." },
-} as const satisfies Record<Role, { word: string; can: string }>;
+  admin: { label: "Admin", can: "Full access, including members." },
+  operator: { label: "Operator", can: "Starts, stops, moves and hosts agents." },
+  worker: { label: "Worker", can: "Hosts and calls agents." },
+  observer: { label: "Observer", can: "Read-only access." },
+} as const satisfies Record<Role, { label: string; can: string }>;
 
 export const ROLE_ORDER = ["admin", "operator", "worker", "observer"] as const satisfies Role[];
 
@@ -181,14 +184,14 @@ export const ASK_PHASES = {
   unreachable: "No response",
 } as const satisfies Record<OwnRequestPhase["kind"], string>;
 
-export const OS_WORDS: Record<string, string> = {
+export const OS_LABELS: Record<string, string> = {
   linux: "Linux",
   macos: "macOS",
   windows: "Windows",
 };
 
-export function osWord(os: string): string {
-  return OS_WORDS[os] ?? os;
+export function osLabel(os: string): string {
+  return OS_LABELS[os] ?? os;
 }
 
 /** How often a role may do what `needs` may. */

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { MoveState, PlanPhase, PlanView } from "$lib/ipc/bindings";
 
-import { dues, durationWords, isGoing, isOpen, planStanding, rateWord, tally } from "./plan";
+import { dues, describeDuration, isGoing, isOpen, planStatus, rateLabel, tally } from "./plan";
 
 function plan(phase: PlanPhase, ...states: MoveState[]): PlanView {
   const moves = states.map((state, i) => ({
@@ -17,11 +17,11 @@ function plan(phase: PlanPhase, ...states: MoveState[]): PlanView {
 }
 
 test("plan is finished once no move of it is open, whatever came of them", () => {
-  expect(planStanding(plan("running", "done", "moving"))).toBe("running");
-  expect(planStanding(plan("paused", "done", "waiting"))).toBe("paused");
-  expect(planStanding(plan("running", "done", "failed", "superseded"))).toBe("finished");
-  expect(planStanding(plan("paused", "done"))).toBe("finished");
-  expect(planStanding(plan("aborted", "done", "waiting"))).toBe("ended");
+  expect(planStatus(plan("running", "done", "moving"))).toBe("running");
+  expect(planStatus(plan("paused", "done", "waiting"))).toBe("paused");
+  expect(planStatus(plan("running", "done", "failed", "superseded"))).toBe("finished");
+  expect(planStatus(plan("paused", "done"))).toBe("finished");
+  expect(planStatus(plan("aborted", "done", "waiting"))).toBe("ended");
 });
 
 test("only a plan with moves to come can be steered", () => {
@@ -55,9 +55,9 @@ test("next and last move are told while there are some", () => {
 });
 
 test("rate has words, also one that was chosen elsewhere", () => {
-  expect(rateWord(500)).toBe("2 per second");
-  expect(rateWord(5_000)).toBe("1 every 5 s");
-  expect(rateWord(250)).toBe("1 every 250 ms");
-  expect(durationWords(12, 10_000)).toBe("at least 1 min 50 s");
-  expect(durationWords(1, 60_000)).toBe("a few seconds");
+  expect(rateLabel(500)).toBe("2 per second");
+  expect(rateLabel(5_000)).toBe("1 every 5 s");
+  expect(rateLabel(250)).toBe("1 every 250 ms");
+  expect(describeDuration(12, 10_000)).toBe("at least 1 min 50 s");
+  expect(describeDuration(1, 60_000)).toBe("a few seconds");
 });

@@ -6,22 +6,22 @@ import type { Tone } from "./agent";
 import { span } from "./time";
 
 export const MOVE_STATES = {
-  waiting: { word: "Waiting", tone: "idle" },
-  moving: { word: "Moving", tone: "moving" },
-  done: { word: "Moved", tone: "ok" },
-  failed: { word: "Failed", tone: "bad" },
-  superseded: { word: "Skipped", tone: "warn" },
-} as const satisfies Record<MoveState, { word: string; tone: Tone }>;
+  waiting: { label: "Waiting", tone: "idle" },
+  moving: { label: "Moving", tone: "moving" },
+  done: { label: "Moved", tone: "ok" },
+  failed: { label: "Failed", tone: "bad" },
+  superseded: { label: "Skipped", tone: "warn" },
+} as const satisfies Record<MoveState, { label: string; tone: Tone }>;
 
 /** How a plan stands. The node knows no end but an abort: a plan is over once none of its moves is open. */
-export type PlanStanding = "running" | "paused" | "finished" | "ended";
+export type PlanStatus = "running" | "paused" | "finished" | "ended";
 
-export const PLAN_STANDINGS = {
-  running: { word: "Running", tone: "moving" },
-  paused: { word: "Paused", tone: "warn" },
-  finished: { word: "Finished", tone: "ok" },
-  ended: { word: "Ended early", tone: "idle" },
-} as const satisfies Record<PlanStanding, { word: string; tone: Tone }>;
+export const PLAN_STATUSES = {
+  running: { label: "Running", tone: "moving" },
+  paused: { label: "Paused", tone: "warn" },
+  finished: { label: "Finished", tone: "ok" },
+  ended: { label: "Ended early", tone: "idle" },
+} as const satisfies Record<PlanStatus, { label: string; tone: Tone }>;
 
 export type Tally = Record<MoveState, number> & { all: number };
 
@@ -31,7 +31,7 @@ export function tally({ moves }: Pick<PlanView, "moves">): Tally {
   return sums;
 }
 
-export function planStanding(plan: Pick<PlanView, "phase" | "moves">): PlanStanding {
+export function planStatus(plan: Pick<PlanView, "phase" | "moves">): PlanStatus {
   if (plan.phase === "aborted") return "ended";
   const { waiting, moving } = tally(plan);
   return waiting + moving === 0 ? "finished" : plan.phase;
@@ -40,14 +40,14 @@ export function planStanding(plan: Pick<PlanView, "phase" | "moves">): PlanStand
 /** Whether a person can still pause, resume or end it. */
 export function isOpen(plan: Pick<PlanView, "phase" | "moves"> | null | undefined): boolean {
   if (plan === null || plan === undefined) return false;
-  const standing = planStanding(plan);
-  return standing === "running" || standing === "paused";
+  const status = planStatus(plan);
+  return status === "running" || status === "paused";
 }
 
 /** Whether it changes by itself: what is on its way arrives, also after a pause or an end. */
 export function isGoing(plan: Pick<PlanView, "phase" | "moves"> | null | undefined): boolean {
   if (plan === null || plan === undefined) return false;
-  return planStanding(plan) === "running" || tally(plan).moving > 0;
+  return planStatus(plan) === "running" || tally(plan).moving > 0;
 }
 
 /** When the next move and the last one are due; nothing once all are, or while none is begun. */
@@ -63,20 +63,20 @@ export function dues(
 
 /** How fast moves may follow each other. */
 export const RATES = [
-  { interval_ms: 500, word: "2 per second" },
-  { interval_ms: 2_000, word: "30 per minute" },
-  { interval_ms: 10_000, word: "6 per minute" },
-  { interval_ms: 60_000, word: "1 per minute" },
+  { interval_ms: 500, label: "2 per second" },
+  { interval_ms: 2_000, label: "30 per minute" },
+  { interval_ms: 10_000, label: "6 per minute" },
+  { interval_ms: 60_000, label: "1 per minute" },
 ] as const;
 
-export function rateWord(interval_ms: number): string {
+export function rateLabel(interval_ms: number): string {
   const known = RATES.find((rate) => rate.interval_ms === interval_ms);
-  if (known !== undefined) return known.word;
+  if (known !== undefined) return known.label;
   return interval_ms < 1_000 ? `1 every ${interval_ms} ms` : `1 every ${span(interval_ms)}`;
 }
 
 /** Minimum duration of planned moves: `at least 1 min 50 s`. */
-export function durationWords(moves: number, interval_ms: number): string {
+export function describeDuration(moves: number, interval_ms: number): string {
   const whole = (moves - 1) * interval_ms;
   return whole < 1_000 ? "a few seconds" : `at least ${span(whole)}`;
 }

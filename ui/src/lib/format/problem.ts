@@ -2,7 +2,7 @@
 
 import type { ProblemKind, ProblemView, Remedy } from "$lib/ipc/bindings";
 
-import { timeWords } from "./time";
+import { formatTime } from "./time";
 import { grouped } from "./words";
 
 /** Problems of one kind that are shown before the rest is folded. */
@@ -14,7 +14,7 @@ export const isNotice = ({ severity }: Pick<ProblemView, "severity">): boolean =
 export const remedyLabel = ({ label, snapshot_taken }: Remedy, now: number): string =>
   snapshot_taken === null
     ? label
-    : `${label} from the snapshot of ${timeWords(snapshot_taken, now)}`;
+    : `${label} from the snapshot of ${formatTime(snapshot_taken, now)}`;
 
 /** Problems by kind; `more` counts those of a kind that is not in `unfolded`, and has many. */
 export function folded<P extends Pick<ProblemView, "kind" | "severity">>(

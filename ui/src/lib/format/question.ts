@@ -53,7 +53,7 @@ export function formAnswer(
 }
 
 /** An answer in words. */
-export function answerWords(answer: unknown): string {
+export function formatAnswer(answer: unknown): string {
   if (typeof answer === "string") return answer;
   if (typeof answer === "boolean") return answer ? "approved" : "rejected";
   return JSON.stringify(answer);
@@ -65,8 +65,8 @@ export function askerOf({ agent, by }: QuestionView, nodeName: (id: string) => s
 }
 
 /** Consequence of a deadline without an answer. */
-export function defaultWords({ default: answer }: QuestionView): string {
-  return answer === null ? "no answer" : answerWords(answer);
+export function describeDefault({ default: answer }: QuestionView): string {
+  return answer === null ? "no answer" : formatAnswer(answer);
 }
 
 type Of<K extends EventKind["kind"]> = Extract<EventKind, { kind: K }>;

@@ -2,13 +2,13 @@ import { expect, test } from "vitest";
 
 import type { ScheduledRun } from "$lib/ipc/bindings";
 
-import { runMark, runWords } from "./schedule";
+import { runMark, describeRun } from "./schedule";
 
 test("run is told with its time, how often it was left out, and why it failed", () => {
   const planned = new Date(2026, 5, 29, 2, 0).getTime();
   const reason = "exit code 1";
   const run: ScheduledRun = { planned, count: 1, state: "failed", task: 7, reason };
 
-  expect(runWords(run, planned)).toBe("02:00:00, failed: exit code 1");
-  expect(runMark({ ...run, state: "missed", count: 3 }).word).toBe("Missed (3)");
+  expect(describeRun(run, planned)).toBe("02:00:00, failed: exit code 1");
+  expect(runMark({ ...run, state: "missed", count: 3 }).label).toBe("Missed (3)");
 });

@@ -4,27 +4,27 @@ import type { EventKind, RunState, ScheduledRun } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
 import { count, counted } from "./number";
-import { timeWords } from "./time";
+import { formatTime } from "./time";
 
 const RUNS = {
-  waiting: { tone: "idle", word: "Waiting" },
-  running: { tone: "active", word: "Running" },
-  done: { tone: "ok", word: "Done" },
-  failed: { tone: "bad", word: "Failed" },
-  missed: { tone: "warn", word: "Missed" },
-  skipped: { tone: "idle", word: "Skipped" },
-} as const satisfies Record<RunState, { tone: Tone; word: string }>;
+  waiting: { tone: "idle", label: "Waiting" },
+  running: { tone: "active", label: "Running" },
+  done: { tone: "ok", label: "Done" },
+  failed: { tone: "bad", label: "Failed" },
+  missed: { tone: "warn", label: "Missed" },
+  skipped: { tone: "idle", label: "Skipped" },
+} as const satisfies Record<RunState, { tone: Tone; label: string }>;
 
 /** Mark of a run, and its word with the number of planned times that it stands for. */
-export function runMark({ state, count: times }: ScheduledRun): { tone: Tone; word: string } {
-  const { tone, word } = RUNS[state];
-  return { tone, word: times === 1 ? word : `${word} (${count(times)})` };
+export function runMark({ state, count: times }: ScheduledRun): { tone: Tone; label: string } {
+  const { tone, label } = RUNS[state];
+  return { tone, label: times === 1 ? label : `${label} (${count(times)})` };
 }
 
 /** Planned time and reason of a run. */
-export function runWords(run: ScheduledRun, now: number): string {
+export function describeRun(run: ScheduledRun, now: number): string {
   const reason = run.reason === null ? "" : `: ${run.reason}`;
-  return `${timeWords(run.planned, now)}, ${runMark(run).word.toLowerCase()}${reason}`;
+  return `${formatTime(run.planned, now)}, ${runMark(run).label.toLowerCase()}${reason}`;
 }
 
 type Of<K extends EventKind["kind"]> = Extract<EventKind, { kind: K }>;

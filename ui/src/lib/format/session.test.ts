@@ -5,12 +5,12 @@ import type { NoteView, Runtime, SessionRow, Stdio } from "$lib/ipc/bindings";
 import {
   acceptances,
   canTakePart,
-  docWords,
-  noteWords,
+  formatDoc,
+  describeNote,
   readSession,
-  saidWords,
-  sessionWords,
-  standingWord,
+  formatReply,
+  describeSession,
+  participantLabel,
   stateMark,
 } from "./session";
 
@@ -20,17 +20,17 @@ const note = (more: Partial<NoteView>): NoteView => ({
 });
 
 test("answer is told without the marks of its form, and as it came if it has none", () => {
-  const said = saidWords('{"vote": "approve", "confidence": 80, "demands": {"cpu": 3}}');
-  expect(said).toBe('vote: approve; confidence: 80; demands: {"cpu":3}');
-  expect(saidWords("did not answer in time")).toBe("did not answer in time");
-  expect(saidWords("[1]")).toBe("[1]");
+  const answer = formatReply('{"vote": "approve", "confidence": 80, "demands": {"cpu": 3}}');
+  expect(answer).toBe('vote: approve; confidence: 80; demands: {"cpu":3}');
+  expect(formatReply("did not answer in time")).toBe("did not answer in time");
+  expect(formatReply("[1]")).toBe("[1]");
 });
 
 test("participant is awaited only while the session runs", () => {
-  expect(standingWord("awaited", false, "running")).toBe("Pending");
-  expect(standingWord("awaited", false, "settled")).toBe("Not needed");
-  expect(standingWord("awaited", false, "expired")).toBe("No response");
-  expect(standingWord("idle", true, "running")).toBe("Responded");
+  expect(participantLabel("awaited", false, "running")).toBe("Pending");
+  expect(participantLabel("awaited", false, "settled")).toBe("Not needed");
+  expect(participantLabel("awaited", false, "expired")).toBe("No response");
+  expect(participantLabel("idle", true, "running")).toBe("Responded");
 });
 
 test("session that runs tells its phase, who responded, and how long is left", () => {
@@ -40,8 +40,8 @@ test("session that runs tells its phase, who responded, and how long is left", (
     ...{ summary: "", tags: [] },
     state: "running",
   };
-  expect(stateMark(row).word).toBe("Voting");
-  expect(sessionWords(row)).toBe("voting, 2 of 5 responded, 3 needed, 41 s left");
+  expect(stateMark(row).label).toBe("Voting");
+  expect(describeSession(row)).toBe("voting, 2 of 5 responded, 3 needed, 41 s left");
 });
 
 test("rounds converge by how many accept, where several are asked", () => {
@@ -88,15 +88,15 @@ test("only agents that can answer are offered", () => {
 });
 
 test("line of the journal says who did what, and who told it", () => {
-  expect(noteWords(note({ kind: "asked", participants: ["ada", "ben"] }), null)).toBe(
+  expect(describeNote(note({ kind: "asked", participants: ["ada", "ben"] }), null)).toBe(
     "Round 2, asked: ada, ben",
   );
-  expect(noteWords(note({ agent: "ada" }), "attic")).toBe("Response from ada, relayed by attic");
-  expect(noteWords(note({ kind: "ended" }), null)).toBe("Ended");
+  expect(describeNote(note({ agent: "ada" }), "attic")).toBe("Response from ada, relayed by attic");
+  expect(describeNote(note({ kind: "ended" }), null)).toBe("Ended");
 });
 
 test("what is code in a protocol's own words is quoted", () => {
-  expect(docWords("With the rule `unanimous` any dissent blocks.")).toBe(
+  expect(formatDoc("With the rule `unanimous` any dissent blocks.")).toBe(
     "With the rule “unanimous” any dissent blocks.",
   );
 });

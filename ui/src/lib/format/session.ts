@@ -18,29 +18,29 @@ import { count, percent } from "./number";
 import { span } from "./time";
 import { spaced, titled } from "./words";
 
-type Mark = { word: string; tone: Tone };
+type Mark = { label: string; tone: Tone };
 
 export const STATES = {
-  running: { word: "Running", tone: "active" },
-  settled: { word: "Completed", tone: "ok" },
-  unsettled: { word: "No result", tone: "idle" },
-  no_quorum: { word: "No quorum", tone: "warn" },
-  aborted: { word: "Aborted", tone: "bad" },
-  over_budget: { word: "Over budget", tone: "warn" },
-  expired: { word: "Timed out", tone: "warn" },
-  cancelled: { word: "Cancelled", tone: "idle" },
+  running: { label: "Running", tone: "active" },
+  settled: { label: "Completed", tone: "ok" },
+  unsettled: { label: "No result", tone: "idle" },
+  no_quorum: { label: "No quorum", tone: "warn" },
+  aborted: { label: "Aborted", tone: "bad" },
+  over_budget: { label: "Over budget", tone: "warn" },
+  expired: { label: "Timed out", tone: "warn" },
+  cancelled: { label: "Cancelled", tone: "idle" },
 } as const satisfies Record<SessionState, Mark>;
 
 /** State of a session; while it runs, the phase that it is in. */
 export function stateMark({ state, phase }: Pick<SessionRow, "state" | "phase">): Mark {
-  return state === "running" ? { ...STATES.running, word: titled(phase) } : STATES[state];
+  return state === "running" ? { ...STATES.running, label: titled(phase) } : STATES[state];
 }
 
-export const STANDINGS = {
-  idle: { word: "Not asked", tone: "idle" },
-  awaited: { word: "Pending", tone: "moving" },
-  answered: { word: "Responded", tone: "ok" },
-  failed: { word: "Failed", tone: "bad" },
+export const PARTICIPANT_STATES = {
+  idle: { label: "Not asked", tone: "idle" },
+  awaited: { label: "Pending", tone: "moving" },
+  answered: { label: "Responded", tone: "ok" },
+  failed: { label: "Failed", tone: "bad" },
 } as const satisfies Record<ParticipantState, Mark>;
 
 export const NOTES = {
@@ -52,16 +52,16 @@ export const NOTES = {
 } as const satisfies Record<SessionNoteKind, string>;
 
 /** What a protocol says of itself, for people: what is code there is quoted here. */
-export function docWords(doc: string): string {
+export function formatDoc(doc: string): string {
   return doc.replaceAll(/`([^`]+)`/gu, "“$1”");
 }
 
 /** What an agent answered, without the marks of JSON; as it came, if it is no object. */
-export function saidWords(text: string): string {
+export function formatReply(text: string): string {
   try {
-    const said: unknown = JSON.parse(text);
-    if (typeof said !== "object" || said === null || Array.isArray(said)) return text;
-    return Object.entries(said)
+    const answer: unknown = JSON.parse(text);
+    if (typeof answer !== "object" || answer === null || Array.isArray(answer)) return text;
+    return Object.entries(answer)
       .map(
         ([field, value]) =>
           `${field}: ${typeof value === "string" ? value : JSON.stringify(value)}`,
@@ -80,18 +80,20 @@ export function canTakePart({ node, runtime }: Pick<AgentView, "node" | "runtime
 
 /** How a participant stands, in a word. Who spoke in another round has answered; who was awaited when
  * the session ended is awaited no longer. */
-export function standingWord(
-  standing: ParticipantState,
-  heard: boolean,
+export function participantLabel(
+  participantState: ParticipantState,
+  hasAnswered: boolean,
   state: SessionState,
 ): string {
-  if (standing === "awaited" && state !== "running")
+  if (participantState === "awaited" && state !== "running")
     return state === "settled" ? "Not needed" : "No response";
-  return STANDINGS[standing === "idle" && heard ? "answered" : standing].word;
+  return PARTICIPANT_STATES[
+    participantState === "idle" && hasAnswered ? "answered" : participantState
+  ].label;
 }
 
 /** A line of the journal: who did what. */
-export function noteWords(note: NoteView, relay: string | null): string {
+export function describeNote(note: NoteView, relay: string | null): string {
   const who = note.agent ?? note.participants.join(", ");
   if (note.kind === "asked") return `Round ${note.round}, asked: ${who}`;
   const what = `${NOTES[note.kind]} ${who}`.trim();
@@ -99,7 +101,7 @@ export function noteWords(note: NoteView, relay: string | null): string {
 }
 
 /** How far a session is, or what came out. */
-export function sessionWords(row: SessionRow): string {
+export function describeSession(row: SessionRow): string {
   if (row.state !== "running") return row.summary;
   const needed = row.quorum === 0 ? "" : `, ${count(row.quorum)} needed`;
   const answered = `${count(row.answered)} of ${count(row.participants)} responded${needed}`;
@@ -138,7 +140,7 @@ export function readSession(text: string): SessionView | undefined {
 }
 
 /** A part in percent; a dash if there is no whole. */
-export const shareWords = (part: number, whole: number): string =>
+export const formatShare = (part: number, whole: number): string =>
   whole === 0 ? "–" : percent((100 * part) / whole);
 
 /** Mean of the latest ratings of an agent's answers, in percent; null: it has none. */
@@ -153,10 +155,10 @@ export function share(amount: number, of: number): number {
 }
 
 /** A line of the journal at which a participant spoke or failed. */
-export type Word = { note: NoteView; agent: string; asked: NoteView | undefined };
+export type Utterance = { note: NoteView; agent: string; asked: NoteView | undefined };
 
 /** What each participant did, with the question that it answers. */
-export function wordsOf(journal: readonly NoteView[]): Word[] {
+export function utterancesOf(journal: readonly NoteView[]): Utterance[] {
   return journal.flatMap((note) => {
     if (note.agent === null || (note.kind !== "answered" && note.kind !== "failed")) return [];
     const asked = journal.find(({ kind, round }) => kind === "asked" && round === note.round);
@@ -182,8 +184,8 @@ export function acceptances(
 /** Whether an answer accepts; undefined for an answer to another question. */
 function verdictOf(text: string): boolean | undefined {
   try {
-    const said = JSON.parse(text) as { accept?: unknown } | null;
-    return typeof said?.accept === "boolean" ? said.accept : undefined;
+    const answer = JSON.parse(text) as { accept?: unknown } | null;
+    return typeof answer?.accept === "boolean" ? answer.accept : undefined;
   } catch {
     return undefined;
   }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { editWords, howWords, kindHint, targetWords } from "./setting";
+import { describeEdit, describeChangeKind, kindHint, formatTarget } from "./setting";
 
 describe("settings in words", () => {
   it("says which values a setting takes", () => {
@@ -12,14 +12,14 @@ describe("settings in words", () => {
   });
 
   it("says what an edit did, and for whom", () => {
-    expect(editWords({ old: null, new: "1m" })).toBe("not set → 1m");
-    expect(editWords({ old: "1m", new: null })).toBe("1m → not set");
-    expect(targetWords("cluster", (id) => id)).toBe("for all nodes");
-    expect(targetWords({ node: "a" }, () => "otter")).toBe("for otter");
+    expect(describeEdit({ old: null, new: "1m" })).toBe("not set → 1m");
+    expect(describeEdit({ old: "1m", new: null })).toBe("1m → not set");
+    expect(formatTarget("cluster", (id) => id)).toBe("for all nodes");
+    expect(formatTarget({ node: "a" }, () => "otter")).toBe("for otter");
   });
 
   it("says how a version came about", () => {
-    expect(howWords("changed")).toBe("Changed");
-    expect(howWords({ rolled_back: { to: 7 } })).toBe("Rolled back to 7");
+    expect(describeChangeKind("changed")).toBe("Changed");
+    expect(describeChangeKind({ rolled_back: { to: 7 } })).toBe("Rolled back to 7");
   });
 });

@@ -44,17 +44,17 @@ export function kindHint(kind: SettingKindView): string {
   }
 }
 
-export function targetWords(target: SettingTarget, nodeName: (id: string) => string): string {
+export function formatTarget(target: SettingTarget, nodeName: (id: string) => string): string {
   return target === "cluster" ? "for all nodes" : `for ${nodeName(target.node)}`;
 }
 
-export function howWords(how: SettingsHow): string {
+export function describeChangeKind(how: SettingsHow): string {
   if (how === "changed") return "Changed";
   return how === "reset" ? "Reset" : `Rolled back to ${how.rolled_back.to}`;
 }
 
 /** `30s → 1m`; what is not set is said so. */
-export function editWords({ old, new: fresh }: Pick<SettingEdit, "old" | "new">): string {
+export function describeEdit({ old, new: fresh }: Pick<SettingEdit, "old" | "new">): string {
   return `${old ?? "not set"} → ${fresh ?? "not set"}`;
 }
 

@@ -109,7 +109,7 @@ export function sessionLine(plan: Args<"session.start">): string {
     lineOf("session.start", protocol, participants.join(",")),
     ...(subject === "" ? [] : ["--about", quoted(subject)]),
     ...Object.entries(options).flatMap(([name, value]) => ["-o", quoted(`${name}=${value}`)]),
-    ...(answer_timeout_ms === undefined ? [] : ["--answer", spanWord(answer_timeout_ms)]),
+    ...(answer_timeout_ms === undefined ? [] : ["--answer", spanArgument(answer_timeout_ms)]),
   ].join(" ");
 }
 
@@ -117,14 +117,14 @@ export function sessionLine(plan: Args<"session.start">): string {
 export function auctionLine(terms: Args<"auction.create">): string {
   const { kind, lot, duration_ms, options = {}, capability, solicit = false } = terms;
   return [
-    lineOf("auction.create", kind, lot, spanWord(duration_ms)),
+    lineOf("auction.create", kind, lot, spanArgument(duration_ms)),
     ...Object.entries(options).flatMap(([name, value]) => ["--set", `${name}=${value}`]),
     ...(capability === undefined ? [] : ["--cap", quoted(capability)]),
     ...(solicit ? ["--solicit"] : []),
   ].join(" ");
 }
 
-const spanWord = (ms: number): string => (ms % 1_000 === 0 ? `${ms / 1_000}s` : `${ms}ms`);
+const spanArgument = (ms: number): string => (ms % 1_000 === 0 ? `${ms / 1_000}s` : `${ms}ms`);
 
 /** A word as a POSIX shell hands it over unchanged. */
 export function quoted(word: string): string {

@@ -4,16 +4,16 @@ import type { JobExit, JobView, Stuck, TaskPhase, TaskView } from "$lib/ipc/bind
 
 import type { Tone } from "./agent";
 
-export const TASK_STANDINGS = {
-  queued: { tone: "idle", word: "Queued" },
-  running: { tone: "active", word: "Running" },
-  done: { tone: "ok", word: "Done" },
-  failed: { tone: "bad", word: "Failed" },
-  expired: { tone: "warn", word: "Expired" },
-  cancelled: { tone: "idle", word: "Cancelled" },
-} as const satisfies Record<TaskPhase, { tone: Tone; word: string }>;
+export const TASK_STATUSES = {
+  queued: { tone: "idle", label: "Queued" },
+  running: { tone: "active", label: "Running" },
+  done: { tone: "ok", label: "Done" },
+  failed: { tone: "bad", label: "Failed" },
+  expired: { tone: "warn", label: "Expired" },
+  cancelled: { tone: "idle", label: "Cancelled" },
+} as const satisfies Record<TaskPhase, { tone: Tone; label: string }>;
 
-export const STUCK_WORDS = {
+export const STUCK_LABELS = {
   no_suitable_agent: "No running agent has these capabilities.",
   all_overloaded: "All agents with these capabilities are busy.",
   no_bids: "No bids yet: agents are being tested, or their nodes accept no work.",
@@ -21,7 +21,7 @@ export const STUCK_WORDS = {
 } as const satisfies Record<Stuck, string>;
 
 /** What is agreed on or was paid, of what is paid at most; empty for a task that pays nothing. */
-export function payWords({ pay, price }: Pick<TaskView, "pay" | "price">): string {
+export function formatPay({ pay, price }: Pick<TaskView, "pay" | "price">): string {
   if (pay === undefined) return "";
   return price === undefined ? `≤ ${pay}` : `${price} of ${pay}`;
 }
@@ -30,13 +30,13 @@ export function payWords({ pay, price }: Pick<TaskView, "pay" | "price">): strin
 export const isJobQueue = (queue: string): boolean => queue.split("+").includes("covey-run");
 
 /** State of a job: one that ended with an error has failed, although its task is done. */
-export function jobStanding({ state, result }: Pick<JobView, "state" | "result">) {
-  const failed = result !== undefined && exitWord(result.exit) !== "0";
-  return TASK_STANDINGS[failed ? "failed" : state];
+export function jobStatus({ state, result }: Pick<JobView, "state" | "result">) {
+  const failed = result !== undefined && exitLabel(result.exit) !== "0";
+  return TASK_STATUSES[failed ? "failed" : state];
 }
 
 /** Exit code of a job, or the signal or timeout that ended it. */
-export function exitWord(exit: JobExit | undefined): string {
+export function exitLabel(exit: JobExit | undefined): string {
   if (exit === undefined) return "–";
   if ("timeout" in exit) return "timeout";
   return "code" in exit ? String(exit.code) : `signal ${exit.signal}`;

@@ -80,7 +80,7 @@ export function dayOfYear(at: number): string {
 }
 
 /** The time of day, with its day if that is not today. */
-export function timeWords(at: number, now: number): string {
+export function formatTime(at: number, now: number): string {
   const same = new Date(at).toDateString() === new Date(now).toDateString();
   return same ? timeOfDay(at) : `${dayOfYear(at)} ${minuteOfDay(at)}`;
 }

@@ -44,13 +44,13 @@ function keeping({ scope, strategy, writes }: VariableRow): string {
 
 /** Scopes, as choices for a new variable. */
 export const SCOPE_CHOICES = {
-  cluster: { word: "All nodes, consensus", hint: "Each write needs a majority." },
+  cluster: { label: "All nodes, consensus", hint: "Each write needs a majority." },
   global: {
-    word: "All nodes, merged",
+    label: "All nodes, merged",
     hint: "Writable without a majority; conflicts are merged.",
   },
-  local: { word: "This node only", hint: "Other nodes have their own value." },
-} as const satisfies Record<ReplicationScope, { word: string; hint: string }>;
+  local: { label: "This node only", hint: "Other nodes have their own value." },
+} as const satisfies Record<ReplicationScope, { label: string; hint: string }>;
 
 /** The strategies of scope `global`. */
 export const MERGING = [
@@ -70,11 +70,11 @@ export const RULES = {
   json: { choice: "JSON", bounds: null, hint: "" },
 } as const satisfies Record<string, { choice: string; bounds: string | null; hint: string }>;
 
-export type RuleWord = keyof typeof RULES;
+export type RuleName = keyof typeof RULES;
 
 /** The rule as chosen; null: its bounds do not say one. */
-export function ruleOf(word: RuleWord, bounds: string): ValueRule | null {
-  switch (word) {
+export function ruleOf(label: RuleName, bounds: string): ValueRule | null {
+  switch (label) {
     case "integer": {
       const [, min, max] = /^\s*(-?\d+)\s*\.\.\s*(-?\d+)\s*$/.exec(bounds) ?? [];
       return min === undefined || max === undefined
@@ -89,7 +89,7 @@ export function ruleOf(word: RuleWord, bounds: string): ValueRule | null {
       return values.length === 0 ? null : { one_of: { values } };
     }
     default:
-      return word;
+      return label;
   }
 }
 

@@ -4,16 +4,16 @@ import type { Witness } from "$lib/ipc/bindings";
 
 export const WITNESSES = {
   router: {
-    word: "Router",
+    label: "Router",
     meaning: "Takes over from a silent computer while the router replies.",
   },
   link: {
-    word: "Network link",
+    label: "Network link",
     meaning: "No router replies. Takes over from a silent computer while its own link is up.",
   },
   none: {
-    word: "None",
+    label: "None",
     meaning:
       "Direct cable or virtual network. If a computer is lost, its agents without data start after a minute, and those with data wait for you.",
   },
-} as const satisfies Record<Witness, { word: string; meaning: string }>;
+} as const satisfies Record<Witness, { label: string; meaning: string }>;

@@ -5,30 +5,30 @@ import type { EventKind, StepState, StepView, WorkflowPhase, WorkflowRow } from 
 import type { Tone } from "./agent";
 import { count } from "./number";
 
-type Mark = { tone: Tone; word: string };
+type Mark = { tone: Tone; label: string };
 
 const STEPS = {
-  waiting: { tone: "idle", word: "Waiting" },
-  running: { tone: "active", word: "Running" },
-  done: { tone: "ok", word: "Done" },
-  failed: { tone: "bad", word: "Failed" },
-  skipped: { tone: "idle", word: "Skipped" },
-  undoing: { tone: "moving", word: "Undoing" },
-  undone: { tone: "warn", word: "Undone" },
-  undo_failed: { tone: "bad", word: "Not undone" },
+  waiting: { tone: "idle", label: "Waiting" },
+  running: { tone: "active", label: "Running" },
+  done: { tone: "ok", label: "Done" },
+  failed: { tone: "bad", label: "Failed" },
+  skipped: { tone: "idle", label: "Skipped" },
+  undoing: { tone: "moving", label: "Undoing" },
+  undone: { tone: "warn", label: "Undone" },
+  undo_failed: { tone: "bad", label: "Not undone" },
 } as const satisfies Record<StepState, Mark>;
 
 const WORKFLOWS = {
-  running: { tone: "active", word: "Running" },
-  undoing: { tone: "moving", word: "Undoing" },
-  done: { tone: "ok", word: "Done" },
-  failed: { tone: "bad", word: "Failed" },
+  running: { tone: "active", label: "Running" },
+  undoing: { tone: "moving", label: "Undoing" },
+  done: { tone: "ok", label: "Done" },
+  failed: { tone: "bad", label: "Failed" },
 } as const satisfies Record<WorkflowPhase, Mark>;
 
 /** Mark of a step, with the progress of a list. */
 export function stepMark({ state, ended, total }: StepView): Mark {
-  const { tone, word } = STEPS[state];
-  return { tone, word: total > 1 ? `${word}, ${count(ended)} of ${count(total)}` : word };
+  const { tone, label } = STEPS[state];
+  return { tone, label: total > 1 ? `${label}, ${count(ended)} of ${count(total)}` : label };
 }
 
 export const workflowMark = ({ state }: WorkflowRow): Mark => WORKFLOWS[state];

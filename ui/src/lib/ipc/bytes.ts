@@ -1,6 +1,6 @@
 // Bytes as texts, and back.
 
-export const text = (words: string) => new TextEncoder().encode(words);
+export const text = (content: string) => new TextEncoder().encode(content);
 
 export const hex = (bytes: ArrayBuffer | Uint8Array<ArrayBuffer>) =>
   Array.from(bytes instanceof Uint8Array ? bytes : new Uint8Array(bytes), (byte) =>

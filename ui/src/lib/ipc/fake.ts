@@ -18,7 +18,7 @@ export class FakeBackend implements Backend {
   readonly called: { name: string; args: unknown }[] = [];
   answer: (name: string, args: unknown) => unknown = () => null;
 
-  #tell: (state: LinkState) => void = () => undefined;
+  #setState: (state: LinkState) => void = () => undefined;
 
   call<Reply>(name: string, args: unknown): Promise<Reply> {
     this.called.push({ name, args });
@@ -45,12 +45,12 @@ export class FakeBackend implements Backend {
   }
 
   onLink(listener: (state: LinkState) => void): void {
-    this.#tell = listener;
+    this.#setState = listener;
     listener({ kind: "live" });
   }
 
   retry(): void {
-    this.#tell({ kind: "live" });
+    this.#setState({ kind: "live" });
   }
 
   /** Pushes to the newest subscription that lasts. */

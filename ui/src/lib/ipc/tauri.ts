@@ -4,7 +4,7 @@ import { Channel, invoke } from "@tauri-apps/api/core";
 
 import { type Backend, CommandFault, type LinkState, SILENCE_MS } from "./backend";
 import type { Frame } from "./protocol";
-import { together } from "./together";
+import { batch } from "./batch";
 
 export function insideDesktop(): boolean {
   return "__TAURI_INTERNALS__" in globalThis;
@@ -21,20 +21,20 @@ export const setSwitch = (caption: string, on: boolean): Promise<AppSwitch[]> =>
   invoke("set_switch", { caption, on });
 
 export function tauriBackend(): Backend {
-  let tell: (state: LinkState) => void = () => undefined;
+  let setState: (state: LinkState) => void = () => undefined;
   let silence: ReturnType<typeof setTimeout> | undefined;
   let live = true;
 
   /** Notes a sign of the node, which counts as lost after a silence. */
-  const hear = (): void => {
+  const onHeartbeat = (): void => {
     clearTimeout(silence);
     silence = setTimeout(() => {
       live = false;
-      tell({ kind: "lost", retry_at: Date.now(), attempt: 1 });
+      setState({ kind: "lost", retry_at: Date.now(), attempt: 1 });
     }, SILENCE_MS);
     if (live) return;
     live = true;
-    tell({ kind: "live" });
+    setState({ kind: "live" });
   };
 
   return {
@@ -48,8 +48,8 @@ export function tauriBackend(): Backend {
     subscribe(topic, params, onFrame, onFault) {
       let wanted = true;
       const channel = new Channel<Frame<never> | { kind: "error" }>((frame) => {
-        hear();
-        together(() => {
+        onHeartbeat();
+        batch(() => {
           if (!wanted) return;
           if (frame.kind === "error") onFault?.(CommandFault.from(frame));
           else (onFrame as (frame: Frame<never>) => void)(frame);
@@ -68,9 +68,9 @@ export function tauriBackend(): Backend {
       };
     },
     onLink(listener) {
-      tell = listener;
+      setState = listener;
       listener({ kind: "live" });
-      hear();
+      onHeartbeat();
     },
     retry() {
       location.reload();

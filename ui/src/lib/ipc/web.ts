@@ -70,12 +70,12 @@ export function webBackend(token: string): Backend {
   let attempt = 0;
   let nextId = 1;
   let timer: ReturnType<typeof setTimeout> | undefined;
-  let heard = 0;
+  let lastFrameAt = 0;
   /** Whether the page is being closed, and sends its last requests. */
   let closes = false;
   const answerer = nodeCheck(token);
 
-  const tell = (next: LinkState): void => {
+  const setState = (next: LinkState): void => {
     state = next;
     for (const listener of listeners) listener(next);
   };
@@ -98,7 +98,7 @@ export function webBackend(token: string): Backend {
     else {
       // A reload would give the stored token to the page of that program.
       sessionStorage.removeItem(TOKEN);
-      tell({ kind: "refused" });
+      setState({ kind: "refused" });
     }
   };
 
@@ -108,12 +108,12 @@ export function webBackend(token: string): Backend {
     socket = mine;
     mine.onopen = () => {
       attempt = 0;
-      heard = Date.now();
-      tell({ kind: "live" });
+      lastFrameAt = Date.now();
+      setState({ kind: "live" });
       for (const [id, reader] of subscriptions) watch(id, reader);
     };
     mine.onmessage = (event: MessageEvent<string>) => {
-      heard = Date.now();
+      lastFrameAt = Date.now();
       for (const frame of JSON.parse(event.data) as unknown[]) take(frame);
     };
     mine.onclose = () => {
@@ -132,7 +132,7 @@ export function webBackend(token: string): Backend {
     socket = undefined;
     attempt += 1;
     const wait = Math.min(LONGEST_WAIT_MS, FIRST_WAIT_MS * 2 ** (attempt - 1));
-    tell({ kind: "lost", retry_at: Date.now() + wait, attempt });
+    setState({ kind: "lost", retry_at: Date.now() + wait, attempt });
     clearTimeout(timer);
     timer = setTimeout(() => void open(), wait);
   };
@@ -151,10 +151,10 @@ export function webBackend(token: string): Backend {
   addEventListener("pagehide", () => (closes = true));
   addEventListener("pageshow", () => (closes = false));
   setInterval(() => {
-    if (state.kind === "live" && Date.now() - heard > SILENCE_MS) socket?.close();
+    if (state.kind === "live" && Date.now() - lastFrameAt > SILENCE_MS) socket?.close();
   }, LISTEN_MS);
   shareToken(token, () => state.kind === "live" || state.kind === "connecting");
-  if (token === "") tell({ kind: "refused" });
+  if (token === "") setState({ kind: "refused" });
   else void open();
 
   return {

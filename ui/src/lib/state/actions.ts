@@ -11,7 +11,7 @@ import { freezePlacement, isFrozen } from "./modes";
 import { type Group, OFFERS } from "./offers";
 import { togglePin } from "./pins.svelte";
 import { steerReason, steerRebalance } from "./rebalance.svelte";
-import { reachOf, steppedReach } from "./reach";
+import { timeRangeOf, steppedTimeRange } from "./range";
 import { go, inspect, type Page, route, setQuery } from "./route.svelte";
 import { closeSheet, openSheet } from "./ui.svelte";
 import { steppedZoom, zoomOf } from "./zoom";
@@ -22,18 +22,18 @@ export type Action = {
   group: Group;
   keys?: string;
   /** Other words people look for it by. */
-  words?: string;
+  keywords?: string;
   /** Why it cannot be done now. */
   reason?: () => string | null;
   run: () => void;
 };
 
-const place = (page: Page, title: string, keys: string, words = ""): Action => ({
+const place = (page: Page, title: string, keys: string, keywords = ""): Action => ({
   id: `go.${page}`,
   title,
   group: "Go to",
   keys,
-  words,
+  keywords,
   run: () => go({ page }),
 });
 
@@ -41,7 +41,7 @@ const place = (page: Page, title: string, keys: string, words = ""): Action => (
 function roleReason(needs: Role): string | null {
   if (appearance().observing && needs !== "observer") return "This panel only observes.";
   if (mayDo(cluster.status?.role, needs)) return null;
-  return `Requires the role ${ROLES[needs].word}.`;
+  return `Requires the role ${ROLES[needs].label}.`;
 }
 
 /** Why this node may not take part in what programs do. */
@@ -66,23 +66,23 @@ function command(
   return {
     id: name,
     title: entry?.title ?? name,
-    words: entry?.keywords.join(" ") ?? "",
+    keywords: entry?.keywords.join(" ") ?? "",
     reason: () => (entry === undefined ? null : roleReason(entry.role)),
     ...rest,
   };
 }
 
 /** Opens the part of the page Computers that `wish` names. */
-const membership = (wish: string) => () => {
-  go({ page: "computers", query: { view: "membership", do: wish } });
+const membership = (intent: string) => () => {
+  go({ page: "computers", query: { view: "membership", do: intent } });
 };
 
 /** Pauses, resumes or ends the planned moves, while that means something. */
-const steer = (step: RebalanceStep, title: string, words: string): Action => ({
+const steer = (step: RebalanceStep, title: string, keywords: string): Action => ({
   id: `rebalance.${step}`,
   title,
   group: "Cluster",
-  words: `rebalance ${words}`,
+  keywords: `rebalance ${keywords}`,
   reason: () => operatorReason() ?? steerReason(step),
   run: () => void steerRebalance(step),
 });
@@ -94,8 +94,8 @@ function zoomed(step: 1 | -1): Record<string, string> | null {
     const next = steppedZoom(zoomOf(query["zoom"]), step);
     return next === zoomOf(query["zoom"]) ? null : { zoom: String(next) };
   }
-  const next = steppedReach(reachOf(query["reach"]), step);
-  return next === reachOf(query["reach"]) ? null : { reach: next.value };
+  const next = steppedTimeRange(timeRangeOf(query["reach"]), step);
+  return next === timeRangeOf(query["reach"]) ? null : { reach: next.value };
 }
 
 /** Looks closer at the map or the timeline, or less so. */
@@ -105,7 +105,7 @@ function zoom(id: string, [title, keys]: [string, string], step: 1 | -1): Action
     title,
     group: "View",
     keys,
-    words: "timeline map span time minutes hour all",
+    keywords: "timeline map span time minutes hour all",
     reason: () => {
       const { page } = route();
       const isMap = page === "computers" && computersView() === "map";
@@ -151,7 +151,7 @@ export const ACTIONS: readonly Action[] = [
     title: "Developer tools",
     group: "Go to",
     keys: "g d",
-    words: "coordination consensus raft leader quorum locks counters variables breakers rates",
+    keywords: "coordination consensus raft leader quorum locks counters variables breakers rates",
     run: () => go({ page: "settings", query: { tab: "developer" } }),
   },
   command("agent.start", { group: "Agents", keys: "n", run: () => openSheet("create") }),
@@ -159,7 +159,7 @@ export const ACTIONS: readonly Action[] = [
     id: "agents.failed",
     title: "Show failed agents",
     group: "Agents",
-    words: "crashed broken problem",
+    keywords: "crashed broken problem",
     run: () => go({ page: "agents", query: { state: "failed" } }),
   },
   {
@@ -167,7 +167,7 @@ export const ACTIONS: readonly Action[] = [
     title: "Rebalance cluster",
     group: "Cluster",
     keys: "g b",
-    words: "even spread planned moves preview progress balance",
+    keywords: "even spread planned moves preview progress balance",
     run: () => go({ page: "computers", query: { show: "rebalance" } }),
   },
   steer("pause", "Pause rebalance", "stop hold"),
@@ -182,7 +182,7 @@ export const ACTIONS: readonly Action[] = [
     id: "placement.resume",
     title: "Resume placement",
     group: "Cluster",
-    words: "unfreeze continue thaw moves",
+    keywords: "unfreeze continue thaw moves",
     reason: () => operatorReason() ?? (isFrozen() ? null : "Not frozen."),
     run: () => void freezePlacement(false),
   },
@@ -211,7 +211,7 @@ export const ACTIONS: readonly Action[] = [
     title: "Switch between chart and table",
     group: "View",
     keys: "T",
-    words: "map table accessible",
+    keywords: "map table accessible",
     reason: () => (otherForm() === null ? "This page has no chart." : null),
     run: () => setQuery(otherForm() ?? {}),
   },
@@ -221,7 +221,7 @@ export const ACTIONS: readonly Action[] = [
     id: "view.observe",
     title: "Observe only",
     group: "View",
-    words: "read only lock safe",
+    keywords: "read only lock safe",
     run: () => setAppearance({ observing: !appearance().observing }),
   },
   {
@@ -229,35 +229,35 @@ export const ACTIONS: readonly Action[] = [
     title: "Switch between light and dark",
     group: "View",
     keys: "mod+shift+l",
-    words: "theme night day",
+    keywords: "theme night day",
     run: toggleTheme,
   },
   {
     id: "view.theme.system",
     title: "Use system theme",
     group: "View",
-    words: "theme auto",
+    keywords: "theme auto",
     run: () => setAppearance({ theme: "system" }),
   },
   {
     id: "view.contrast",
     title: "Switch high contrast",
     group: "View",
-    words: "theme accessible",
+    keywords: "theme accessible",
     run: () => setAppearance({ contrast: appearance().contrast === "more" ? "system" : "more" }),
   },
   {
     id: "view.pin",
     title: "Pin this page, or remove its pin",
     group: "View",
-    words: "save view favourite bookmark star",
+    keywords: "save view favourite bookmark star",
     run: togglePin,
   },
   {
     id: "view.window",
     title: "Open this page in a new window",
     group: "View",
-    words: "second screen monitor detach tear off",
+    keywords: "second screen monitor detach tear off",
     run: () => open(location.href, "_blank", "popup,noopener"),
   },
   {
@@ -265,7 +265,7 @@ export const ACTIONS: readonly Action[] = [
     title: "Filter this page",
     group: "View",
     keys: "/",
-    words: "search find",
+    keywords: "search find",
     run: () => {
       const field = document.querySelector<HTMLInputElement>("main [data-filter]");
       if (field === null) openSheet("palette");
@@ -310,14 +310,14 @@ export const ACTIONS: readonly Action[] = [
     id: "notices",
     title: "Show recent notices",
     group: "Help",
-    words: "errors messages toasts undo failed",
+    keywords: "errors messages toasts undo failed",
     run: () => openSheet("notices"),
   },
   {
     id: "report",
     title: "Save a support report",
     group: "Help",
-    words: "bug bundle diagnostics export",
+    keywords: "bug bundle diagnostics export",
     run: () => go({ page: "settings", query: { do: "report" } }),
   },
   {
@@ -325,7 +325,7 @@ export const ACTIONS: readonly Action[] = [
     title: "Keyboard shortcuts",
     group: "Help",
     keys: "?",
-    words: "shortcuts keyboard help",
+    keywords: "shortcuts keyboard help",
     run: () => openSheet("keys"),
   },
 ];

@@ -2,7 +2,7 @@
 
 import type { AlertRuleRow, AlertView, Subject } from "$lib/ipc/bindings";
 
-import { ask, deed, type Result } from "./commands";
+import { ask, runCommand, type Result } from "./commands";
 import { settings } from "./settings.svelte";
 import { Topic } from "./topic.svelte";
 
@@ -64,17 +64,17 @@ class Alerts {
 
   async mute({ rule, subject }: Of, forMs: number | null): Promise<void> {
     const span = forMs === null ? {} : { duration_ms: forMs };
-    await deed("Alert silenced", "alert.mute", { rule, subject, ...span }, () =>
+    await runCommand("Alert silenced", "alert.mute", { rule, subject, ...span }, () =>
       this.unmute({ rule, subject }),
     );
   }
 
   async unmute({ rule, subject }: Of): Promise<void> {
-    await deed("Silence ended", "alert.unmute", { rule, subject });
+    await runCommand("Silence ended", "alert.unmute", { rule, subject });
   }
 
   async acknowledge({ rule, subject }: Of): Promise<void> {
-    await deed("Alert acknowledged", "alert.acknowledge", { rule, subject });
+    await runCommand("Alert acknowledged", "alert.acknowledge", { rule, subject });
   }
 }
 

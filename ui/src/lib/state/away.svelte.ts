@@ -30,7 +30,7 @@ class AwayQuestion {
   /** Agent whose change waits for a person. */
   agent = $state<string>();
 
-  #answer: ((agreed: boolean) => void) | undefined;
+  #answer: ((confirmed: boolean) => void) | undefined;
 
   /** Returns the answer of a person; undefined if the command needs none. */
   ask(command: CommandName, args: unknown): Promise<boolean> | undefined {
@@ -45,9 +45,9 @@ class AwayQuestion {
     });
   }
 
-  answer(agreed: boolean): void {
+  answer(confirmed: boolean): void {
     this.agent = undefined;
-    this.#answer?.(agreed);
+    this.#answer?.(confirmed);
     this.#answer = undefined;
   }
 }

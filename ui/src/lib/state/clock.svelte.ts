@@ -20,6 +20,6 @@ export function now(): number {
 }
 
 /** The node told something: the page is drawn anyway, and ages with it if a second is about over. */
-export function told(): void {
+export function refreshClock(): void {
   if (Date.now() - current >= LEAST_MS) renew();
 }

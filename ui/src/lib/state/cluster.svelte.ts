@@ -12,7 +12,7 @@ const EVENTS_KEPT = 5_000;
 const EVENTS_RECENT = 500;
 
 const statusTopic = new Topic("status", {});
-const nodesTopic = new Topic("nodes", {}, { order: byStanding });
+const nodesTopic = new Topic("nodes", {}, { order: byStatus });
 const agentsTopic = new Topic(
   "agents",
   {},
@@ -31,7 +31,7 @@ const NO_PAIRING: PairingView = { nearby: [], requests: [], own_request: null, i
 
 class Cluster {
   status = $derived<StatusView | undefined>(statusTopic.rows[0]);
-  nodes = $derived(nodesTopic.rows.toSorted(byStanding));
+  nodes = $derived(nodesTopic.rows.toSorted(byStatus));
   /**
    * To be counted, filtered and sorted. An agent stays the same object while it changes, so what
    * draws one takes it from {@link Cluster.agent} or {@link agentsOf}, which give copies.
@@ -116,7 +116,7 @@ export function copiesOf(agents: readonly AgentView[], name: string): AgentView[
   return agents.filter((agent) => agent.replica_of === name).map((agent) => ({ ...agent }));
 }
 
-function byStanding(a: NodeView, b: NodeView): number {
+function byStatus(a: NodeView, b: NodeView): number {
   if (a.this !== b.this) return a.this ? -1 : 1;
   return byName(a.name, b.name) || (a.id < b.id ? -1 : 1);
 }

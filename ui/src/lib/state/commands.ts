@@ -68,8 +68,8 @@ export async function ask<Name extends CommandName>(
   if (appearance().observing && isChange(name)) {
     return { ok: false, fault: new CommandFault("observing", OBSERVING), text: OBSERVING };
   }
-  const agreed = awayQuestion.ask(name, args);
-  if (agreed !== undefined && !(await agreed)) {
+  const confirmed = awayQuestion.ask(name, args);
+  if (confirmed !== undefined && !(await confirmed)) {
     return { ok: false, fault: new CommandFault("cancelled", CANCELLED), text: CANCELLED };
   }
   try {
@@ -81,7 +81,7 @@ export async function ask<Name extends CommandName>(
 }
 
 /** Carries out a command, and tells in a notice what came of it; `undo` reverts it from there. */
-export async function deed<Name extends CommandName>(
+export async function runCommand<Name extends CommandName>(
   done: string,
   name: Name,
   args: Args<Name>,
@@ -94,34 +94,34 @@ export async function deed<Name extends CommandName>(
     result = await ask(name, { ...args, force: true });
   }
   if (result.ok) notify("ok", done, undo);
-  else if (result.fault.code !== "cancelled") tellRefusal(result);
+  else if (result.fault.code !== "cancelled") notifyError(result);
   return result.ok;
 }
 
 /** Shows a refusal in a notice. */
-export function tellRefusal({ text, fault }: { text: string; fault: CommandFault }): void {
+export function notifyError({ text, fault }: { text: string; fault: CommandFault }): void {
   notify("bad", text, undefined, fault.code);
 }
 
 /** Takes the remedy of a problem: opens its place, or sends its command. */
 export async function takeRemedy(label: string, action: RemedyAction): Promise<void> {
   if (action.command === "open") go(parseRoute(action.arguments.place));
-  else await deed(`${label}: requested`, action.command, action.arguments);
+  else await runCommand(`${label}: requested`, action.command, action.arguments);
 }
 
 export const stopAgent = (name: string): Promise<boolean> =>
-  deed(`Stopping ${name}…`, "agent.stop", { name }, () => resumeAgent(name));
+  runCommand(`Stopping ${name}…`, "agent.stop", { name }, () => resumeAgent(name));
 export const resumeAgent = (name: string): Promise<boolean> =>
-  deed(`Starting ${name}…`, "agent.resume", { name }, () => stopAgent(name));
+  runCommand(`Starting ${name}…`, "agent.resume", { name }, () => stopAgent(name));
 export const restartAgent = (name: string) =>
-  deed(`Restarting ${name}…`, "agent.restart", { name });
+  runCommand(`Restarting ${name}…`, "agent.restart", { name });
 
 /** Removes an agent; the undo starts it again from its specification, without its state. */
 export async function removeAgent(name: string): Promise<boolean> {
   const [found, pin] = [await readAgentSpec(name), pinOf(name)];
   const start = (spec: AgentSpec) => () =>
-    deed(`Starting ${name}…`, "agent.start", { spec, ...(pin ? { pin } : {}) });
-  return deed(
+    runCommand(`Starting ${name}…`, "agent.start", { spec, ...(pin ? { pin } : {}) });
+  return runCommand(
     `${name} removed`,
     "agent.remove",
     { name },
@@ -140,7 +140,7 @@ export function moveAgent(name: string, to: string | null): Promise<boolean> {
   const where = to === null ? "any suitable computer" : cluster.nodeName(to);
   const pin = pinOf(name);
   const undo = pin === undefined ? undefined : () => moveAgent(name, pin);
-  return deed(`${name} can run on ${where}`, "agent.move", { name, to }, undo);
+  return runCommand(`${name} can run on ${where}`, "agent.move", { name, to }, undo);
 }
 
 /** Metrics that tell how an agent does. */
@@ -181,7 +181,7 @@ export const setLogLevel = (
   level: string | null,
   before: string | null,
 ): Promise<boolean> =>
-  deed(
+  runCommand(
     level === null ? `${name} logs like all nodes` : `${name} logs from level ${level} on`,
     "setting.change",
     { changes: [changeFor("log.level", { node: id }, level)], queue: false },
@@ -196,53 +196,56 @@ export const queryEvents = (filter: Args<"event.query">) => ask("event.query", f
 
 /** Offers a lone computer the membership; it requests it after a click there. */
 export const addNearby = (node: string, name: string) =>
-  deed(`${name} shows the offer to join`, "pairing.request", { node });
+  runCommand(`${name} shows the offer to join`, "pairing.request", { node });
 export const askToJoin = (node: string, name: string) =>
-  deed(`Request sent to ${name}`, "pairing.request", { node });
-export const withdraw = () => deed("Request cancelled", "pairing.withdraw", {});
-export const confirmCode = () => deed("Code confirmed", "pairing.confirm", {});
+  runCommand(`Request sent to ${name}`, "pairing.request", { node });
+export const withdraw = () => runCommand("Request cancelled", "pairing.withdraw", {});
+export const confirmCode = () => runCommand("Code confirmed", "pairing.confirm", {});
 export const accept = (node: string, role: Role, name: string) =>
-  deed(`${name} joined`, "pairing.accept", { node, role });
+  runCommand(`${name} joined`, "pairing.accept", { node, role });
 export const refuse = (node: string, name: string) =>
-  deed(`Request of ${name} declined`, "pairing.refuse", { node });
+  runCommand(`Request of ${name} declined`, "pairing.refuse", { node });
 /** Answers a question to people; the first answer counts. */
 export const answerQuestion = (question: number, answer: unknown) =>
-  deed("Answer sent", "person.answer", { question, answer });
+  runCommand("Answer sent", "person.answer", { question, answer });
 export const dial = (address: string) =>
-  deed(`Connecting to ${address}…`, "lobby.dial", { address });
-export const join = (link: string) => deed("Joining…", "cluster.join", { link });
-export const leaveCluster = () => deed("Left the cluster", "cluster.leave", {});
+  runCommand(`Connecting to ${address}…`, "lobby.dial", { address });
+export const join = (link: string) => runCommand("Joining…", "cluster.join", { link });
+export const leaveCluster = () => runCommand("Left the cluster", "cluster.leave", {});
 export const readArchive = (id: number) => ask("archive.get", { id });
 export const replayArchive = (id: number) => ask("archive.replay", { id });
 export const createInvite = (role: Role, ttl_ms: number) => ask("invite.create", { role, ttl_ms });
-export const revokeInvite = (id: string) => deed("Invite revoked", "invite.revoke", { id });
+export const revokeInvite = (id: string) => runCommand("Invite revoked", "invite.revoke", { id });
 export function setRole(node: string, role: Role, name: string): Promise<boolean> {
   const before = cluster.nodeById.get(node)?.role ?? role;
-  return deed(`${name} has the role ${ROLES[role].word}`, "member.role", { node, role }, () =>
-    setRole(node, before, name),
+  return runCommand(
+    `${name} has the role ${ROLES[role].label}`,
+    "member.role",
+    { node, role },
+    () => setRole(node, before, name),
   );
 }
 export const revokeMember = (node: string, name: string) =>
-  deed(`${name} was removed from the cluster`, "member.revoke", { node });
+  runCommand(`${name} was removed from the cluster`, "member.revoke", { node });
 
 export function renameNode(name: string): Promise<boolean> {
   const before = cluster.self?.name ?? name;
-  return deed(`Renamed to ${name}`, "node.rename", { name }, () => renameNode(before));
+  return runCommand(`Renamed to ${name}`, "node.rename", { name }, () => renameNode(before));
 }
 export const cordonNode = (node: string, on: boolean, name: string): Promise<boolean> =>
-  deed(on ? `${name} cordoned` : `${name} uncordoned`, "node.cordon", { node, on }, () =>
+  runCommand(on ? `${name} cordoned` : `${name} uncordoned`, "node.cordon", { node, on }, () =>
     cordonNode(node, !on, name),
   );
 export const drainNode = (node: string, deadline_ms: number, name: string) =>
-  deed(`Draining ${name}…`, "node.drain", { node, deadline_ms });
+  runCommand(`Draining ${name}…`, "node.drain", { node, deadline_ms });
 export const wakeNode = (node: string, name: string) =>
-  deed(`Wake-up signal sent to ${name}`, "node.wake", { node });
+  runCommand(`Wake-up signal sent to ${name}`, "node.wake", { node });
 export function labelNode(labels: Record<string, string>): Promise<boolean> {
   const before = cluster.self?.labels ?? labels;
-  return deed("Labels saved", "node.label", { labels }, () => labelNode(before));
+  return runCommand("Labels saved", "node.label", { labels }, () => labelNode(before));
 }
 export const setPrograms = (programs: ProgramPolicy): Promise<boolean> =>
-  deed(
+  runCommand(
     programs === "cluster"
       ? "Agents from other computers allowed"
       : "Agents from other computers blocked",
@@ -251,29 +254,32 @@ export const setPrograms = (programs: ProgramPolicy): Promise<boolean> =>
     () => setPrograms(programs === "cluster" ? "own" : "cluster"),
   );
 export const setPortable = (portable: boolean): Promise<boolean> =>
-  deed(`This computer is ${portable ? "portable" : "fixed"}`, "node.portable", { portable }, () =>
-    setPortable(!portable),
+  runCommand(
+    `This computer is ${portable ? "portable" : "fixed"}`,
+    "node.portable",
+    { portable },
+    () => setPortable(!portable),
   );
 export const setHome = (home: boolean): Promise<boolean> =>
-  deed(home ? "Network marked as home" : "Network forgotten", "node.home", { home }, () =>
+  runCommand(home ? "Network marked as home" : "Network forgotten", "node.home", { home }, () =>
     setHome(!home),
   );
 
 export const revokeLease = (lock: LockKey, token: number, who: string) =>
-  deed(`${lock.name} revoked from ${who}`, "lease.revoke", { lock, token });
+  runCommand(`${lock.name} revoked from ${who}`, "lease.revoke", { lock, token });
 export const breakBarrier = (barrier: string, generation: number) =>
-  deed(`Barrier ${barrier} broken`, "barrier.break", { barrier, generation });
+  runCommand(`Barrier ${barrier} broken`, "barrier.break", { barrier, generation });
 export const addToCounter = (counter: string, scope: ReplicationScope, by: number) =>
   ask("counter.add", { counter, scope, by });
 export const removeCounter = (counter: string) =>
-  deed(`${counter} removed`, "counter.remove", { counter });
+  runCommand(`${counter} removed`, "counter.remove", { counter });
 export const makeVariable = (draft: Args<"variable.register">) => ask("variable.register", draft);
 export const readVariable = (variable: string, scope: ReplicationScope) =>
   ask("variable.get", { variable, scope });
 export const writeVariable = (args: Args<"variable.set">) => ask("variable.set", args);
 export const removeVariable = (args: Args<"variable.remove">) => ask("variable.remove", args);
 export const reopenDecision = (question: string) =>
-  deed(`${question} reopened`, "decision.reopen", { question });
+  runCommand(`${question} reopened`, "decision.reopen", { question });
 export const readRecovery = () => ask("coordination.recovery", {});
 export const recoverGroup = () =>
-  deed("Cluster recovered from this node", "coordination.recover", {});
+  runCommand("Cluster recovered from this node", "coordination.recover", {});

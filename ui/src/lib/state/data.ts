@@ -3,7 +3,7 @@
 import type { DataHistory } from "$lib/ipc/bindings";
 import { counted } from "$lib/format/number";
 
-import { ask, deed, type Result } from "./commands";
+import { ask, runCommand, type Result } from "./commands";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
@@ -28,23 +28,26 @@ export function restore(name: string, snapshot: string, when: string, path?: str
   const what = path ?? name;
   notify("ok", `Restoring ${what}…`);
   const args = { name, snapshot, ...(path === undefined ? {} : { path }) };
-  return deed(`${what} restored as of ${when}`, "data.restore", args);
+  return runCommand(`${what} restored as of ${when}`, "data.restore", args);
 }
 
 export const discard = (name: string, id: string) =>
-  deed("Snapshot discarded", "data.discard", { name, id });
+  runCommand("Snapshot discarded", "data.discard", { name, id });
 
 /** Lets the agent continue with the other side of a conflict, which is then decided. */
 export async function useConflict(name: string, id: string, when: string): Promise<boolean> {
-  return (await restore(name, id, when)) && deed("Conflict decided", "data.discard", { name, id });
+  return (
+    (await restore(name, id, when)) && runCommand("Conflict decided", "data.discard", { name, id })
+  );
 }
 
-export const acceptLoss = (name: string) => deed(`Starting ${name}…`, "data.accept_loss", { name });
+export const acceptLoss = (name: string) =>
+  runCommand(`Starting ${name}…`, "data.accept_loss", { name });
 
 /** Confirms a deed of a dialog by a notice; returns the refusal, which the dialog shows. */
-function confirmed<T>(result: Result<T>, words: (value: T) => string): string | null {
+function confirmed<T>(result: Result<T>, format: (value: T) => string): string | null {
   if (!result.ok) return result.text;
-  notify("ok", words(result.value));
+  notify("ok", format(result.value));
   return null;
 }
 

@@ -3,7 +3,7 @@
 import type { AgentView } from "$lib/ipc/bindings";
 
 import { cluster } from "./cluster.svelte";
-import { ask, pinOf, tellRefusal } from "./commands";
+import { ask, pinOf, notifyError } from "./commands";
 import { notify } from "./notices.svelte";
 
 export type FailoverTest = {
@@ -68,7 +68,7 @@ export async function testFailover(agent: string, to: string): Promise<void> {
 
 async function move(name: string, to: string | null): Promise<boolean> {
   const result = await ask("agent.move", { name, to });
-  if (!result.ok) tellRefusal(result);
+  if (!result.ok) notifyError(result);
   return result.ok;
 }
 

@@ -4,7 +4,7 @@ import { untrack } from "svelte";
 
 import type { GuardView } from "$lib/ipc/bindings";
 
-import { ask, tellRefusal } from "./commands";
+import { ask, notifyError } from "./commands";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 
@@ -37,7 +37,7 @@ class Guard {
   async reset(name: string): Promise<void> {
     const result = await ask("guard.reset", { name });
     if (result.ok) notify("ok", `Breaker of ${name} reset`);
-    else tellRefusal(result);
+    else notifyError(result);
     void this.#read();
   }
 
@@ -45,7 +45,7 @@ class Guard {
   async resetRate(operation: string, actor: string | null): Promise<void> {
     const result = await ask("rate.reset", { operation, ...(actor === null ? {} : { actor }) });
     if (result.ok) notify("ok", `Rate limit of ${operation} reset`);
-    else tellRefusal(result);
+    else notifyError(result);
     void this.#read();
   }
 

@@ -11,9 +11,9 @@ import type {
   Statement,
 } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
-import { creditsWords, takenWords } from "$lib/format/market";
+import { formatCredits, describeTaken } from "$lib/format/market";
 
-import { ask, deed, type Result } from "./commands";
+import { ask, runCommand, type Result } from "./commands";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
@@ -84,19 +84,19 @@ class Market {
   ): Promise<string | null> {
     const result = await this.#offer(auction, amount, me, agent === null ? {} : { agent });
     if (!result.ok) return result.text;
-    notify("ok", takenWords(result.value.outcome));
+    notify("ok", describeTaken(result.value.outcome));
     return null;
   }
 
   close = ({ auction }: AuctionView) =>
-    deed(`Auction ${auction} closed`, "auction.close", { auction });
+    runCommand(`Auction ${auction} closed`, "auction.close", { auction });
   cancel = ({ auction }: AuctionView) =>
-    deed(`Auction ${auction} cancelled`, "auction.cancel", { auction });
+    runCommand(`Auction ${auction} cancelled`, "auction.cancel", { auction });
 
   /** Gives credits of this node's user, or new ones. */
-  pay(deedName: "ledger.issue" | "ledger.transfer", to: Account, amount: number, who: string) {
-    const done = deedName === "ledger.issue" ? "issued" : "transferred";
-    return deed(`${creditsWords(amount)} ${done} to ${who}`, deedName, { to, amount });
+  pay(command: "ledger.issue" | "ledger.transfer", to: Account, amount: number, who: string) {
+    const done = command === "ledger.issue" ? "issued" : "transferred";
+    return runCommand(`${formatCredits(amount)} ${done} to ${who}`, command, { to, amount });
   }
 
   async #offer(

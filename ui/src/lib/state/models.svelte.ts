@@ -2,7 +2,7 @@
 
 import type { ChatMessage, ModelCatalog, ModelOffer } from "$lib/ipc/bindings";
 
-import { ask, deed, type Result } from "./commands";
+import { ask, runCommand, type Result } from "./commands";
 import { repeat } from "./repeat";
 
 const AGAIN_MS = 2_000;
@@ -26,7 +26,9 @@ class Models {
 
   /** Shares a model server of this computer with the cluster. */
   async share({ spec }: ModelOffer): Promise<void> {
-    const done = await deed(`${spec.name} is shared with the cluster`, "agent.start", { spec });
+    const done = await runCommand(`${spec.name} is shared with the cluster`, "agent.start", {
+      spec,
+    });
     if (!done || this.catalog === undefined) return;
     const offers = this.catalog.offers.filter((offer) => offer.spec.name !== spec.name);
     this.catalog = { ...this.catalog, offers };

@@ -4,18 +4,18 @@ import { moment } from "$lib/format/time";
 
 import { appearance, setAppearance } from "./appearance.svelte";
 import { cluster } from "./cluster.svelte";
-import { deed } from "./commands";
+import { runCommand } from "./commands";
 import { go } from "./route.svelte";
 
 /** A mode that stays on until a person ends it. */
-export type Mode = { word: string; hint: string; end: () => unknown };
+export type Mode = { label: string; hint: string; end: () => unknown };
 
 /** Returns `true` if running agents stay on their computers. */
 export const isFrozen = (): boolean => cluster.status?.frozen !== undefined;
 
 /** Freezes the placement of agents in the whole cluster, or resumes it. */
 export const freezePlacement = (on: boolean): Promise<boolean> =>
-  deed(
+  runCommand(
     on ? "Placement frozen: running agents stay on their computers" : "Placement resumed",
     "placement.freeze",
     { on },
@@ -27,17 +27,17 @@ export function modes(): Mode[] {
   const frozen = cluster.status?.frozen;
   const all: (Mode | false | undefined)[] = [
     frozen && {
-      word: "Placement frozen",
+      label: "Placement frozen",
       hint: `Running agents stay on their computers, since ${moment(frozen.since)} by ${cluster.nodeName(frozen.by)}. Click to resume.`,
       end: () => freezePlacement(false),
     },
     cluster.status?.away && {
-      word: "Away from home",
+      label: "Away from home",
       hint: "Agents of others do not run here, and none is open to this network. Click for details.",
       end: () => go({ page: "computers", query: { view: "membership", do: "portable" } }),
     },
     appearance().observing && {
-      word: "Observe only",
+      label: "Observe only",
       hint: "This panel changes nothing. Click to end.",
       end: () => setAppearance({ observing: false }),
     },

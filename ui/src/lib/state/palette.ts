@@ -1,7 +1,7 @@
 // Everything the palette can find now: actions first, then what can be done with what there is.
 
-import { standing, STANDINGS } from "$lib/format/agent";
-import { nodeStanding } from "$lib/format/node";
+import { statusOf, STATUSES } from "$lib/format/agent";
+import { nodeStatus } from "$lib/format/node";
 import { actionLine } from "$lib/format/shell";
 
 import { ACTIONS, keyedActions, perform } from "./actions";
@@ -17,7 +17,7 @@ export type PaletteEntry = {
   kind: "action" | "node" | "agent" | "setting" | "session" | "auction";
   title: string;
   note: string;
-  words: string;
+  keywords: string;
   keys?: string;
   reason?: string | null;
   /** Command line that does the same. */
@@ -37,14 +37,14 @@ const lined = (id: string): { line?: string } => {
 };
 
 /** Actions without their object. */
-const openVerbs = VERBS.map(({ id, word, words, on }): PaletteEntry => ({
+const openVerbs = VERBS.map(({ id, label, keywords, on }): PaletteEntry => ({
   id,
   kind: "action",
-  title: `${word} ${on === "agent" ? "an agent" : "a node"}…`,
+  title: `${label} ${on === "agent" ? "an agent" : "a node"}…`,
   note: on === "agent" ? "Agents" : "Cluster",
-  words: words.join(" "),
+  keywords: keywords.join(" "),
   ...lined(id),
-  next: `${words[0] ?? ""} `,
+  next: `${keywords[0] ?? ""} `,
   run: () => undefined,
 }));
 
@@ -58,7 +58,7 @@ export function paletteEntries(): PaletteEntry[] {
         kind: "action",
         title: action.title,
         note: action.group,
-        words: action.words ?? "",
+        keywords: action.keywords ?? "",
         ...(keys === undefined ? {} : { keys }),
         ...lined(action.id),
         reason: action.reason?.() ?? null,
@@ -70,8 +70,8 @@ export function paletteEntries(): PaletteEntry[] {
     id: `node-${node.id}`,
     kind: "node",
     title: node.name,
-    note: `Node, ${nodeStanding(node).word.toLowerCase()}`,
-    words: node.id,
+    note: `Node, ${nodeStatus(node).label.toLowerCase()}`,
+    keywords: node.id,
     object: node.id,
     run: () => go({ page: "computers", id: node.id }),
   }));
@@ -81,8 +81,8 @@ export function paletteEntries(): PaletteEntry[] {
       id: `agent-${agent.id}`,
       kind: "agent",
       title: agent.id,
-      note: `Agent, ${STANDINGS[standing(agent)].word.toLowerCase()}${where}`,
-      words: agent.capabilities.join(" "),
+      note: `Agent, ${STATUSES[statusOf(agent)].label.toLowerCase()}${where}`,
+      keywords: agent.capabilities.join(" "),
       object: agent.id,
       run: () => go({ page: "agents", id: agent.id }),
     };
@@ -92,7 +92,7 @@ export function paletteEntries(): PaletteEntry[] {
     kind: "action",
     title,
     note: "Pinned",
-    words: "pin",
+    keywords: "pin",
     run: () => {
       location.hash = hash;
     },
@@ -111,9 +111,9 @@ export async function readEntries(): Promise<PaletteEntry[]> {
   const entry = (
     kind: PaletteEntry["kind"],
     [id, title]: [id: string, title: string],
-    [note, words]: [note: string, words: string],
+    [note, keywords]: [note: string, keywords: string],
     run: () => void,
-  ): PaletteEntry => ({ id: `${kind}-${id}`, kind, title, note, words, run });
+  ): PaletteEntry => ({ id: `${kind}-${id}`, kind, title, note, keywords, run });
   return [
     ...(settings.ok ? settings.value.settings : []).map(({ key, value, description }) =>
       entry("setting", [key, key], [`Setting, ${value}`, description], () =>

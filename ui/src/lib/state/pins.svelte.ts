@@ -21,11 +21,11 @@ export function pageHash(): string {
 
 /** Name of the object of a page, or else of the page. */
 export function placeName({ page, id }: Pick<Route, "page" | "id">): string {
-  const word = page.charAt(0).toUpperCase() + page.slice(1);
-  if (id === null) return word;
+  const label = page.charAt(0).toUpperCase() + page.slice(1);
+  if (id === null) return label;
   if (page === "agents") return id;
   if (page === "computers") return cluster.nodeName(id);
-  return page === "activity" ? "Event" : `${word.slice(0, -1)} ${id}`;
+  return page === "activity" ? "Event" : `${label.slice(0, -1)} ${id}`;
 }
 
 /** Pins the page with its filters, or removes its pin. */

@@ -16,9 +16,9 @@ test("letters strewn too far are no answer", () => {
 });
 
 test("other words find what the title does not say", () => {
-  const found = ranked("deploy", [{ title: "Start an agent", words: "run deploy" }], (item) => [
+  const found = ranked("deploy", [{ title: "Start an agent", keywords: "run deploy" }], (item) => [
     item.title,
-    item.words,
+    item.keywords,
   ]);
 
   expect(found).toHaveLength(1);

@@ -20,12 +20,12 @@ export function rank(query: string, text: string): number | undefined {
 export function ranked<Item>(
   query: string,
   items: readonly Item[],
-  texts: (item: Item) => readonly [title: string, words: string],
+  texts: (item: Item) => readonly [title: string, keywords: string],
 ): Item[] {
   return items
     .flatMap((item) => {
-      const [title, words] = texts(item);
-      const best = Math.max(rank(query, title) ?? -1, (rank(query, words) ?? -1) - 150);
+      const [title, keywords] = texts(item);
+      const best = Math.max(rank(query, title) ?? -1, (rank(query, keywords) ?? -1) - 150);
       return best < 0 ? [] : [{ item, best }];
     })
     .sort((a, b) => b.best - a.best)

@@ -5,10 +5,10 @@ import { untrack } from "svelte";
 
 import type { PlanView, PlannedMove, RebalanceStep } from "$lib/ipc/bindings";
 import { eventKey } from "$lib/format/fact";
-import { isGoing, isOpen, planStanding } from "$lib/format/plan";
+import { isGoing, isOpen, planStatus } from "$lib/format/plan";
 
 import { cluster } from "./cluster.svelte";
-import { deed, ask } from "./commands";
+import { runCommand, ask } from "./commands";
 import { link } from "./link.svelte";
 import { counted } from "$lib/format/number";
 
@@ -89,9 +89,9 @@ export const rebalance = new Rebalance();
 export function steerReason(step: RebalanceStep): string | null {
   const { plan } = rebalance;
   if (plan === null || plan === undefined || !isOpen(plan)) return "No rebalance is in progress.";
-  const standing = planStanding(plan);
-  if (step === "pause" && standing === "paused") return "Already paused.";
-  if (step === "resume" && standing === "running") return "Not paused.";
+  const status = planStatus(plan);
+  if (step === "pause" && status === "paused") return "Already paused.";
+  if (step === "resume" && status === "running") return "Not paused.";
   return null;
 }
 
@@ -106,13 +106,13 @@ export async function startRebalance(
   interval_ms: number,
 ): Promise<boolean> {
   const done = `Moving ${counted(moves.length, "agent")}…`;
-  const taken = await deed(done, "rebalance.start", { moves: [...moves], interval_ms });
+  const taken = await runCommand(done, "rebalance.start", { moves: [...moves], interval_ms });
   await rebalance.expect();
   return taken;
 }
 
 export async function steerRebalance(step: RebalanceStep): Promise<boolean> {
-  const taken = await deed(STEERED[step], "rebalance.steer", { step });
+  const taken = await runCommand(STEERED[step], "rebalance.steer", { step });
   await rebalance.expect();
   return taken;
 }

@@ -34,8 +34,8 @@ export function setQuery(change: Record<string, string | null>): void {
 }
 
 /** Takes the wish `do` out of the address if it is `wish`: an action leads there, and is done once. */
-export function takeWish(wish: string): boolean {
-  if (current.query["do"] !== wish) return false;
+export function takeIntent(intent: string): boolean {
+  if (current.query["do"] !== intent) return false;
   setQuery({ do: null });
   return true;
 }

@@ -2,7 +2,7 @@
 
 import type { ScheduleView } from "$lib/ipc/bindings";
 
-import { ask, deed } from "./commands";
+import { ask, runCommand } from "./commands";
 import { repeat } from "./repeat";
 
 const AGAIN_MS = 2_000;
@@ -26,11 +26,11 @@ class Schedules {
   }
 
   async run(name: string): Promise<void> {
-    await deed(`${name} started`, "schedule.run", { name });
+    await runCommand(`${name} started`, "schedule.run", { name });
   }
 
   async remove(name: string): Promise<void> {
-    const done = await deed(`Schedule ${name} removed`, "schedule.remove", { name });
+    const done = await runCommand(`Schedule ${name} removed`, "schedule.remove", { name });
     if (done) this.list = this.list?.filter((schedule) => schedule.name !== name);
   }
 }

@@ -10,7 +10,7 @@ import type {
 } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
 
-import { ask, deed, type Result } from "./commands";
+import { ask, runCommand, type Result } from "./commands";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
@@ -69,11 +69,12 @@ class Sessions {
     return result;
   }
 
-  cancel = (session: number) => deed(`Session ${session} cancelled`, "session.cancel", { session });
+  cancel = (session: number) =>
+    runCommand(`Session ${session} cancelled`, "session.cancel", { session });
 
   /** Rates the answer of a participant, in percent. */
   assess = (session: number, agent: string, accuracy: number, efficiency: number) =>
-    deed(`${agent} rated`, "session.assess", { session, agent, accuracy, efficiency });
+    runCommand(`${agent} rated`, "session.assess", { session, agent, accuracy, efficiency });
 
   /** Reads the list, and one session closely. */
   async read(session: number | null): Promise<void> {

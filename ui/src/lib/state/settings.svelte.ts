@@ -5,7 +5,7 @@ import { untrack } from "svelte";
 import type { SettingsVersionView, SettingsView } from "$lib/ipc/bindings";
 import { changeFor, type Target } from "$lib/format/setting";
 
-import { ask, type Result, tellRefusal } from "./commands";
+import { ask, type Result, notifyError } from "./commands";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 
@@ -50,7 +50,11 @@ class Settings {
     expected?: number,
   ): Promise<Result<unknown>> {
     if (target === "here") {
-      return this.#told(key, value, await ask("setting.override", { changes: [{ key, value }] }));
+      return this.#notifyResult(
+        key,
+        value,
+        await ask("setting.override", { changes: [{ key, value }] }),
+      );
     }
     const before = expected ?? this.view?.version;
     const changes = [changeFor(key, target, value)];
@@ -59,7 +63,7 @@ class Settings {
     const version = result.ok && result.value.outcome === "committed" && result.value.version;
     // Only while nobody else has changed anything since.
     const undo = version && before !== undefined ? () => this.rollBack(before, version) : undefined;
-    return this.#told(key, value, result, undo);
+    return this.#notifyResult(key, value, result, undo);
   }
 
   /** Restores the version `to`, if the settings still have the version `expected`. */
@@ -67,17 +71,22 @@ class Settings {
     const still = expected === undefined ? {} : { expected };
     const result = await ask("setting.roll_back", { to, ...still });
     if (result.ok) notify("ok", `Settings rolled back to version ${to}`);
-    else tellRefusal(result);
+    else notifyError(result);
     void this.#look();
   }
 
   async withdraw(id: string): Promise<void> {
     const result = await ask("setting.withdraw", { id });
-    if (!result.ok) tellRefusal(result);
+    if (!result.ok) notifyError(result);
     void this.#look();
   }
 
-  #told<T>(key: string, value: string | null, result: Result<T>, undo?: () => unknown): Result<T> {
+  #notifyResult<T>(
+    key: string,
+    value: string | null,
+    result: Result<T>,
+    undo?: () => unknown,
+  ): Result<T> {
     if (result.ok) {
       const waits = isWaiting(result.value);
       const done = value === null ? `${key} reset` : `${key} set to ${value}`;

@@ -12,7 +12,7 @@ import type {
 } from "$lib/ipc/bindings";
 import { counted } from "$lib/format/number";
 
-import { ask, deed } from "./commands";
+import { ask, runCommand } from "./commands";
 import { link } from "./link.svelte";
 
 const AGAIN_MS = 1_000;
@@ -51,13 +51,15 @@ class Tasks {
   }
 
   async submit(tasks: NewTaskRequest[]): Promise<boolean> {
-    const done = await deed(`${counted(tasks.length, "task")} accepted`, "task.submit", { tasks });
+    const done = await runCommand(`${counted(tasks.length, "task")} accepted`, "task.submit", {
+      tasks,
+    });
     void this.#read();
     return done;
   }
 
   async cancel(task: number): Promise<void> {
-    await deed(`Task ${String(task)} cancelled`, "task.cancel", { tasks: [task] });
+    await runCommand(`Task ${String(task)} cancelled`, "task.cancel", { tasks: [task] });
     void this.#read();
   }
 
@@ -72,7 +74,7 @@ class Tasks {
   async choose(queue: string | null, strategy: StrategyKind, label: string): Promise<void> {
     const whose = queue ?? "all queues";
     const args = { strategy, ...(queue === null ? {} : { queue }) };
-    await deed(`Strategy of ${whose}: ${label}`, "balancer.set", args);
+    await runCommand(`Strategy of ${whose}: ${label}`, "balancer.set", args);
     void this.#read();
   }
 

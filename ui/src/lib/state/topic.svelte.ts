@@ -5,7 +5,7 @@ import { faultSentence } from "$lib/format/fault";
 import type { CommandFault, Subscription } from "$lib/ipc/backend";
 import type { Frame, TopicName, Topics } from "$lib/ipc/protocol";
 
-import { told } from "./clock.svelte";
+import { refreshClock } from "./clock.svelte";
 import { emptyTable, step, type Table } from "./frames";
 
 type Row<Name extends TopicName> = Topics[Name]["row"];
@@ -99,7 +99,7 @@ export class Topic<Name extends TopicName> {
       this.at = frame.at;
       this.loaded = true;
       this.fault = undefined;
-      told();
+      refreshClock();
     };
     this.#subscription = backend().subscribe(this.#name, this.#params, onFrame, onFault);
     if (this.#hidden) this.#subscription.see([]);

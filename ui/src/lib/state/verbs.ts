@@ -21,9 +21,9 @@ export type Act = {
 export type Verb = {
   id: Lined;
   /** First word of the title; the name of the object follows. */
-  word: string;
+  label: string;
   /** Words that people type for it. */
-  words: readonly string[];
+  keywords: readonly string[];
   on: "agent" | "node";
   act: (id: string) => Act;
 };
@@ -55,8 +55,8 @@ function cordon(id: string, on: boolean): Act {
 export const VERBS: readonly Verb[] = [
   {
     id: "agent.stop",
-    word: "Stop",
-    words: ["stop", "halt", "end", "pause", "suspend"],
+    label: "Stop",
+    keywords: ["stop", "halt", "end", "pause", "suspend"],
     on: "agent",
     act: (name) => ({
       effect: stopEffect(name),
@@ -66,8 +66,8 @@ export const VERBS: readonly Verb[] = [
   },
   {
     id: "agent.resume",
-    word: "Resume",
-    words: ["resume", "start", "continue", "unpause"],
+    label: "Resume",
+    keywords: ["resume", "start", "continue", "unpause"],
     on: "agent",
     act: (name) => ({
       effect: `Starts ${name} again, with its state.`,
@@ -77,8 +77,8 @@ export const VERBS: readonly Verb[] = [
   },
   {
     id: "agent.restart",
-    word: "Restart",
-    words: ["restart", "start", "reset"],
+    label: "Restart",
+    keywords: ["restart", "start", "reset"],
     on: "agent",
     act: (name) => ({
       effect: restartEffect(name),
@@ -88,50 +88,50 @@ export const VERBS: readonly Verb[] = [
   },
   {
     id: "agent.move",
-    word: "Move",
-    words: ["move", "migrate", "pin"],
+    label: "Move",
+    keywords: ["move", "migrate", "pin"],
     on: "agent",
     act: toAgent("overview"),
   },
   {
     id: "agent.remove",
-    word: "Remove",
-    words: ["remove", "delete"],
+    label: "Remove",
+    keywords: ["remove", "delete"],
     on: "agent",
     act: toAgent("overview"),
   },
   {
     id: "agent.call",
-    word: "Call",
-    words: ["call", "send", "test"],
+    label: "Call",
+    keywords: ["call", "send", "test"],
     on: "agent",
     act: toAgent("try"),
   },
   {
     id: "agent.logs",
-    word: "Logs of",
-    words: ["logs", "log", "output"],
+    label: "Logs of",
+    keywords: ["logs", "log", "output"],
     on: "agent",
     act: toAgent("logs"),
   },
   {
     id: "node.cordon",
-    word: "Cordon",
-    words: ["cordon", "freeze", "pause"],
+    label: "Cordon",
+    keywords: ["cordon", "freeze", "pause"],
     on: "node",
     act: (id) => cordon(id, true),
   },
   {
     id: "node.uncordon",
-    word: "Uncordon",
-    words: ["uncordon", "unfreeze", "resume"],
+    label: "Uncordon",
+    keywords: ["uncordon", "unfreeze", "resume"],
     on: "node",
     act: (id) => cordon(id, false),
   },
   {
     id: "node.drain",
-    word: "Drain",
-    words: ["drain", "evacuate", "empty"],
+    label: "Drain",
+    keywords: ["drain", "evacuate", "empty"],
     on: "node",
     act: (id) => {
       const name = cluster.nodeName(id);
@@ -145,8 +145,8 @@ export const VERBS: readonly Verb[] = [
   },
   {
     id: "node.wake",
-    word: "Wake",
-    words: ["wake", "boot"],
+    label: "Wake",
+    keywords: ["wake", "boot"],
     on: "node",
     act: (id) => {
       const node = cluster.nodeById.get(id);
@@ -161,8 +161,8 @@ export const VERBS: readonly Verb[] = [
   },
   {
     id: "member.revoke",
-    word: "Remove",
-    words: ["remove", "revoke", "evict"],
+    label: "Remove",
+    keywords: ["remove", "revoke", "evict"],
     on: "node",
     act: () => ({ run: () => go({ page: "computers", query: { view: "membership" } }) }),
   },

@@ -2,7 +2,7 @@
 
 import type { WorkflowRow, WorkflowView } from "$lib/ipc/bindings";
 
-import { ask, deed } from "./commands";
+import { ask, runCommand } from "./commands";
 import { repeat } from "./repeat";
 
 const AGAIN_MS = 2_000;
@@ -38,7 +38,7 @@ class Workflows {
   }
 
   async cancel(name: string): Promise<void> {
-    await deed(`Workflow ${name} cancelled`, "workflow.cancel", { name });
+    await runCommand(`Workflow ${name} cancelled`, "workflow.cancel", { name });
   }
 
   async #readSteps(): Promise<void> {

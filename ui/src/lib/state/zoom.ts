@@ -6,8 +6,8 @@ const ZOOMS = [1, 2, 4] as const;
 export type Zoom = (typeof ZOOMS)[number];
 
 /** What an address says; the whole map if it says nothing that is known. */
-export function zoomOf(said: string | undefined): Zoom {
-  return ZOOMS.find((zoom) => String(zoom) === said) ?? ZOOMS[0];
+export function zoomOf(param: string | undefined): Zoom {
+  return ZOOMS.find((zoom) => String(zoom) === param) ?? ZOOMS[0];
 }
 
 /** The zoom beside `zoom`, farther or nearer; itself where there is none. */

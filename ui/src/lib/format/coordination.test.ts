@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { NameLeaseView, LockView } from "$lib/ipc/bindings";
 
-import { nameRow } from "./agreement";
+import { nameRow } from "./coordination";
 
 const named = (id: string) => `node ${id}`;
 

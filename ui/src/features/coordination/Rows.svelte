@@ -10,9 +10,9 @@
     hint: string;
     what: string;
     /** What can be done about a row, by its place. */
-    deeds?: Snippet<[number]> | undefined;
+    actions?: Snippet<[number]> | undefined;
   };
-  const { columns, rows, hint, what, deeds }: Props = $props();
+  const { columns, rows, hint, what, actions }: Props = $props();
 </script>
 
 {#if rows.length === 0}
@@ -24,7 +24,7 @@
         {#each columns as column (column.title)}
           <th scope="col" class={{ number: column.number, wide: column.wide }}>{column.title}</th>
         {/each}
-        {#if deeds}<th scope="col"><span class="unseen">Actions</span></th>{/if}
+        {#if actions}<th scope="col"><span class="unseen">Actions</span></th>{/if}
       </tr>
     </thead>
     <tbody>
@@ -38,7 +38,7 @@
               >
             {/if}
           {/each}
-          {#if deeds}<td class="deeds">{@render deeds(place)}</td>{/if}
+          {#if actions}<td class="actions">{@render actions(place)}</td>{/if}
         </tr>
       {/each}
     </tbody>
@@ -89,7 +89,7 @@
     padding-right: 0;
   }
 
-  .deeds {
+  .actions {
     max-width: none;
     padding: var(--space-half) 0;
     text-align: right;

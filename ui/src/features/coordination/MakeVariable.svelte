@@ -8,7 +8,7 @@
     MERGING,
     RULES,
     ruleOf,
-    type RuleWord,
+    type RuleName,
     SCOPE_CHOICES,
     STRATEGIES,
   } from "$lib/format/variable";
@@ -25,13 +25,13 @@
   let value = $state("");
   let scope = $state<ReplicationScope>("cluster");
   let strategy = $state<MergeStrategy>("last_write_wins");
-  let word = $state<RuleWord>("text");
+  let label = $state<RuleName>("text");
   let bounds = $state("");
   let fault = $state<string | null>(null);
   let busy = $state(false);
 
-  const asked: { bounds: string | null; hint: string } = $derived(RULES[word]);
-  const rule = $derived(ruleOf(word, bounds));
+  const asked: { bounds: string | null; hint: string } = $derived(RULES[label]);
+  const rule = $derived(ruleOf(label, bounds));
 
   async function make(): Promise<void> {
     if (busy || rule === null) return;
@@ -73,8 +73,8 @@
     <Field label="Scope" hint={SCOPE_CHOICES[scope].hint}>
       {#snippet children({ id, describedby })}
         <select {id} aria-describedby={describedby} bind:value={scope}>
-          {#each Object.entries(SCOPE_CHOICES) as [value, { word }] (value)}
-            <option {value}>{word}</option>
+          {#each Object.entries(SCOPE_CHOICES) as [value, { label }] (value)}
+            <option {value}>{label}</option>
           {/each}
         </select>
       {/snippet}
@@ -90,7 +90,7 @@
     {/if}
     <Field label="Type">
       {#snippet children({ id })}
-        <select {id} bind:value={word}>
+        <select {id} bind:value={label}>
           {#each Object.entries(RULES) as [value, { choice }] (value)}
             <option {value}>{choice}</option>
           {/each}

@@ -27,11 +27,11 @@
 <div class="network">
   <div>
     {#if away}
-      <StatusMark word="Away from home" tone="warn" />
+      <StatusMark label="Away from home" tone="warn" />
     {:else if network?.home}
-      <StatusMark word="Home network" tone="ok" />
+      <StatusMark label="Home network" tone="ok" />
     {:else if network}
-      <StatusMark word="Unknown network" tone="warn" />
+      <StatusMark label="Unknown network" tone="warn" />
     {/if}
     <p class="quiet">{network?.name ?? "No local network"}</p>
   </div>
@@ -39,7 +39,7 @@
     <Button small onclick={() => onhome(false)}>Forget network</Button>
   {:else if network}
     <Confirm
-      deed="Mark as home"
+      action="Mark as home"
       sentence="Every device in this network can then open the agents that are shared with the local network, and agents of others may run here."
       line="covey node home"
       onconfirm={() => onhome(true)}>Mark as home…</Confirm

@@ -27,7 +27,7 @@
 
 <section aria-labelledby={id} class={{ over }}>
   <h2 {id}>Joining <strong>{ask.cluster_name}</strong></h2>
-  <StatusMark tone={over ? "bad" : "moving"} word={ASK_PHASES[ask.phase.kind]} />
+  <StatusMark tone={over ? "bad" : "moving"} label={ASK_PHASES[ask.phase.kind]} />
   {#if ask.digits && !over}
     <Code digits={ask.digits} words={ask.words} />
     <p class="soft">

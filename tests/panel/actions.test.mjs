@@ -389,7 +389,7 @@ test("coordination shows who votes, and reports at once that too few are reachab
     const status = page.getByRole("status").first();
     await status.getByText("Consensus: healthy").waitFor();
     const standings = await page
-      .locator("[data-standing]")
+      .locator("[data-status]")
       .evaluateAll((rows) => rows.map((row) => row.dataset.standing));
     assert.deepEqual(standings.toSorted(), [
       ...["leader", "learner", "learner", "learner"],

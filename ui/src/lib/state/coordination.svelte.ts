@@ -12,7 +12,7 @@ import {
   readVariable,
   removeVariable,
   type Result,
-  tellRefusal,
+  notifyError,
   writeVariable,
 } from "./commands";
 import { link } from "./link.svelte";
@@ -20,7 +20,7 @@ import { notify } from "./notices.svelte";
 
 const AGAIN_MS = 1_000;
 
-class Agreement {
+class Coordination {
   /** As this node has it; undefined: not read yet. */
   view = $state.raw<CoordinationView>();
   /** Why it was not read the last time. */
@@ -48,27 +48,27 @@ class Agreement {
   readonly variables = {
     read: ({ name, scope }: VariableRow) => readVariable(name, scope),
     write: ({ name: variable, scope }: VariableRow, value: string, expected: number) =>
-      this.#told(writeVariable({ variable, scope, value, expected }), `${variable} saved`),
+      this.#notifyResult(writeVariable({ variable, scope, value, expected }), `${variable} saved`),
     remove: ({ name: variable, scope }: VariableRow, expected: number) =>
-      this.#told(removeVariable({ variable, scope, expected }), `${variable} removed`),
+      this.#notifyResult(removeVariable({ variable, scope, expected }), `${variable} removed`),
   };
 
   /** Makes a variable. */
   make(draft: Args<"variable.register">) {
-    return this.#told(makeVariable(draft), `${draft.variable} created`);
+    return this.#notifyResult(makeVariable(draft), `${draft.variable} created`);
   }
 
   /** Adds to a counter, and tells what it is at. */
   async add({ name, scope }: CounterView, by: number): Promise<void> {
     const result = await addToCounter(name, scope, by);
     if (result.ok) notify("ok", `${name} is now ${result.value.value}`);
-    else tellRefusal(result);
+    else notifyError(result);
     void this.#read();
   }
 
   /** Tells that a deed is done, and reads again. */
-  async #told<T>(deed: Promise<Result<T>>, done: string): Promise<Result<T>> {
-    const result = await deed;
+  async #notifyResult<T>(request: Promise<Result<T>>, done: string): Promise<Result<T>> {
+    const result = await request;
     if (result.ok) {
       notify("ok", done);
       void this.#read();
@@ -86,4 +86,4 @@ class Agreement {
   }
 }
 
-export const agreement = new Agreement();
+export const coordination = new Coordination();

@@ -17,17 +17,17 @@ const ROLES = [
   "status-idle",
 ] as const;
 
-export type Ink = Record<(typeof ROLES)[number], string>;
+export type Colors = Record<(typeof ROLES)[number], string>;
 
 /** Custom properties keep `light-dark()` unresolved; the colour of an element does not. */
-export function readInk(probe: HTMLElement): Ink {
+export function readColors(probe: HTMLElement): Colors {
   // Else a high-contrast theme answers every role with the colour of text.
   probe.style.setProperty("forced-color-adjust", "none");
-  const ink = ROLES.map((role) => {
+  const colors = ROLES.map((role) => {
     probe.style.setProperty("color", `var(--color-${role})`);
     return [role, getComputedStyle(probe).color] as const;
   });
-  return Object.fromEntries(ink) as Ink;
+  return Object.fromEntries(colors) as Colors;
 }
 
 /** What changes the colours besides the choices of the panel. */
@@ -38,7 +38,7 @@ const SCHEMES = [
 ];
 
 /** Calls `act` whenever colours or fonts are others, until the function it gives is called. */
-export function watchInk(act: () => void): () => void {
+export function watchColors(act: () => void): () => void {
   const schemes = SCHEMES.map((query) => matchMedia(query));
   for (const scheme of schemes) scheme.addEventListener("change", act);
   void document.fonts.ready.then(act);

@@ -4,11 +4,11 @@ import { expect, test } from "vitest";
 import type { EventRecord, EventKind } from "$lib/ipc/bindings";
 
 import { absencesOf } from "./absences";
-import { type Life, livesOf, packed } from "./lives";
+import { type Instance, instancesOf, packed } from "./instances";
 
 const NOBODY = { agents: [], nodes: [] };
 
-function told(
+function eventsOf(
   ...facts: [wall: number, origin: string, fact: EventRecord["fact"]][]
 ): EventRecord[] {
   return facts.map(([wall, origin, fact], seq) => ({
@@ -23,8 +23,8 @@ function told(
 const started = (name: string): EventKind => ({ kind: "agent_started", name });
 
 test("lost node ends its lives, and each arrow says where from and why", () => {
-  const { lives } = livesOf(
-    told(
+  const { instances } = instancesOf(
+    eventsOf(
       [10, "a", started("x")],
       [50, "b", { kind: "member_down", node: "a", cause: "silent" }],
       [60, "b", { kind: "agent_placed", name: "x", reason: "node_down" }],
@@ -34,11 +34,11 @@ test("lost node ends its lives, and each arrow says where from and why", () => {
     0,
   );
 
-  expect(lives.map(({ node, from, until, end }) => ({ node, from, until, end }))).toEqual([
+  expect(instances.map(({ node, from, until, end }) => ({ node, from, until, end }))).toEqual([
     { node: "a", from: 10, until: 50, end: "lost" },
     { node: "b", from: 70, until: null, end: "runs" },
   ]);
-  expect(lives[1]?.cameFrom).toEqual({
+  expect(instances[1]?.cameFrom).toEqual({
     node: "a",
     at: 50,
     why: "its node went offline",
@@ -47,9 +47,9 @@ test("lost node ends its lives, and each arrow says where from and why", () => {
 
 test("event that stands for several agents begins a life of each", () => {
   const both = { ...started("y"), times: 2, since: 9, names: ["x", "y"] };
-  const { lives } = livesOf(told([10, "a", both]), NOBODY, 0);
+  const { instances } = instancesOf(eventsOf([10, "a", both]), NOBODY, 0);
 
-  expect(lives.map(({ agent, from }) => [agent, from])).toEqual([
+  expect(instances.map(({ agent, from }) => [agent, from])).toEqual([
     ["x", 9],
     ["y", 9],
   ]);
@@ -63,8 +63,8 @@ test("life that ends before it runs began when it was placed", () => {
     reason: { kind: "exited", code: 3 },
     next,
   });
-  const { lives } = livesOf(
-    told(
+  const { instances } = instancesOf(
+    eventsOf(
       [50, "a", placed],
       [51, "a", failed("backing_off")],
       [52, "a", { ...placed, reason: "restart" }],
@@ -76,7 +76,7 @@ test("life that ends before it runs began when it was placed", () => {
     0,
   );
 
-  expect(lives).toMatchObject([
+  expect(instances).toMatchObject([
     { node: "a", from: 50, known: true, until: 53, end: "failed" },
     { node: "b", from: 60, known: true, until: 61, end: "failed" },
   ]);
@@ -89,8 +89,8 @@ test("restart is a notch of the same life, the last failure its end", () => {
     reason: { kind: "exited", code: 1 },
     next,
   });
-  const { lives } = livesOf(
-    told(
+  const { instances } = instancesOf(
+    eventsOf(
       [10, "a", started("x")],
       [20, "a", failed("starting")],
       [21, "a", started("x")],
@@ -100,24 +100,24 @@ test("restart is a notch of the same life, the last failure its end", () => {
     0,
   );
 
-  expect(lives).toHaveLength(1);
-  expect(lives[0]).toMatchObject({ restarts: [21], until: 30, end: "failed" });
+  expect(instances).toHaveLength(1);
+  expect(instances[0]).toMatchObject({ restarts: [21], until: 30, end: "failed" });
 });
 
 test("life of which only the end is told began no one knows when", () => {
   const reason = { kind: "stopped" } as const;
-  const { lives } = livesOf(
-    told([50, "a", { kind: "agent_exited", name: "x", reason, next: "stopping" }]),
+  const { instances } = instancesOf(
+    eventsOf([50, "a", { kind: "agent_exited", name: "x", reason, next: "stopping" }]),
     NOBODY,
     20,
   );
 
-  expect(lives[0]).toMatchObject({ from: 20, known: false, until: 50, end: "ended" });
+  expect(instances[0]).toMatchObject({ from: 20, known: false, until: 50, end: "ended" });
 });
 
 test("agent that is handed over leaves one lane and enters the other", () => {
-  const { lives } = livesOf(
-    told(
+  const { instances } = instancesOf(
+    eventsOf(
       [10, "a", started("x")],
       [40, "a", { kind: "agent_handed_over", name: "x", to: "b" }],
       [41, "b", started("x")],
@@ -126,8 +126,8 @@ test("agent that is handed over leaves one lane and enters the other", () => {
     0,
   );
 
-  expect(lives[0]).toMatchObject({ node: "a", until: 40, end: "moved" });
-  expect(lives[1]?.cameFrom?.why).toBe("moved with its state");
+  expect(instances[0]).toMatchObject({ node: "a", until: 40, end: "moved" });
+  expect(instances[1]?.cameFrom?.why).toBe("moved with its state");
 });
 
 test("program that ends after its agent was moved or removed has no further life", () => {
@@ -137,8 +137,8 @@ test("program that ends after its agent was moved or removed has no further life
     reason: { kind: "stopped" },
     next: "stopping",
   };
-  const { lives } = livesOf(
-    told(
+  const { instances } = instancesOf(
+    eventsOf(
       [10, "a", started("x")],
       [40, "b", started("x")],
       [45, "a", exited],
@@ -149,14 +149,14 @@ test("program that ends after its agent was moved or removed has no further life
     0,
   );
 
-  expect(lives.map(({ node, from, until, how }) => [node, from, until, how])).toEqual([
+  expect(instances.map(({ node, from, until, how }) => [node, from, until, how])).toEqual([
     ["a", 10, 40, "moved to another node"],
     ["b", 40, 60, "removed"],
   ]);
 });
 
 test("what began before the first event is known from the present alone", () => {
-  const { lives, closures } = livesOf(
+  const { instances, closures } = instancesOf(
     [],
     {
       agents: [
@@ -168,19 +168,22 @@ test("what began before the first event is known from the present alone", () => 
     100,
   );
 
-  expect(lives.map(({ agent, from }) => [agent, from])).toEqual([["x", 5]]);
+  expect(instances.map(({ agent, from }) => [agent, from])).toEqual([["x", 5]]);
   expect(closures).toEqual([{ node: "b", from: 100, until: null, drain: false }]);
 });
 
 test("node that was held to be lost and was not goes on with its lives", () => {
-  const { lives } = livesOf(
-    told([10, "a", started("x")], [50, "b", { kind: "member_down", node: "a", cause: "silent" }]),
+  const { instances } = instancesOf(
+    eventsOf(
+      [10, "a", started("x")],
+      [50, "b", { kind: "member_down", node: "a", cause: "silent" }],
+    ),
     { agents: [{ id: "x", node: "a", since: 10, phase: "running" }], nodes: [] },
     0,
   );
 
-  expect(lives).toHaveLength(1);
-  expect(lives[0]).toMatchObject({ from: 10, until: null, end: "runs" });
+  expect(instances).toHaveLength(1);
+  expect(instances[0]).toMatchObject({ from: 10, until: null, end: "runs" });
 });
 
 test("after a cut both sides were away and ran, and a crashed node did not", () => {
@@ -188,8 +191,8 @@ test("after a cut both sides were away and ran, and a crashed node did not", () 
   const up = (node: string): EventKind => ({ kind: "member_up", node });
   const restarted: EventKind = { kind: "node_started", version: "0.1.0" };
 
-  const cut = told([10, "a", down("b")], [11, "b", down("a")], [50, "a", up("b")]);
-  const crash = told([10, "a", down("b")], [50, "b", restarted], [51, "a", up("b")]);
+  const cut = eventsOf([10, "a", down("b")], [11, "b", down("a")], [50, "a", up("b")]);
+  const crash = eventsOf([10, "a", down("b")], [50, "b", restarted], [51, "a", up("b")]);
 
   expect(absencesOf(cut)).toEqual([
     { node: "b", from: 10, until: 50, cut: true },
@@ -199,8 +202,8 @@ test("after a cut both sides were away and ran, and a crashed node did not", () 
 });
 
 test("drain follows a cordon, and uncordoning ends both", () => {
-  const { closures } = livesOf(
-    told(
+  const { closures } = instancesOf(
+    eventsOf(
       [10, "a", { kind: "node_cordoned", node: "b", cordoned: true }],
       [20, "a", { kind: "drain_requested", node: "b", until: 900 }],
       [30, "a", { kind: "node_cordoned", node: "b", cordoned: false }],
@@ -216,22 +219,22 @@ test("drain follows a cordon, and uncordoning ends both", () => {
 });
 
 test("no two bars of a row overlap, and none is lost uncounted", () => {
-  const life = fc
+  const instance = fc
     .record({ from: fc.nat(900), length: fc.nat(200), open: fc.boolean(), id: fc.uuid() })
-    .map(({ from, length, open, id }): Life => {
+    .map(({ from, length, open, id }): Instance => {
       const until = open ? null : from + length;
       const fixed = { agent: id, node: "a", restarts: [], end: "runs", how: "" } as const;
       return { ...fixed, id, from, known: true, until, restarts: [], cameFrom: null };
     });
 
   fc.assert(
-    fc.property(fc.array(life), fc.integer({ min: 1, max: 6 }), (lives, most) => {
-      const lane = packed("a", lives, 1_000, most);
+    fc.property(fc.array(instance), fc.integer({ min: 1, max: 6 }), (instances, most) => {
+      const lane = packed("a", instances, 1_000, most);
 
-      expect(lane.bars.length + lane.hidden).toBe(lives.length);
+      expect(lane.bars.length + lane.hidden).toBe(instances.length);
       expect(lane.rows).toBeLessThanOrEqual(most);
       for (let row = 0; row < lane.rows; row += 1) {
-        const line = lane.bars.filter((bar) => bar.row === row).map((bar) => bar.life);
+        const line = lane.bars.filter((bar) => bar.row === row).map((bar) => bar.instance);
         for (const [i, next] of line.slice(1).entries()) {
           expect(line[i]?.until ?? 1_001).toBeLessThanOrEqual(next.from);
         }
@@ -241,7 +244,7 @@ test("no two bars of a row overlap, and none is lost uncounted", () => {
 });
 
 test("where rows are few, a move is drawn before what only went on", () => {
-  const plain = (id: string): Life => ({
+  const plain = (id: string): Instance => ({
     id,
     agent: id,
     node: "a",
@@ -257,6 +260,6 @@ test("where rows are few, a move is drawn before what only went on", () => {
 
   const lane = packed("a", [plain("x"), plain("y"), moved], 1_000, 2);
 
-  expect(lane.bars.map(({ life }) => life.id)).toEqual(["x", "z"]);
+  expect(lane.bars.map(({ instance }) => instance.id)).toEqual(["x", "z"]);
   expect(lane.hidden).toBe(1);
 });

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 
-import { gathered } from "./refuge";
+import { groupByTarget } from "./failover";
 
 test("agents are gathered by where they go, those without a certain place first", () => {
-  const groups = gathered([
+  const groups = groupByTarget([
     { agent: "a", to: "n1", waiting: [] },
     { agent: "b", to: "n2", waiting: [] },
     { agent: "c", to: "n2", waiting: [] },

@@ -2,7 +2,7 @@
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import type { GroupView } from "$lib/ipc/bindings";
-  import { STANDINGS } from "$lib/format/agreement";
+  import { RAFT_ROLES } from "$lib/format/coordination";
   import { count } from "$lib/format/number";
   import { nodeHref } from "$lib/state/route.svelte";
 
@@ -26,10 +26,10 @@
   </thead>
   <tbody>
     {#each group.members as member (member.node)}
-      <tr data-standing={member.role}>
+      <tr data-status={member.role}>
         <th scope="row"><a class="clip" href={nodeHref(member.node)}>{nodeName(member.node)}</a></th
         >
-        <td><StatusMark {...STANDINGS[member.role]} /></td>
+        <td><StatusMark {...RAFT_ROLES[member.role]} /></td>
         <td>{member.reachable ? "Yes" : "No"}</td>
         <td class="number">{member.lag === null ? "–" : count(member.lag)}</td>
       </tr>

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Confirm from "$design/Confirm.svelte";
   import type { BarrierView } from "$lib/ipc/bindings";
-  import { barrierRow } from "$lib/format/agreement";
+  import { barrierRow } from "$lib/format/coordination";
   import { counted } from "$lib/format/number";
   import { lineOf } from "$lib/format/shell";
 
@@ -27,14 +27,14 @@
   rows={barriers.map((one) => barrierRow(one, nodeName))}
   what="No barriers in use. A barrier opens once all parties have arrived:"
   hint="covey coordination barrier wait NAME PARTIES"
-  deeds={may && barriers.some((one) => one.arrived.length > 0) ? deeds : undefined}
+  actions={may && barriers.some((one) => one.arrived.length > 0) ? actions : undefined}
 />
 
-{#snippet deeds(row: number)}
+{#snippet actions(row: number)}
   {@const barrier = barriers[row]}
   {#if barrier && barrier.arrived.length > 0}
     <Confirm
-      deed="Break {barrier.name}"
+      action="Break {barrier.name}"
       line={lineOf("barrier.break", barrier.name)}
       sentence="{counted(
         barrier.arrived.length,

@@ -5,16 +5,16 @@
   import { variableRow } from "$lib/format/variable";
 
   import Rows from "./Rows.svelte";
-  import VariableSheet, { type VariableDeeds } from "./VariableSheet.svelte";
+  import VariableSheet, { type VariableActions } from "./VariableSheet.svelte";
 
   type Props = {
     variables: readonly VariableRow[];
     nodeName: (id: string) => string;
     /** Whether this node's user may change one. */
     may: boolean;
-    deeds: VariableDeeds;
+    actions: VariableActions;
   };
-  const { variables, nodeName, may, deeds }: Props = $props();
+  const { variables, nodeName, may, actions }: Props = $props();
 
   let opened = $state.raw<VariableRow>();
 </script>
@@ -29,7 +29,7 @@
   rows={variables.map((one) => variableRow(one, nodeName))}
   what="No variables yet. Versions prevent lost updates:"
   hint="covey coordination variable set NAME VALUE"
-  deeds={variables.length > 0 ? open : undefined}
+  actions={variables.length > 0 ? open : undefined}
 />
 
 {#snippet open(row: number)}
@@ -45,5 +45,5 @@
 {/snippet}
 
 {#if opened}
-  <VariableSheet row={opened} {nodeName} {may} {deeds} onclose={() => (opened = undefined)} />
+  <VariableSheet row={opened} {nodeName} {may} {actions} onclose={() => (opened = undefined)} />
 {/if}

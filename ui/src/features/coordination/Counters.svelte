@@ -29,16 +29,16 @@
   rows={counters.map(counterRow)}
   what="No counters yet. Concurrent changes are never lost:"
   hint="covey coordination counter add NAME"
-  deeds={may && counters.length > 0 ? deeds : undefined}
+  actions={may && counters.length > 0 ? actions : undefined}
 />
 
-{#snippet deeds(row: number)}
+{#snippet actions(row: number)}
   {@const counter = counters[row]}
   {#if counter}
     <AddTo name={counter.name} onadd={(by) => onadd(counter, by)} />
     {#if counter.scope === "cluster"}
       <Confirm
-        deed="Remove {counter.name}"
+        action="Remove {counter.name}"
         line={lineOf("counter.remove", counter.name)}
         sentence="Deletes its value, {counter.value}, on every node. The next change starts at 0."
         onconfirm={() => onremove(counter)}>Remove…</Confirm

@@ -16,20 +16,20 @@ import type { Tone } from "./agent";
 import { count, counted } from "./number";
 import { span } from "./time";
 
-export const STANDINGS = {
-  leader: { word: "Leader", tone: "active" },
-  voter: { word: "Voter", tone: "ok" },
-  learner: { word: "Learner", tone: "idle" },
-  outside: { word: "Not a member", tone: "warn" },
-} as const satisfies Record<RaftRole, { word: string; tone: Tone }>;
+export const RAFT_ROLES = {
+  leader: { label: "Leader", tone: "active" },
+  voter: { label: "Voter", tone: "ok" },
+  learner: { label: "Learner", tone: "idle" },
+  outside: { label: "Not a member", tone: "warn" },
+} as const satisfies Record<RaftRole, { label: string; tone: Tone }>;
 
 /** Whether the group can agree on anything, as this node sees it. */
-export function groupStanding(group: GroupView): { word: string; tone: Tone } {
-  if (group.stopped !== null) return { word: "Stopped on this node", tone: "bad" };
-  if (group.voters_needed === 0) return { word: "Joining", tone: "moving" };
-  if (group.voters_reachable < group.voters_needed) return { word: "No quorum", tone: "bad" };
-  if (group.leader === null) return { word: "Electing a leader", tone: "moving" };
-  return { word: "Consensus: healthy", tone: "ok" };
+export function groupStatus(group: GroupView): { label: string; tone: Tone } {
+  if (group.stopped !== null) return { label: "Stopped on this node", tone: "bad" };
+  if (group.voters_needed === 0) return { label: "Joining", tone: "moving" };
+  if (group.voters_reachable < group.voters_needed) return { label: "No quorum", tone: "bad" };
+  if (group.leader === null) return { label: "Electing a leader", tone: "moving" };
+  return { label: "Consensus: healthy", tone: "ok" };
 }
 
 /** Explains the state of the group and its consequences. */
@@ -58,7 +58,7 @@ export const PLACES = {
     title: "Lock",
     holder: "Held by",
     token: "Token",
-    deed: "Revoke",
+    action: "Revoke",
     none: "No locks held. A lock has one holder at a time:",
     hint: "covey coordination lock acquire NAME",
   },
@@ -66,7 +66,7 @@ export const PLACES = {
     title: "Election",
     holder: "Led by",
     token: "Term",
-    deed: "Depose",
+    action: "Depose",
     none: "No elected leaders. An election has one leader at a time:",
     hint: "covey coordination election campaign NAME",
   },
@@ -74,14 +74,14 @@ export const PLACES = {
     title: "Semaphore",
     holder: "Held by",
     token: "Token",
-    deed: "Revoke",
+    action: "Revoke",
     none: "No permits held. A semaphore limits the number of holders:",
     hint: "covey coordination semaphore acquire NAME PERMITS",
   },
 } as const satisfies Record<Held, Record<string, string>>;
 
 /** Who holds or waits, and where. */
-export function holderWords(
+export function formatHolder(
   { session, node }: LeaseHolder,
   nodeName: (id: string) => string,
 ): string {
@@ -97,7 +97,7 @@ export function holdRow(
 ): string[] {
   return [
     lock.kind === "semaphore" ? `${lock.name} (${count(permits)})` : lock.name,
-    holderWords(holder, nodeName),
+    formatHolder(holder, nodeName),
     at === 0 ? count(queue.length) : "",
     count(token),
   ];
@@ -109,14 +109,14 @@ export function revokeSentence(
   { holder, token }: LeaseView,
   nodeName: (id: string) => string,
 ): string {
-  const who = holderWords(holder, nodeName);
+  const who = formatHolder(holder, nodeName);
   const [next] = queue;
   const loses =
     lock.kind === "election"
       ? `${who} no longer leads ${lock.name}, and term ${count(token)} is rejected.`
       : `${who} loses ${lock.name}, and token ${count(token)} is rejected.`;
   const follows =
-    next === undefined ? "The queue is empty." : `Next: ${holderWords(next, nodeName)}.`;
+    next === undefined ? "The queue is empty." : `Next: ${formatHolder(next, nodeName)}.`;
   return `${loses} It learns this with its next request; unfenced work continues. ${follows}`;
 }
 
@@ -156,7 +156,7 @@ function lastTime({ last }: BarrierView, nodeName: (id: string) => string): stri
   if (last === null) return "–";
   if (last === "opened") return "Opened";
   const { by, cause } = last.broken;
-  const who = holderWords(by, nodeName);
+  const who = formatHolder(by, nodeName);
   return cause === "timed_out" ? `Timed out: ${who}` : `Broken by ${who}`;
 }
 

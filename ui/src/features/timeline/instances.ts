@@ -5,7 +5,7 @@ import { exitCause } from "$lib/format/agent";
 import { eachAgent, PLACED } from "$lib/format/fact";
 
 /** Facts that tell of lives, and of nodes that take none or are away. */
-export const LIFE_KINDS = [
+export const INSTANCE_KINDS = [
   "agent_placed",
   "agent_started",
   "agent_exited",
@@ -22,7 +22,7 @@ export const LIFE_KINDS = [
 /** How a life is over, or that it is not. */
 export type End = "runs" | "ended" | "failed" | "lost" | "moved";
 
-export type Life = {
+export type Instance = {
   id: string;
   agent: string;
   node: string;
@@ -43,7 +43,7 @@ export type Life = {
 /** A time in which a node takes no agents. */
 export type Closure = { node: string; from: number; until: number | null; drain: boolean };
 
-export type History = { lives: Life[]; closures: Closure[] };
+export type History = { instances: Instance[]; closures: Closure[] };
 
 type Present = {
   agents: readonly Pick<AgentView, "id" | "node" | "since" | "phase">[];
@@ -54,7 +54,11 @@ type Present = {
  * The lives that `events`, oldest first, tell of; `present` supplies what began before the first of
  * them. What is not told is not made up: a life of which only the end is known begins at `start`.
  */
-export function livesOf(events: readonly EventRecord[], present: Present, start: number): History {
+export function instancesOf(
+  events: readonly EventRecord[],
+  present: Present,
+  start: number,
+): History {
   const book = new Book(start);
   for (const event of events.flatMap(eachAgent)) book.read(event);
   return book.close(present);
@@ -62,14 +66,14 @@ export function livesOf(events: readonly EventRecord[], present: Present, start:
 
 class Book {
   readonly #start: number;
-  readonly #lives: Life[] = [];
+  readonly #instances: Instance[] = [];
   readonly #closures: Closure[] = [];
   /** The life of each agent on each node that goes on, by `NODE AGENT`. */
-  readonly #open = new Map<string, Life>();
+  readonly #open = new Map<string, Instance>();
   /** Where each agent has had a life, as `NODE AGENT`. */
   readonly #known = new Set<string>();
   /** The newest life of each agent. */
-  readonly #last = new Map<string, Life>();
+  readonly #last = new Map<string, Instance>();
   readonly #reasons = new Map<string, string>();
   /** When each agent was placed that has not run there since, by `NODE AGENT`. */
   readonly #placed = new Map<string, number>();
@@ -111,8 +115,8 @@ class Book {
         }
         return;
       case "agent_removed":
-        for (const life of this.#of((life) => life.agent === fact.name)) {
-          this.#ended(life.node, life.agent, at, { end: "ended", how: "removed" });
+        for (const instance of this.#of((instance) => instance.agent === fact.name)) {
+          this.#ended(instance.node, instance.agent, at, { end: "ended", how: "removed" });
         }
         return;
       case "node_started":
@@ -141,13 +145,13 @@ class Book {
       if (scheduling === undefined || this.#closed.has(id)) continue;
       this.#schedule(id, this.#start, scheduling.drain === null ? "cordon" : "drain");
     }
-    return { lives: this.#lives, closures: this.#closures };
+    return { instances: this.#instances, closures: this.#closures };
   }
 
   #started(node: string, agent: string, at: number): void {
-    const life = this.#open.get(`${node} ${agent}`);
-    if (life === undefined) this.#begin(node, agent, at);
-    else if (life.from < at) life.restarts.push(at);
+    const instance = this.#open.get(`${node} ${agent}`);
+    if (instance === undefined) this.#begin(node, agent, at);
+    else if (instance.from < at) instance.restarts.push(at);
   }
 
   /** An agent that runs though no fact says so: it began before them, or its node was not lost. */
@@ -158,10 +162,10 @@ class Book {
     } else this.#begin(node, agent, since === 0 ? this.#start : since, since !== 0);
   }
 
-  #begin(node: string, agent: string, from: number, known = true): Life {
+  #begin(node: string, agent: string, from: number, known = true): Instance {
     const before = this.#last.get(agent);
     const key = `${node} ${agent}`;
-    let cameFrom: Life["cameFrom"] = null;
+    let cameFrom: Instance["cameFrom"] = null;
     if (before !== undefined && before.node !== node) {
       if (before.until === null) {
         this.#ended(before.node, agent, from, { end: "moved", how: "moved to another node" });
@@ -169,7 +173,7 @@ class Book {
       const why = this.#reasons.get(key) ?? "";
       cameFrom = { node: before.node, at: before.until ?? from, why };
     }
-    const life: Life = {
+    const instance: Instance = {
       id: `${key} ${from}`,
       agent,
       node,
@@ -181,39 +185,39 @@ class Book {
       how: "",
       cameFrom,
     };
-    this.#lives.push(life);
+    this.#instances.push(instance);
     this.#placed.delete(key);
-    this.#open.set(key, life);
+    this.#open.set(key, instance);
     this.#known.add(key);
-    this.#last.set(agent, life);
-    return life;
+    this.#last.set(agent, instance);
+    return instance;
   }
 
   /** The life that goes on there; one that began unseen if none is known. A program that ends before it
    * runs has no start among the facts: its life began when it was placed. None if it is over already:
    * the program of an agent that was removed, moved or lost ends later. */
-  #held(node: string, agent: string): Life | undefined {
+  #held(node: string, agent: string): Instance | undefined {
     const key = `${node} ${agent}`;
-    const [life, placed] = [this.#open.get(key), this.#placed.get(key)];
-    if (life !== undefined || (placed === undefined && this.#known.has(key))) return life;
+    const [instance, placed] = [this.#open.get(key), this.#placed.get(key)];
+    if (instance !== undefined || (placed === undefined && this.#known.has(key))) return instance;
     return this.#begin(node, agent, placed ?? this.#start, placed !== undefined);
   }
 
   #ended(node: string, agent: string, at: number, how: { end: End; how: string }): void {
-    const life = this.#held(node, agent);
-    if (life === undefined) return;
+    const instance = this.#held(node, agent);
+    if (instance === undefined) return;
     this.#open.delete(`${node} ${agent}`);
     this.#placed.delete(`${node} ${agent}`);
-    Object.assign(life, how, { until: Math.max(at, life.from) });
+    Object.assign(instance, how, { until: Math.max(at, instance.from) });
   }
 
-  #of(which: (life: Life) => boolean): Life[] {
+  #of(which: (instance: Instance) => boolean): Instance[] {
     return [...this.#open.values()].filter(which);
   }
 
   #nodeGone(node: string, at: number, how: string): void {
-    for (const life of this.#of((life) => life.node === node && life.from < at)) {
-      this.#ended(node, life.agent, at, { end: "lost", how });
+    for (const instance of this.#of((instance) => instance.node === node && instance.from < at)) {
+      this.#ended(node, instance.agent, at, { end: "lost", how });
     }
   }
 
@@ -239,7 +243,7 @@ class Book {
 export type Lane = {
   node: string;
   /** Lives by their row in the lane. */
-  bars: { life: Life; row: number }[];
+  bars: { instance: Instance; row: number }[];
   rows: number;
   /** Lives that found no row. */
   hidden: number;
@@ -249,31 +253,36 @@ export type Lane = {
  * Lives of one node in as few rows as do not overlap, `most` at most; where these are too few, lives
  * in which something happened come before those that only went on.
  */
-export function packed(node: string, lives: readonly Life[], now: number, most: number): Lane {
-  const all = inRows(lives, now, most);
-  if (all.length === lives.length) return laneOf(node, all, 0);
-  const eventful = lives.filter(
+export function packed(
+  node: string,
+  instances: readonly Instance[],
+  now: number,
+  most: number,
+): Lane {
+  const all = inRows(instances, now, most);
+  if (all.length === instances.length) return laneOf(node, all, 0);
+  const eventful = instances.filter(
     ({ cameFrom, end, restarts }) => cameFrom !== null || end !== "runs" || restarts.length > 0,
   );
   const taken = new Set(eventful);
   const spare = most - laneOf(node, inRows(eventful, now, most), 0).rows;
-  const plain = lives.filter((life) => !taken.has(life)).slice(0, spare);
+  const plain = instances.filter((instance) => !taken.has(instance)).slice(0, spare);
   const bars = inRows([...eventful, ...plain], now, most);
-  return laneOf(node, bars, lives.length - bars.length);
+  return laneOf(node, bars, instances.length - bars.length);
 }
 
 function laneOf(node: string, bars: Lane["bars"], hidden: number): Lane {
   return { node, bars, rows: 1 + Math.max(0, ...bars.map(({ row }) => row)), hidden };
 }
 
-function inRows(lives: readonly Life[], now: number, most: number): Lane["bars"] {
+function inRows(instances: readonly Instance[], now: number, most: number): Lane["bars"] {
   const ends: number[] = [];
-  const inOrder = lives.toSorted((a, b) => a.from - b.from || (a.id < b.id ? -1 : 1));
-  return inOrder.flatMap((life) => {
-    const free = ends.findIndex((end) => end <= life.from);
+  const inOrder = instances.toSorted((a, b) => a.from - b.from || (a.id < b.id ? -1 : 1));
+  return inOrder.flatMap((instance) => {
+    const free = ends.findIndex((end) => end <= instance.from);
     const row = free < 0 ? ends.length : free;
     if (row >= most) return [];
-    ends[row] = life.until ?? now + 1;
-    return [{ life, row }];
+    ends[row] = instance.until ?? now + 1;
+    return [{ instance, row }];
   });
 }

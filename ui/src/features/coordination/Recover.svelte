@@ -2,7 +2,7 @@
 <script lang="ts">
   import Danger from "$design/Danger.svelte";
   import type { RecoveryPreview } from "$lib/ipc/bindings";
-  import { recoveryEffects } from "$lib/format/agreement";
+  import { recoveryEffects } from "$lib/format/coordination";
   import type { Result } from "$lib/state/commands";
 
   type Props = {
@@ -40,7 +40,7 @@
       {#each effects as effect (effect)}<li>{effect}</li>{/each}
     </ul>
     {#if may}
-      <Danger deed="Force recovery" name={cluster} {effects} onconfirm={onrecover}
+      <Danger action="Force recovery" name={cluster} {effects} onconfirm={onrecover}
         >Force recovery…</Danger
       >
     {:else}

@@ -4,34 +4,34 @@
   import type { Column } from "$design/grid";
   import { byName } from "$lib/format/id";
   import { count } from "$lib/format/number";
-  import { moment, span, timeWords } from "$lib/format/time";
+  import { moment, span, formatTime } from "$lib/format/time";
 
-  import type { Life } from "./lives";
+  import type { Instance } from "./instances";
 
   type Props = {
-    lives: readonly Life[];
+    instances: readonly Instance[];
     now: number;
     nodeName: (id: string) => string;
     onselect: (agent: string) => void;
   };
-  const { lives, now, nodeName, onselect }: Props = $props();
+  const { instances, now, nodeName, onselect }: Props = $props();
 
-  const lasted = (life: Life): number => (life.until ?? now) - life.from;
+  const lasted = (instance: Instance): number => (instance.until ?? now) - instance.from;
 
-  const columns: Column<Life>[] = [
+  const columns: Column<Instance>[] = [
     {
       key: "agent",
       title: "Agent",
       width: "minmax(90px, 1.2fr)",
       order: (a, b) => byName(a.agent, b.agent) || a.from - b.from,
-      plain: (life) => life.agent,
+      plain: (instance) => instance.agent,
     },
     {
       key: "node",
       title: "Computer",
       width: "minmax(80px, 1fr)",
       order: (a, b) => byName(nodeName(a.node), nodeName(b.node)) || a.from - b.from,
-      plain: (life) => nodeName(life.node),
+      plain: (instance) => nodeName(instance.node),
     },
     {
       key: "from",
@@ -39,7 +39,7 @@
       width: "96px",
       align: "end",
       order: (a, b) => a.from - b.from,
-      plain: (life) => (life.known ? moment(life.from) : "earlier"),
+      plain: (instance) => (instance.known ? moment(instance.from) : "earlier"),
     },
     {
       key: "lasted",
@@ -48,7 +48,7 @@
       align: "end",
       from: 420,
       order: (a, b) => lasted(a) - lasted(b),
-      plain: (life) => (life.known ? span(lasted(life)) : ""),
+      plain: (instance) => (instance.known ? span(lasted(instance)) : ""),
     },
     {
       key: "restarts",
@@ -57,7 +57,7 @@
       align: "end",
       from: 560,
       order: (a, b) => a.restarts.length - b.restarts.length,
-      plain: (life) => count(life.restarts.length),
+      plain: (instance) => count(instance.restarts.length),
     },
     {
       key: "came",
@@ -71,44 +71,46 @@
       title: "Ended",
       width: "minmax(120px, 1.6fr)",
       from: 640,
-      plain: (life) => (life.until === null ? "running" : life.how),
+      plain: (instance) => (instance.until === null ? "running" : instance.how),
     },
   ];
 </script>
 
 <DataGrid
   label="Timeline as a table"
-  rows={lives}
+  rows={instances}
   {columns}
-  id={(life) => life.id}
+  id={(instance) => instance.id}
   onselect={(id) => {
-    const life = lives.find((life) => life.id === id);
-    if (life) onselect(life.agent);
+    const instance = instances.find((instance) => instance.id === id);
+    if (instance) onselect(instance.agent);
   }}
   sort={{ key: "from", descending: true }}
 >
-  {#snippet cell(life, key)}
+  {#snippet cell(instance, key)}
     {#if key === "agent"}
-      <span class="clip name">{life.agent}</span>
+      <span class="clip name">{instance.agent}</span>
     {:else if key === "node"}
-      <span class="clip">{nodeName(life.node)}</span>
+      <span class="clip">{nodeName(instance.node)}</span>
     {:else if key === "from"}
-      {#if life.known}
-        <span title={moment(life.from)}>{timeWords(life.from, now)}</span>
+      {#if instance.known}
+        <span title={moment(instance.from)}>{formatTime(instance.from, now)}</span>
       {:else}
         <span class="quiet">earlier</span>
       {/if}
     {:else if key === "lasted"}
-      {life.known ? span(lasted(life)) : "–"}
+      {instance.known ? span(lasted(instance)) : "–"}
     {:else if key === "restarts"}
-      {count(life.restarts.length)}
+      {count(instance.restarts.length)}
     {:else if key === "came"}
-      {@const from = life.cameFrom}
+      {@const from = instance.cameFrom}
       <span class="clip quiet" title={from?.why}>
         {from === null ? "–" : `${nodeName(from.node)}${from.why === "" ? "" : `: ${from.why}`}`}
       </span>
     {:else}
-      <span class="clip quiet" title={life.how}>{life.until === null ? "running" : life.how}</span>
+      <span class="clip quiet" title={instance.how}
+        >{instance.until === null ? "running" : instance.how}</span
+      >
     {/if}
   {/snippet}
 </DataGrid>

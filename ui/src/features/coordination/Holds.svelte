@@ -2,7 +2,13 @@
 <script lang="ts">
   import Confirm from "$design/Confirm.svelte";
   import type { LockKey, LockView } from "$lib/ipc/bindings";
-  import { type Held, holderWords, holdRow, PLACES, revokeSentence } from "$lib/format/agreement";
+  import {
+    type Held,
+    formatHolder,
+    holdRow,
+    PLACES,
+    revokeSentence,
+  } from "$lib/format/coordination";
 
   import Rows from "./Rows.svelte";
 
@@ -16,7 +22,7 @@
   };
   const { kind, locks, nodeName, may, onrevoke }: Props = $props();
 
-  const words = $derived(PLACES[kind]);
+  const texts = $derived(PLACES[kind]);
   const held = $derived(
     locks
       .filter(({ lock }) => lock.kind === kind)
@@ -26,26 +32,26 @@
 
 <Rows
   columns={[
-    { title: words.title },
-    { title: words.holder, wide: true },
+    { title: texts.title },
+    { title: texts.holder, wide: true },
     { title: "Queue", number: true },
-    { title: words.token, number: true },
+    { title: texts.token, number: true },
   ]}
   rows={held.map(({ view, hold, at }) => holdRow(view, hold, at, nodeName))}
-  what={words.none}
-  hint={words.hint}
-  deeds={may && held.length > 0 ? deeds : undefined}
+  what={texts.none}
+  hint={texts.hint}
+  actions={may && held.length > 0 ? actions : undefined}
 />
 
-{#snippet deeds(row: number)}
+{#snippet actions(row: number)}
   {@const found = held[row]}
   {#if found}
     <Confirm
-      deed={words.deed}
+      action={texts.action}
       sentence={revokeSentence(found.view, found.hold, nodeName)}
       onconfirm={() =>
-        onrevoke(found.view.lock, found.hold.token, holderWords(found.hold.holder, nodeName))}
-      >{words.deed}…</Confirm
+        onrevoke(found.view.lock, found.hold.token, formatHolder(found.hold.holder, nodeName))}
+      >{texts.action}…</Confirm
     >
   {/if}
 {/snippet}

@@ -6,7 +6,7 @@ const MOMENT_MS = 50;
 let waiting: (() => void)[] = [];
 
 /** Runs `take` a moment later, with everything else that came meanwhile, in the order it came. */
-export function together(take: () => void): void {
+export function batch(take: () => void): void {
   waiting.push(take);
   if (waiting.length === 1) setTimeout(takeAll, MOMENT_MS);
 }

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 
-import { together } from "./together";
+import { batch } from "./batch";
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -12,9 +12,9 @@ afterEach(() => {
 
 test("what comes within a moment is taken in one go, in its order", () => {
   const seen: string[] = [];
-  together(() => seen.push("nodes"));
+  batch(() => seen.push("nodes"));
   vi.advanceTimersByTime(30);
-  together(() => seen.push("agents"));
+  batch(() => seen.push("agents"));
   expect(seen).toEqual([]);
 
   vi.advanceTimersByTime(30);
@@ -23,9 +23,9 @@ test("what comes within a moment is taken in one go, in its order", () => {
 
 test("what comes later waits for a moment of its own", () => {
   const seen: string[] = [];
-  together(() => seen.push("first"));
+  batch(() => seen.push("first"));
   vi.advanceTimersByTime(1_000);
-  together(() => seen.push("second"));
+  batch(() => seen.push("second"));
 
   expect(seen).toEqual(["first"]);
   vi.advanceTimersByTime(1_000);
@@ -33,15 +33,15 @@ test("what comes later waits for a moment of its own", () => {
 });
 
 test("fault of one is told, and the others are taken", () => {
-  const told = vi.fn();
-  vi.stubGlobal("reportError", told);
+  const reported = vi.fn();
+  vi.stubGlobal("reportError", reported);
   const taken = vi.fn();
-  together(() => {
+  batch(() => {
     throw new Error("garbled");
   });
-  together(taken);
+  batch(taken);
 
   vi.advanceTimersByTime(1_000);
   expect(taken).toHaveBeenCalledOnce();
-  expect(told).toHaveBeenCalledOnce();
+  expect(reported).toHaveBeenCalledOnce();
 });

@@ -3,7 +3,7 @@
   import { agentHref } from "$lib/state/route.svelte";
 
   import type { Bar } from "./chart";
-  import { lifeLabel } from "./sentence";
+  import { instanceLabel } from "./sentence";
 
   type Props = {
     bar: Bar;
@@ -13,40 +13,40 @@
     stop: boolean;
     nodeName: (id: string) => string;
     /** Receives `true` when a person points at the bar or focuses it, and then `false`. */
-    onlook: (looked: boolean) => void;
+    onhover: (hovered: boolean) => void;
     onfocus: () => void;
   };
-  const { bar, today, stop, nodeName, onlook, onfocus }: Props = $props();
+  const { bar, today, stop, nodeName, onhover, onfocus }: Props = $props();
 
   /** A narrower bar has no room for its name. */
-  const WORD = 44;
+  const LABEL = 44;
 
   /** Stays the same while the bar moves with the time, so that its label is made once. */
-  const life = $derived(bar.life);
-  const label = $derived(lifeLabel(life, today, nodeName));
+  const instance = $derived(bar.instance);
+  const label = $derived(instanceLabel(instance, today, nodeName));
 </script>
 
 <a
   data-stop
-  data-lane={life.node}
-  data-end={life.end}
-  class={{ open: life.until === null }}
-  href={agentHref(life.agent)}
+  data-lane={instance.node}
+  data-end={instance.end}
+  class={{ open: instance.until === null }}
+  href={agentHref(instance.agent)}
   tabindex={stop ? 0 : -1}
   aria-label={label}
   style:left="{bar.left}px"
   style:top="{bar.top}px"
   style:width="{bar.width}px"
-  onpointerenter={() => onlook(true)}
-  onpointerleave={() => onlook(false)}
+  onpointerenter={() => onhover(true)}
+  onpointerleave={() => onhover(false)}
   onfocus={() => {
-    onlook(true);
+    onhover(true);
     onfocus();
   }}
-  onblur={() => onlook(false)}
+  onblur={() => onhover(false)}
 >
   {#if bar.arrived}<i class="diamond"></i>{/if}
-  {#if bar.width > WORD}<span>{life.agent}</span>{/if}
+  {#if bar.width > LABEL}<span>{instance.agent}</span>{/if}
   {#each bar.restarts as left, i (i)}<i class="notch" style:left="{left}px"></i>{/each}
 </a>
 

@@ -5,8 +5,8 @@
   import {
     archiveLines,
     type ArchiveLine,
-    conflictWords,
-    replayedWords,
+    describeConflict,
+    describeReplay,
   } from "$lib/format/joining";
   import { counted } from "$lib/format/number";
   import { ago, moment } from "$lib/format/time";
@@ -55,7 +55,7 @@
         {#if archive.others > 0}
           <span class="quiet">{counted(archive.others, "other member")}</span>
         {/if}
-        <span class="deeds">
+        <span class="actions">
           <Button
             small
             aria-expanded={shown !== undefined}
@@ -86,11 +86,11 @@
         </Table>
       {/if}
       {#if replayed}
-        <p role="status">{replayedWords(replayed)}</p>
+        <p role="status">{describeReplay(replayed)}</p>
         {#if replayed.conflicts.length > 0}
           <ul aria-label="Conflicts" class="conflicts">
             {#each replayed.conflicts as conflict (`${conflict.kind} ${conflict.name}`)}
-              <li><strong>{conflict.name}</strong> {conflictWords(conflict)}</li>
+              <li><strong>{conflict.name}</strong> {describeConflict(conflict)}</li>
             {/each}
           </ul>
         {/if}
@@ -120,7 +120,7 @@
     overflow-wrap: anywhere;
   }
 
-  .deeds {
+  .actions {
     display: flex;
     gap: var(--space-2);
     margin-left: auto;

@@ -3,7 +3,7 @@
   import type { VariableRead, VariableRow, VariableSet } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
 
-  export type VariableDeeds = {
+  export type VariableActions = {
     read: (row: VariableRow) => Promise<Result<VariableRead>>;
     write: (row: VariableRow, value: string, expected: number) => Promise<Result<VariableSet>>;
     remove: (row: VariableRow, expected: number) => Promise<Result<unknown>>;
@@ -19,16 +19,16 @@
   import { ruleHint, SCOPES, writtenElsewhere } from "$lib/format/variable";
   import { count } from "$lib/format/number";
 
-  import Written from "./Written.svelte";
+  import VariableWrites from "./VariableWrites.svelte";
 
   type Props = {
     row: VariableRow;
     nodeName: (id: string) => string;
     may: boolean;
-    deeds: VariableDeeds;
+    actions: VariableActions;
     onclose: () => void;
   };
-  const { row, nodeName, may, deeds, onclose }: Props = $props();
+  const { row, nodeName, may, actions, onclose }: Props = $props();
 
   let view = $state.raw<VariableView>();
   let fault = $state<string | null>(null);
@@ -40,7 +40,7 @@
   const dirty = $derived(view !== undefined && text !== (view.value ?? ""));
 
   async function read(): Promise<VariableView | undefined> {
-    const result = await deeds.read(row);
+    const result = await actions.read(row);
     if (!result.ok) fault = result.text;
     else if (result.value.found === null) fault = `${row.name} was removed.`;
     else return result.value.found;
@@ -54,10 +54,10 @@
 
   $effect(() => void show());
 
-  async function act<T>(deed: Promise<Result<T>>, done: () => unknown): Promise<void> {
+  async function act<T>(request: Promise<Result<T>>, done: () => unknown): Promise<void> {
     busy = true;
     fault = null;
-    const result = await deed;
+    const result = await request;
     busy = false;
     if (result.ok) done();
     else if (writtenElsewhere(result.fault)) theirs = await read();
@@ -65,7 +65,7 @@
   }
 
   function write(expected: number): void {
-    void act(deeds.write(row, text, expected), () => {
+    void act(actions.write(row, text, expected), () => {
       theirs = undefined;
       void show();
     });
@@ -84,7 +84,7 @@
       {SCOPES[view.scope]}, version {count(view.version)}, written on {nodeName(view.by)}.
     </p>
     {#if view.conflict.length > 1}
-      <Written title="Conflicting values" writes={view.conflict} {nodeName} />
+      <VariableWrites title="Conflicting values" writes={view.conflict} {nodeName} />
     {/if}
     <form
       id="write"
@@ -129,7 +129,7 @@
       {/if}
     </form>
     {#if view.history.length > 0}
-      <Written title="History" writes={view.history.toReversed()} {nodeName} />
+      <VariableWrites title="History" writes={view.history.toReversed()} {nodeName} />
     {/if}
   {:else}
     <p class="quiet" role="status">{fault ?? "Loading…"}</p>
@@ -138,11 +138,11 @@
     {#if may && view}
       {@const shown = view}
       <Confirm
-        deed="Remove {row.name}"
+        action="Remove {row.name}"
         sentence="Deletes the value and its history {row.scope === 'local'
           ? 'on this node'
           : 'on every node'}. Fails if the version is no longer {count(shown.version)}."
-        onconfirm={() => act(deeds.remove(row, shown.version), onclose)}>Remove…</Confirm
+        onconfirm={() => act(actions.remove(row, shown.version), onclose)}>Remove…</Confirm
       >
     {/if}
     <Button onclick={onclose}>Close</Button>

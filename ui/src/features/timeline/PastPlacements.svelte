@@ -2,12 +2,12 @@
 <script lang="ts">
   import { untrack } from "svelte";
 
-  import Facts from "$design/Facts.svelte";
+  import Properties from "$design/Properties.svelte";
   import { grouped, several } from "$lib/format/words";
   import type { AgentView, NodeView } from "$lib/ipc/bindings";
   import { Past } from "$lib/state/past.svelte";
 
-  import { LIFE_KINDS, livesOf } from "./lives";
+  import { INSTANCE_KINDS, instancesOf } from "./instances";
 
   type Props = {
     at: number;
@@ -20,7 +20,7 @@
   /** Of a thousand events each: a day of a busy cluster. */
   const PAGES = 8;
 
-  const past = new Past(LIFE_KINDS);
+  const past = new Past(INSTANCE_KINDS);
   let ready = $state(false);
 
   $effect(() => {
@@ -36,11 +36,11 @@
     if (!ready || past.fault !== undefined) return [];
     // Their measures change each second, and say nothing of then.
     const present = untrack(() => ({ agents, nodes }));
-    const { lives } = livesOf(past.events, present, at);
-    const then = lives.filter(({ from, until }) => from <= at && (until ?? Infinity) > at);
-    return [...grouped(then, ({ node }) => node)].map(([node, lives]) => ({
+    const { instances } = instancesOf(past.events, present, at);
+    const then = instances.filter(({ from, until }) => from <= at && (until ?? Infinity) > at);
+    return [...grouped(then, ({ node }) => node)].map(([node, instances]) => ({
       node,
-      names: lives.map(({ agent }) => agent),
+      names: instances.map(({ agent }) => agent),
     }));
   });
 </script>
@@ -50,7 +50,7 @@
 {:else if past.cut}
   <p class="quiet">Too many events since then to tell where agents ran.</p>
 {:else if ready}
-  <Facts>
+  <Properties>
     {#each places as { node, names } (node)}
       <dt>{nodeName(node)}</dt>
       <dd title={names.join(", ")}>{several(names, "agent").join("")}</dd>
@@ -58,5 +58,5 @@
       <dt>Agents</dt>
       <dd>None ran.</dd>
     {/each}
-  </Facts>
+  </Properties>
 {/if}
