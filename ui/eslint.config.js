@@ -70,7 +70,7 @@ export default ts.config(
   },
   {
     files: ["**/*.test.ts"],
-    // A test that reads what is not there fails, which is what it is for.
+    // A test fails on a missing value anyway.
     rules: { "@typescript-eslint/no-non-null-assertion": "off" },
   },
   { files: ["*.js", "public/*.js"], ...ts.configs.disableTypeChecked },

@@ -1,4 +1,5 @@
-// Runs before the panel: mends what would stop it from loading, and says so when it does not load.
+// Runs before the panel: works around faults that would stop it from loading, and shows a message
+// if loading fails.
 (function () {
   // WebKitGTK under LANG=C.UTF-8 reports the language "C", which Intl refuses with a RangeError.
   try {
@@ -12,7 +13,7 @@
   try {
     theme = JSON.parse(localStorage.getItem("covey.appearance") || "{}").theme;
   } catch {
-    // Without storage the system decides.
+    // Without storage, the theme of the system applies.
   }
   if (theme === "light" || theme === "dark") document.documentElement.dataset.theme = theme;
 

@@ -1,4 +1,4 @@
-<!-- @component The frame around every page: top bar, rail, page, status bar, and what lies over them. -->
+<!-- @component Frame around every page: top bar, rail, status bar and overlays. -->
 <script lang="ts">
   import type { Component } from "svelte";
 
@@ -80,12 +80,12 @@
       : {}),
   });
   $effect(() => alerts.start());
-  /** Pages that show how busy the nodes are. */
+  /** Pages that show the load of nodes. */
   const BUSY_NODES: readonly Page[] = ["home", "computers"];
   const page = $derived(route().page);
   $effect(() => {
     cluster.seeNodes(BUSY_NODES.includes(page) ? null : []);
-    // Other pages show how agents are, which is told at once, and none of their numbers.
+    // Other pages show only the status of agents, which is always pushed at once.
     cluster.seeAgents(page === "agents" ? null : []);
   });
   /** Hides the strip on the page that lists the planned moves. */
@@ -99,7 +99,7 @@
     document.title = title;
   });
 
-  /** Where keys are text; in a row of choices they are not. */
+  /** Elements that take key presses as text input. */
   const TYPING = "input:not([type=radio], [type=checkbox]), textarea, select, [contenteditable]";
   const reader = new KeyReader();
 

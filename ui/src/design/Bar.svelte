@@ -1,10 +1,9 @@
-<!-- @component An amount as a part of what there is, with a line at what it takes. The number stands
-     beside it. -->
+<!-- @component Bar that shows a share, with an optional threshold line. -->
 <script lang="ts">
   type Props = {
     /** In percent. */
     share: number;
-    /** Where the line is, in percent. */
+    /** Position of the threshold line, in percent. */
     mark?: number | null;
     tone?: "active" | "ok" | "quiet";
   };

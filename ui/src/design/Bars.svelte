@@ -1,4 +1,4 @@
-<!-- @component Amounts side by side: a word, a bar and a number each. -->
+<!-- @component List of amounts, each with a label, a bar and a number. -->
 <script lang="ts">
   import type { ComponentProps } from "svelte";
 

@@ -1,4 +1,4 @@
-<!-- @component An address or a path, which may break after each slash and not within a number. -->
+<!-- @component Address or path that wraps only after a slash. -->
 <script lang="ts">
   type Props = { text: string };
   const { text }: Props = $props();

@@ -1,4 +1,4 @@
-<!-- @component A button that names its deed. With a reason it is disabled and says why. -->
+<!-- @component Button. With a `reason`, the button is disabled and shows the reason. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
   import type { HTMLButtonAttributes } from "svelte/elements";
@@ -20,10 +20,10 @@
     ...rest
   }: Props = $props();
 
-  /** Whether a click asked for the reason, which a touch screen shows in no other way. */
+  /** True after a click on the disabled button: a touch screen has no hover to show the reason. */
   let asked = $state(false);
 
-  /** Keeps the form from being sent, by a click or by Enter. */
+  /** Prevents the submission of the form, by a click or by Enter. */
   const refuse = (event: MouseEvent) => {
     event.preventDefault();
     asked = true;

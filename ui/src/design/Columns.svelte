@@ -1,4 +1,4 @@
-<!-- @component Fields two by two, one below the other where there is no room. -->
+<!-- @component Fields in two columns, or in one on a narrow screen. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 

@@ -1,4 +1,4 @@
-<!-- @component Command line that does the same as a button or a form. -->
+<!-- @component Equivalent command line of a button or a form. -->
 <script lang="ts">
   type Props = { line: string };
   const { line }: Props = $props();

@@ -1,4 +1,4 @@
-<!-- @component A deed that takes one more click: a sentence that says what it will do, at its button. -->
+<!-- @component Button with a confirmation popover that states the effect of the action. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 
@@ -9,11 +9,11 @@
   type Props = {
     action: string;
     sentence: string;
-    /** Label of the button that changes nothing. */
+    /** Label of the cancel button. */
     keep?: string;
     look?: "plain" | "primary";
     reason?: string | null | undefined;
-    /** Command line that does the same. */
+    /** Equivalent command line. */
     line?: string | undefined;
     onconfirm: () => unknown;
     children: Snippet;

@@ -1,4 +1,4 @@
-<!-- @component Copies a text, and says so. -->
+<!-- @component Button that copies a text to the clipboard. -->
 <script lang="ts">
   import Check from "@lucide/svelte/icons/check";
   import CopyIcon from "@lucide/svelte/icons/copy";
@@ -20,7 +20,7 @@
     setTimeout(() => (copied = false), 1_500);
   }
 
-  /** The older way, for web views that give no clipboard. */
+  /** Fallback for web views without the clipboard API. */
   function copyBySelection(text: string): boolean {
     const area = document.createElement("textarea");
     area.value = text;

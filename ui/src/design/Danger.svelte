@@ -1,4 +1,4 @@
-<!-- @component Button of a deed that cannot be undone, and that a dialog confirms. -->
+<!-- @component Button of an irreversible action, which a dialog confirms. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 

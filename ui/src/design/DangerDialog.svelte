@@ -1,5 +1,8 @@
-<!-- @component Dialog before a deed that cannot be undone: its effects, then its name typed or its
-     button held. -->
+<!--
+  @component
+  Confirmation of an irreversible action. Lists the effects, and requires the user to type a name or
+  hold the button.
+-->
 <script lang="ts">
   import Button from "./Button.svelte";
   import Modal from "./Modal.svelte";
@@ -17,10 +20,10 @@
   let holding = $state(false);
   let timer: ReturnType<typeof setTimeout> | undefined;
 
-  /** The same as the --motion-hold token, after which the held button is full. */
+  /** Equals the token --motion-hold, the duration of the button's fill animation. */
   const HOLD_MS = 1_200;
 
-  // A dialog that is gone confirms nothing.
+  // Cancels the hold when the dialog closes.
   $effect(() => release);
 
   function finish() {

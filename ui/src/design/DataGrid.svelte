@@ -1,4 +1,7 @@
-<!-- @component A table of any length. One row has the focus; the order holds while a person is in it. -->
+<!--
+  @component
+  Virtualized table. One row has the focus, and the order is frozen while the user is in the table.
+-->
 <script lang="ts" generics="Row">
   import type { Snippet } from "svelte";
   import { onDestroy, tick } from "svelte";
@@ -39,7 +42,7 @@
     onmark,
   }: Props = $props();
 
-  /** While a person scrolls, nobody reads. */
+  /** Delay after the last scroll event before the visible rows are reported. */
   const SETTLED_MS = 100;
 
   let width = $state(0);
@@ -74,11 +77,11 @@
     const part = list.slice(first, end);
     const row = list[activeIndex];
     if (row !== undefined && (activeIndex < first || activeIndex >= end)) part.push(row);
-    // A changed row may be the same object; only a copy is drawn again.
+    // Rows change in place, and Svelte redraws only new objects.
     return part.map((row) => ({ ...row }));
   });
 
-  /** One text, which stays the same while the rows do. */
+  /** A string compares by value, so dependents rerun only if the visible rows change. */
   const visibleIds = $derived(
     [...visible.map(id), ...(selected === null ? [] : [selected])].join("\n"),
   );
@@ -134,7 +137,7 @@
     const page = Math.max(1, Math.floor(height / rowHeight) - 2);
     const target = rowOfKey(event.key, activeIndex, { page, last: list.length - 1 });
     const row = list[activeIndex];
-    // Space in a checkbox is its own.
+    // Space on a checkbox toggles the checkbox.
     const opens = [" ", "Enter"].includes(event.key) && !(event.target instanceof HTMLInputElement);
     if (target !== undefined) void moveTo(target);
     else if (opens && row !== undefined) onselect(id(row), false);

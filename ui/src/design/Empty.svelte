@@ -1,4 +1,4 @@
-<!-- @component What a place is for, why it is empty, and what to do about it. -->
+<!-- @component Empty state: purpose of the page, the reason why it is empty, and the next step. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 

@@ -1,4 +1,4 @@
-<!-- @component A labelled control with a hint, or what is wrong with its value. -->
+<!-- @component Labelled control with a hint or a validation error. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 

@@ -1,4 +1,4 @@
-<!-- @component The head of a table page: its name, how much is shown, and what narrows it. -->
+<!-- @component Header of a table page: title, row count and filters. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
   import Search from "@lucide/svelte/icons/search";

@@ -1,11 +1,11 @@
-<!-- @component Titles of a grid; one with an order sorts the rows. -->
+<!-- @component Header row of a grid. A click on a sortable column sorts the rows. -->
 <script lang="ts" generics="Row">
   import { ariaSort, type Column, type Sort } from "./grid";
 
   type Props = {
     columns: readonly Column<Row>[];
     sort: Sort | undefined;
-    /** Height in pixels, which is that of every row. */
+    /** Height in pixels, equal for all rows. */
     height: number;
     onsort: (column: Column<Row>) => void;
   };

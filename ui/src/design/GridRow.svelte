@@ -7,7 +7,7 @@
   type Props = {
     row: Row;
     columns: readonly Column<Row>[];
-    /** Place among all rows, from 0. */
+    /** Index among all rows. */
     index: number;
     /** Distance from the first row, in pixels. */
     top: number;
@@ -29,7 +29,7 @@
   aria-selected={selected}
   style:transform="translateY({top}px)"
   onclick={({ target }) => {
-    // The label of a control in a cell belongs to the control.
+    // A click on the label of a control in a cell does not open the row.
     if (!(target instanceof Element && target.closest("label"))) onchoose();
   }}
   onkeydown={undefined}
@@ -66,7 +66,7 @@
     outline-offset: calc(-1 * var(--border-focus));
   }
 
-  /* What changes in one cell moves nothing outside of it. */
+  /* Containment keeps a change of one cell from reflowing the others. */
   [role="gridcell"] {
     height: 100%;
     contain: strict;

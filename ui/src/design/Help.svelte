@@ -1,4 +1,4 @@
-<!-- @component Explanation of a picture, behind a question mark. -->
+<!-- @component Explanation of a chart, behind a question mark. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
   import CircleQuestionMark from "@lucide/svelte/icons/circle-question-mark";
@@ -7,7 +7,7 @@
   import Popover from "./Popover.svelte";
 
   type Props = {
-    /** Picture, as in "Explain the map". */
+    /** Name of the chart, as in "Explain the map". */
     about: string;
     children: Snippet;
   };

@@ -1,4 +1,4 @@
-<!-- @component The right-hand place where one object is looked at; a whole sheet where there is no room. -->
+<!-- @component Side panel with the details of one object. Fills the screen on narrow screens. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
   import X from "@lucide/svelte/icons/x";

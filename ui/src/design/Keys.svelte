@@ -12,7 +12,7 @@
     enter: "Enter",
     escape: "Esc",
   };
-  // A chord names the key as it is printed; alone, a capital means Shift.
+  // A chord shows the key as printed on the keyboard. In a single key, a capital means Shift.
   const caps = $derived(
     keysOf(keys).map(({ key, chord }) => NAMES[key] ?? (chord ? key.toUpperCase() : key)),
   );

@@ -1,4 +1,4 @@
-<!-- @component Lines of a log, which follows its end until one scrolls up. -->
+<!-- @component Log lines. Follows the end of the log until the user scrolls up. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
   import { tick } from "svelte";
@@ -12,7 +12,7 @@
   };
   let { label, lines, following = $bindable(true), children }: Props = $props();
 
-  /** Closer to the end than a line is at the end. */
+  /** Distance from the end, in pixels, that still counts as the end: about one line. */
   const NEAR = 24;
 
   let pane = $state<HTMLElement>();

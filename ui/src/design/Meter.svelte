@@ -1,4 +1,4 @@
-<!-- @component A share of something beside its number: as a bar, or as a line of its past. -->
+<!-- @component Percentage with a bar, or with a sparkline of its history. -->
 <script lang="ts">
   type Props = {
     share: number;
@@ -6,7 +6,7 @@
     part?: number | undefined;
     text: string;
     label: string;
-    /** Whether the share is some seconds old. */
+    /** True if the value is a few seconds old. */
     aging?: boolean;
     /** Earlier shares, oldest first; null: not measured. */
     past?: readonly (number | null)[] | undefined;
@@ -14,7 +14,7 @@
   const { share, part, text, label, aging = false, past = [] }: Props = $props();
 
   const bounded = (share: number) => Math.min(1, Math.max(0, share));
-  /** A line for each run of measured shares; a single one has none. */
+  /** One segment for each run of measured values. An isolated value is not drawn. */
   const line = $derived(
     past
       .map((share, step) => {

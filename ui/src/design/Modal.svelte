@@ -1,4 +1,4 @@
-<!-- @component A dialog over everything. Focus goes in, stays in, and returns to where it was. -->
+<!-- @component Modal dialog. Traps the focus, and restores it on close. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
   import X from "@lucide/svelte/icons/x";
@@ -19,13 +19,13 @@
   let typed = false;
   const id = $props.id();
 
-  /** Fields whose content a person would have to enter again. */
+  /** Fields whose content would be lost on close. */
   const ENTRIES = "form :is(input:not([type=radio], [type=checkbox], [type=search]), textarea)";
 
   $effect(() => {
     const opener = document.activeElement;
     dialog.showModal();
-    // What one came for, not the way out.
+    // Focuses the first control of the body rather than the close button.
     dialog.querySelector<HTMLElement>(".body :is(input:checked, input, textarea)")?.focus();
     return () => {
       dialog.close();
@@ -37,7 +37,10 @@
     typed ||= target instanceof Element && target.matches(ENTRIES);
   }
 
-  /** After an entry, Escape first leads to the button that closes the dialog. */
+  /**
+   * After input, the first Escape only focuses the close button, so that no input is lost by
+   * accident.
+   */
   function onkeydown(event: KeyboardEvent) {
     if (event.key !== "Escape" || !typed || document.activeElement === exit) return;
     if (event.isComposing || dialog.querySelector(":popover-open") !== null) return;

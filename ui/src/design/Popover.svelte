@@ -1,4 +1,4 @@
-<!-- @component A small sheet at its button; Escape and a click beside it close it. -->
+<!-- @component Popover anchored to a button. Closes on Escape or a click outside. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 
@@ -17,7 +17,7 @@
   let left = $state(0);
   let top = $state(0);
 
-  /** Between the sheet and its button, and the least between the sheet and the window's edge. */
+  /** Gap to the button, and minimum gap to the edge of the window, in pixels. */
   const GAP = 6;
 
   function open() {

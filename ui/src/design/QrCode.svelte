@@ -8,7 +8,7 @@
 
   type Props = {
     link: string;
-    /** Link in words, as in "QR code of the invite link". */
+    /** Name of the link, as in "QR code of the invite link". */
     what: string;
     /** Device that scans the code, and the result. */
     hint: string;

@@ -1,4 +1,4 @@
-<!-- @component The name of a row: a click opens what the row is about. -->
+<!-- @component Name of a row. A click opens the object of the row. -->
 <script lang="ts">
   type Props = { name: string; onchoose: () => void };
   const { name, onchoose }: Props = $props();

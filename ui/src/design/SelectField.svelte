@@ -1,4 +1,4 @@
-<!-- @component Labelled choice among fixed options; the hint is that of the chosen one. -->
+<!-- @component Labelled select that shows the hint of the chosen option. -->
 <script lang="ts" generics="Value extends string">
   import Field from "./Field.svelte";
 

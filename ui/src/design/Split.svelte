@@ -1,4 +1,4 @@
-<!-- @component A page that fills its place, with an inspector at its right while one object is open. -->
+<!-- @component Page layout with an inspector on the right while an object is open. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 

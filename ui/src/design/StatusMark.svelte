@@ -1,4 +1,7 @@
-<!-- @component How something is, by shape, colour and word; the word may be for screen readers only. -->
+<!--
+  @component
+  Status as shape, colour and label. With `bare`, only screen readers get the label.
+-->
 <script lang="ts">
   import type { Tone } from "./tone";
 

@@ -1,5 +1,8 @@
-<!-- @component Rows of words and numbers. Cells of the class `number` are set right; where there is little
-     room those of the class `roomy` go, and where there is less those of the class `spare`. -->
+<!--
+  @component
+  Table. Cells of the class `number` are right-aligned. As the table narrows, cells of the class
+  `roomy` are hidden first, then those of the class `spare`.
+-->
 <script lang="ts">
   import type { Snippet } from "svelte";
 
@@ -39,7 +42,7 @@
     white-space: nowrap;
   }
 
-  /* What is chosen has a ground of its own. */
+  /* Keeps the text of a selected row clear of the edge of its background. */
   .room:not(.dense) :global(:is(th, td):first-child) {
     padding-left: var(--space-2);
   }

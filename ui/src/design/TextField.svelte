@@ -1,4 +1,4 @@
-<!-- @component Labelled text. -->
+<!-- @component Labelled text input. -->
 <script lang="ts">
   import Field from "./Field.svelte";
 
@@ -8,7 +8,7 @@
     hint?: string | undefined;
     fault?: string | undefined;
     placeholder?: string;
-    /** True for commands and the like. */
+    /** Uses the monospace font, as for commands. */
     code?: boolean;
     readonly?: boolean;
     maxlength?: number;

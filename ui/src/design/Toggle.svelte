@@ -1,4 +1,4 @@
-<!-- @component A switch that acts at once. -->
+<!-- @component Switch that takes effect immediately. -->
 <script lang="ts">
   type Props = { label: string; on: boolean; hint?: string; onchange: (on: boolean) => void };
   const { label, on, hint, onchange }: Props = $props();

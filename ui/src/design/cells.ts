@@ -3,10 +3,10 @@
 /** Rows of text; the first has the titles. */
 export type Cells = readonly (readonly string[])[];
 
-/** Tables whose document holds only the visible rows. */
+/** Readers of virtualized tables, whose DOM holds only the visible rows. */
 const readers = new WeakMap<Element, () => Cells>();
 
-/** Lets `table` be exported as `read` returns it. */
+/** Registers `read` as the source for exports of `table`. */
 export function readBy(table: Element, read: () => Cells): void {
   readers.set(table, read);
 }
@@ -22,7 +22,7 @@ export function cellsOf(table: Element): Cells {
   const read = readers.get(table);
   if (read !== undefined) return read();
   const rows = [...table.querySelectorAll("tr")].map((row) => [...row.querySelectorAll("th, td")]);
-  // A column whose title is for screen readers alone has buttons.
+  // A column with a visually hidden title holds buttons, and is not exported.
   const kept = rows[0]?.map((title, at) => at === 0 || title.querySelector(".unseen") === null);
   return rows.map((row) =>
     row

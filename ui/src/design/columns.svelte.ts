@@ -1,4 +1,4 @@
-// Columns that a person hid, by the label of their table; kept on this device.
+// Columns that the user hid, by the label of their table. Stored on this device.
 
 const STORE = "covey.columns";
 

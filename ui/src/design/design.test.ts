@@ -6,7 +6,7 @@ import { inHeldOrder, sorted, windowOf } from "./grid";
 
 const css = readFileSync(new URL("./tokens.css", import.meta.url), "utf8");
 
-/** The colour of a role in both themes, as `rules` define it. */
+/** Returns the colour of a role in both themes, as `rules` define it. */
 function role(name: string, rules = css): { light: string; dark: string } {
   const found = new RegExp(
     `--color-${name}: light-dark\\(var\\(--palette-([a-z0-9-]+)\\), var\\(--palette-([a-z0-9-]+)\\)\\);`,
@@ -37,7 +37,7 @@ const SOFT = ["soft-active", "soft-warn", "soft-bad"];
 const TEXTS = ["text", "text-soft", "text-quiet", "link", "text-ok", "text-bad"];
 const MARKS = ["ok", "active", "warn", "bad", "moving", "idle"].map((tone) => `status-${tone}`);
 
-/** Text that stands on one ground alone. */
+/** Text colours that are used on one background only. */
 const PAIRS: [text: string, ground: string, least: number][] = [
   ...TEXTS.filter((text) => text !== "link" && text !== "text-ok").flatMap((text) =>
     ["ground", "frame", "surface", "raised", "sunken"].map((ground): [string, string, number] => [

@@ -1,27 +1,27 @@
-// Arithmetic of a long list that holds only its visible rows.
+// Columns, sorting and windowing of a virtualized table.
 
 export type Column<Row> = {
   key: string;
   title: string;
-  /** A track of the grid. */
+  /** CSS grid track of the column. */
   width: string;
   align?: "end";
-  /** The least width of the table, in pixels, at which the column is worth its place. */
+  /** Minimum width of the table, in pixels, at which the column is shown. */
   from?: number;
   order?: (a: Row, b: Row) => number;
-  /** What its cells say, where a text is all there is in them: those cost least to renew. */
+  /** Text of a plain cell. Such cells are the cheapest to update. */
   text?: (row: Row) => string;
   /** Text of a cell without `text`, for an export. */
   plain?: (row: Row) => string;
-  /** What is said of such a cell when it is pointed at; without, its text, which may be clipped. */
+  /** Tooltip of a plain cell. Defaults to its text, which may be clipped. */
   hint?: (row: Row) => string;
-  /** How the text looks; plain without. */
+  /** Style of the text. */
   look?: "quiet" | "strong";
 };
 
 export type Sort = { key: string; descending: boolean };
 
-/** Order of a column for screen readers. */
+/** Returns the value of `aria-sort` for a column. */
 export function ariaSort<Row>(
   { key, order }: Column<Row>,
   sort: Sort | undefined,
@@ -31,7 +31,7 @@ export function ariaSort<Row>(
   return sort.descending ? "descending" : "ascending";
 }
 
-/** Rows kept beyond each edge, so that a fast scroll meets no blank. */
+/** Rows rendered beyond each edge, so that fast scrolling shows no blank. */
 const OVERSCAN = 6;
 
 /** Range of the visible rows: the first, and the one after the last. */
@@ -44,7 +44,7 @@ export function windowOf(
   return [Math.min(first, last), last];
 }
 
-/** Row that `key` leads to from the row `at`; undefined for keys that lead nowhere. */
+/** Returns the row that `key` moves to from the row `at`; undefined for other keys. */
 export function rowOfKey(
   key: string,
   at: number,
@@ -63,7 +63,7 @@ export function rowOfKey(
   return rows[key];
 }
 
-/** `rows` in order; equal ones stay in the order they came in. */
+/** Sorts `rows`. The sort is stable. */
 export function sorted<Row>(
   rows: readonly Row[],
   columns: readonly Column<Row>[],
@@ -75,7 +75,7 @@ export function sorted<Row>(
   return rows.toSorted((a, b) => sign * order(a, b));
 }
 
-/** Titles and rows as text, without the columns that have none. */
+/** Returns titles and rows as text, omitting columns without a text. */
 export function cells<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string[][] {
   const textColumns = columns.flatMap(({ title, text, plain }) => {
     const textOf = text ?? plain;
@@ -87,10 +87,12 @@ export function cells<Row>(rows: readonly Row[], columns: readonly Column<Row>[]
   ];
 }
 
-/** Newcomers that may be put at the end of a held order before it is worth nothing. */
+/**
+ * Maximum number of new rows that are appended to a frozen order before the table is sorted again.
+ */
 const MAX_NEWCOMERS = 8;
 
-/** `rows` in the order that `held` names, or as they are if too much changed. */
+/** Returns `rows` in the frozen order `held`, or unchanged if too many are new. */
 export function inHeldOrder<Row>(
   rows: readonly Row[],
   held: readonly string[],

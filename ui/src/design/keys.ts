@@ -1,6 +1,6 @@
-// A shortcut as it is written in a binding, key by key: `g a`, `mod+k`, `+`.
+// Parsing of shortcuts such as `g a`, `mod+k` and `+`.
 
-/** The keys one presses, in order; a plus that stands alone or last is itself a key. */
+/** Returns the keys in order. A plus sign that stands alone or last is a key. */
 export function keysOf(shortcut: string): { key: string; chord: boolean }[] {
   return shortcut.split(" ").flatMap((press) => {
     const keys = press.split(/\+(?=.)/).filter((key) => key !== "");

@@ -1,13 +1,13 @@
-// Texts of the visible cells of a table, written in one go: an effect for each cell would cost more than
-// the texts.
+// Writes the texts of visible cells in one pass. A Svelte effect for each cell would cost more than
+// the writes.
 
 import type { Column } from "./grid";
 
-/** Text node of a cell, and its last text: reading the document costs more than writing to it. */
-type VariableWrites = { at: Node; content: string };
+/** Text node of a cell, with its cached content: reading the DOM costs more than writing. */
+type CellText = { at: Node; content: string };
 
 type Shown<Row> = {
-  /** One text that stays the same while the rows do. */
+  /** Ids of the rows, joined into one string for comparison. */
   ids: string;
   rows: readonly Row[];
   columns: readonly Column<Row>[];
@@ -16,7 +16,7 @@ type Shown<Row> = {
 export class CellTexts<Row> {
   #ids: string | undefined;
   #columns: readonly Column<Row>[] = [];
-  #texts: (VariableWrites | undefined)[][] = [];
+  #texts: (CellText | undefined)[][] = [];
 
   /** Writes the texts that changed into the rows of `body`. */
   write(body: Element, { ids, rows, columns }: Shown<Row>): void {
@@ -38,7 +38,7 @@ export class CellTexts<Row> {
 function textsOf<Row>(
   row: Element | undefined,
   columns: readonly Column<Row>[],
-): (VariableWrites | undefined)[] {
+): (CellText | undefined)[] {
   return columns.map(({ text }, i) => {
     const element = text && row?.children[i]?.firstElementChild;
     if (!element) return undefined;
@@ -47,9 +47,9 @@ function textsOf<Row>(
   });
 }
 
-function update(written: VariableWrites, content: string): void {
+function update(written: CellText, content: string): void {
   if (written.content === content) return;
-  // A text node that stays and changes its text moves nothing around it.
+  // Changing the value of an existing text node is cheaper than replacing the node.
   written.at.nodeValue = content;
   written.content = content;
 }

@@ -1,3 +1,3 @@
-// How something is, whatever it is; each tone has its own shape beside its colour.
+// Category of a status. Each tone has a shape as well as a colour.
 
 export type Tone = "ok" | "active" | "warn" | "bad" | "moving" | "idle";

@@ -43,7 +43,7 @@
   const fitting = $derived(
     (filtered ? known.filter((event) => fits(event, filter, nodeName)) : known).toReversed(),
   );
-  /** Who looks for something wants each event that fits. */
+  /** A filtered list is not folded, so that every match is visible. */
   const lines = $derived(filtered ? fitting.map(foldOf) : foldEvents(fitting));
   const folds = $derived(
     severity === "" ? lines : lines.filter((fold) => severityOf(lineOf(fold).tone) === severity),

@@ -1,4 +1,4 @@
-<!-- @component One agent, or the copies of a name. A part of the page Agents. -->
+<!-- @component One agent, or the replicas of a service. A part of the page Agents. -->
 <script lang="ts">
   import ArrowLeft from "@lucide/svelte/icons/arrow-left";
 
@@ -34,7 +34,7 @@
   type Props = { id: string };
   const { id }: Props = $props();
 
-  /** An agent that was just started is listed by then. */
+  /** Time within which a new agent appears in the list. */
   const LISTED_MS = 1_000;
 
   let read = $state.raw<Awaited<ReturnType<typeof commands.readAgentSpec>>>();
@@ -47,7 +47,7 @@
   });
   const agent = $derived(group?.agents[0]);
   const several = $derived(group !== undefined && isSet(group));
-  /** Name of the specification, which copies share. */
+  /** Name of the specification, which replicas share. */
   const source = $derived(agent?.replica_of ?? id);
   const isCopy = $derived(source !== id);
   const hasMessages = $derived(agent !== undefined && !several && acceptsMessages(agent.runtime));
@@ -240,7 +240,7 @@
     padding: var(--space-3) var(--space-4) var(--space-6);
   }
 
-  /* The log is what one came for: it may fill the screen. */
+  /* The log may fill the screen. */
   .logs {
     --size-pane: var(--size-tall);
   }

@@ -1,4 +1,4 @@
-<!-- @component Events of an agent or of its copies. A part of the page of an agent. -->
+<!-- @component Events of an agent or of its replicas. A part of the page of an agent. -->
 <script lang="ts">
   import { untrack } from "svelte";
 
@@ -14,15 +14,15 @@
   type Props = { group: AgentGroup; nodeName: (id: string) => string };
   const { group, nodeName }: Props = $props();
 
-  /** Lines of a few screens; the page Activity has all. */
+  /** Maximum number of lines. The page Activity has all. */
   const LINES = 100;
 
   const past = untrack(() => {
     const { id } = group;
-    // Names of copies begin with the common name.
+    // The names of replicas begin with the name of the service.
     return new Past(null, isSet(group) ? { text: `"${id}.` } : { name: id });
   });
-  /** One text, which stays the same while the measures of the agents change. */
+  /** A string compares by value, so a change of metrics triggers no update. */
   const names = $derived([group.id, ...group.agents.map(({ id }) => id)].join("\n"));
   const events = $derived.by(() => {
     const own = new Set(names.split("\n"));

@@ -1,4 +1,4 @@
-<!-- @component Overview of an agent or of its copies. A part of the page of an agent. -->
+<!-- @component Overview of an agent or of its replicas. A part of the page of an agent. -->
 <script lang="ts">
   import Help from "$design/Help.svelte";
   import Section from "$design/Section.svelte";

@@ -33,22 +33,22 @@
   const id = $derived(route().id);
   const nodeName = (id: string) => cluster.nodeName(id);
 
-  /** Row that was opened last, from which the keyboard goes on. */
+  /** Row that was opened last, where keyboard navigation resumes. */
   let last = $state(route().id);
   let marked = $state.raw<ReadonlySet<string>>(new Set());
-  /** Whether a phone shows the column of marks. */
+  /** True if a phone shows the column of marks. */
   let marking = $state(false);
 
   const text = $derived((route().query["q"] ?? "").toLowerCase());
   const kind = $derived(route().query["kind"] ?? "");
   const condition = $derived(route().query["state"] ?? "");
   const node = $derived(route().query["node"] ?? "");
-  /** One text, so that nothing of it is drawn again while no node comes, goes or is renamed. */
+  /** A string compares by value, so dependents rerun only if a node joins, leaves or is renamed. */
   const names = $derived(JSON.stringify(cluster.nodes.map(({ id, name }) => [id, name])));
   const places = $derived(JSON.parse(names) as [id: string, name: string][]);
   const filtered = $derived([text, kind, condition, node].some((value) => value !== ""));
   const groups = $derived(id === null ? groupsOf(cluster.agents) : []);
-  /** Copies are shown with their set if one of them fits. */
+  /** All replicas of a service are shown if one matches. */
   const shown = $derived(
     filtered
       ? groups.filter(({ agents }) =>
@@ -85,7 +85,7 @@
     if (!marking) marked = new Set();
   }
 
-  /** Asks for the numbers of visible agents, and of the copies behind a row. */
+  /** Requests the metrics of visible agents, including the replicas behind a row. */
   function see(rows: readonly string[] | null) {
     const seen = new Set(rows);
     const visible = groups.filter(({ id }) => seen.has(id));

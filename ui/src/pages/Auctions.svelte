@@ -1,4 +1,4 @@
-<!-- @component Auctions with their credits, and one auction or account closely. -->
+<!-- @component Auctions and credits, with the details of one auction or account. -->
 <script lang="ts">
   import Plus from "@lucide/svelte/icons/plus";
 
@@ -86,9 +86,9 @@
   });
   const choose = (account: string, moved: boolean) => (moved ? follow(account) : inspect(account));
   const shown = $derived(market.shown?.auction === number ? market.shown : undefined);
-  /** Reason why there is nothing to show under the address. */
+  /** Reason why the addressed object cannot be shown. */
   const missing = $derived(
-    // The number of a wrong address is NaN.
+    // An invalid address yields NaN, which only `Object.is` matches.
     Object.is(market.missing?.auction, number) ? market.missing?.why : undefined,
   );
   const statement = $derived(market.statement?.account === account ? market.statement : undefined);

@@ -47,16 +47,16 @@
     if (agent !== null) return { agent };
     return node === null ? null : { node };
   });
-  /** Moment that is looked at; null: now. */
+  /** Selected time; null: now. */
   const moment = $derived(Number(query["at"] ?? 0) || null);
   const nodeName = (id: string) => cluster.nodeName(id);
-  /** What the charts describe: another choice has its own a moment later. */
+  /** Subject of the loaded charts, which lags behind a new selection. */
   const measured = $derived(load.series?.subject ?? subject);
   const title = $derived.by(() => {
     if (measured === null) return "";
     return subjectName(measured, nodeName);
   });
-  /** Whether something was measured at all: others are no charts. */
+  /** Only series with samples get a chart. */
   const charts = $derived(
     (load.series?.series ?? []).filter(({ mean }) => mean.some((value) => value !== null)),
   );

@@ -1,4 +1,7 @@
-<!-- @component One computer closely, or the planned moves of a rebalance. A part of the page Computers. -->
+<!--
+  @component
+  Details of one computer, or the planned moves of a rebalance. A part of the page Computers.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Empty from "$design/Empty.svelte";
@@ -29,7 +32,10 @@
   const nodeName = (id: string) => cluster.nodeName(id);
   let logged = $state.raw<{ id: string; name: string }>();
   const held = $derived(node === undefined ? [] : agentsOf(cluster.agents, node.id));
-  /** Changes with what runs there and with who could take it: not with each measure. */
+  /**
+   * Changes with the agents of the node and their eligible targets, and not with each metric
+   * sample.
+   */
   const basis = $derived(
     [
       ...held.map((agent) => agent.id),

@@ -1,5 +1,8 @@
-<!-- @component Computers: requests and finds on top, then members as a list or a map, and one of them
-     closely. -->
+<!--
+  @component
+  Computers: join requests and discovered computers, members as a list or a map, and the details of
+  one member.
+-->
 <script lang="ts">
   import { tick } from "svelte";
   import Plus from "@lucide/svelte/icons/plus";
@@ -37,10 +40,10 @@
 
   const view = $derived(computersView());
   const id = $derived(route().id);
-  /** One node that is looked at lies over the moves. */
+  /** A selected node takes precedence over the planned moves. */
   const moves = $derived(id === null && route().query["show"] === "rebalance");
   const asked = $derived(route().query["do"]);
-  /** Part of the page that an action led to last. */
+  /** Part of the page that the last action opened. */
   let intent = $state<string>();
   const connects = $derived(cluster.alone || cluster.nearby.length > 0 || intent === "join");
   let parts: HTMLElement;
@@ -52,7 +55,9 @@
   });
   $effect(() => (view === "list" ? followTrends() : undefined));
 
-  /** Shows a part of the page, and removes it from the address, so that it can be asked again. */
+  /**
+   * Shows a part of the page, and removes the intent from the address so that it can be repeated.
+   */
   async function lead(to: string) {
     await tick();
     const part = parts.querySelector(`[data-do="${CSS.escape(to)}"]`);

@@ -14,7 +14,7 @@
   import { doctor, renewDoctor, runDoctor } from "$lib/state/doctor.svelte";
 
   type Props = {
-    /** True if a person asked for the check. */
+    /** True if the user asked for the check. */
     asked: boolean;
   };
   const { asked }: Props = $props();
@@ -24,10 +24,10 @@
   const bad = $derived(
     (report?.checks ?? []).filter(({ verdict }) => verdict === "fail" || verdict === "warn").length,
   );
-  /** As a person left it; undefined: as the result requires. */
+  /** Choice of the user; undefined: open if the check found a problem. */
   let opened = $state<boolean>();
 
-  // Once a visit, whatever it says.
+  // Runs once for each visit, independently of the result.
   $effect(() => {
     void untrack(renewDoctor);
   });

@@ -1,5 +1,8 @@
-<!-- @component Computers nearby that are no members, and the way to join them. A part of the pages Home
-     and Computers. -->
+<!--
+  @component
+  Discovered computers that are not members, with the action to join. A part of the pages Home and
+  Computers.
+-->
 <script lang="ts">
   import Nearby from "$features/pairing/Nearby.svelte";
   import { adminReason } from "$lib/state/actions";

@@ -30,7 +30,7 @@
   import Questions from "./Questions.svelte";
 
   const RECENT = 8;
-  /** Search without a find after which the connection is checked. */
+  /** Time without a discovered computer after which the connection is checked. */
   const SEARCH_MS = 10_000;
 
   const nodeName = (id: string) => cluster.nodeName(id);
@@ -175,7 +175,7 @@
     min-height: var(--size-map);
   }
 
-  /* With more than fits, a column scrolls, and the page stays whole. */
+  /* Each column scrolls on overflow, so that the page does not. */
   .column {
     display: flex;
     flex-direction: column;

@@ -1,5 +1,8 @@
-<!-- @component Requests to join: those of other computers, and that of this one; and the question that
-     follows the first join. A part of the pages Home and Computers. -->
+<!--
+  @component
+  Incoming and outgoing join requests, and the question that follows the first join. A part of the
+  pages Home and Computers.
+-->
 <script lang="ts">
   import OutgoingRequest from "$features/pairing/OutgoingRequest.svelte";
   import JoinRequest from "$features/pairing/JoinRequest.svelte";
@@ -14,12 +17,15 @@
   import { later, waiting } from "$lib/state/requests.svelte";
 
   type Props = {
-    /** Shows requests that a person put off, too. */
+    /** Includes postponed requests. */
     all?: boolean;
   };
   const { all = false }: Props = $props();
 
-  /** Requests that have a card each; more are one card, so that nobody can flood the page. */
+  /**
+   * Maximum number of requests with their own card. More share one card, so that requests cannot
+   * flood the page.
+   */
   const FEW = 3;
 
   const requests = $derived(all ? cluster.pairing.requests : waiting(cluster.pairing.requests));

@@ -26,7 +26,7 @@
 
   const tab = $derived(TABS.find(({ value }) => value === route().query["tab"])?.value ?? "alerts");
 
-  /** A rule cannot contain a name with a space, but the beginning of an id. */
+  /** A rule cannot contain a name with a space, so the prefix of the id is used. */
   const names = $derived({
     agent: cluster.agents.map(({ id }) => id),
     node: cluster.nodes.map(({ id, name }) => (/\s/.test(name) ? id.slice(0, 8) : name)),

@@ -1,5 +1,8 @@
-<!-- @component A moment that was chosen in a chart: where agents ran then, and the events around it. A part of the
-     page Load. -->
+<!--
+  @component
+  Time that was selected in a chart: the placement of agents then, and the events around it. A part
+  of the page Load.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
@@ -19,7 +22,7 @@
   };
   const { at, stepMs, onclose }: Props = $props();
 
-  /** A cause may precede its effect on the load by so much. */
+  /** Maximum time by which a cause precedes its effect on the load. */
   const MARGIN_MS = 60_000;
   const SHOWN = 12;
 

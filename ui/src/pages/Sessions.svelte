@@ -1,4 +1,4 @@
-<!-- @component Sessions of agents, and one of them closely. -->
+<!-- @component Sessions of agents, with the details of one session. -->
 <script lang="ts">
   import Plus from "@lucide/svelte/icons/plus";
 
@@ -39,7 +39,7 @@
 
   $effect(() => sessions.start(() => number));
 
-  /** Choices of the form for a new session; null: it is closed. */
+  /** Initial values of the form for a new session; null while it is closed. */
   let beginning = $state.raw<SessionModel | "new" | null>(null);
   $effect(() => {
     if (takeIntent("start")) beginning = "new";
@@ -68,9 +68,9 @@
   const shown = $derived(
     id === FILE ? opened : sessions.shown?.row.id === number ? sessions.shown : undefined,
   );
-  /** Reason why there is nothing to show under the address. */
+  /** Reason why the addressed session cannot be shown. */
   const missing = $derived(
-    // The number of a wrong address is NaN.
+    // An invalid address yields NaN, which only `Object.is` matches.
     Object.is(sessions.missing?.session, number) ? sessions.missing?.why : undefined,
   );
   const agents = $derived(cluster.agents.filter(canTakePart));

@@ -1,4 +1,7 @@
-<!-- @component Report for a bug: its contents to look through, and the file. A part of the page Settings. -->
+<!--
+  @component
+  Bug report: a preview of its contents, and the download. A part of the page Settings.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Modal from "$design/Modal.svelte";

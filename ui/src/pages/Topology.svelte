@@ -1,5 +1,7 @@
-<!-- @component Map of the computers, with what fills them and whose view it is. A part of the page
-     Computers. -->
+<!--
+  @component
+  Map of the computers, with the choice of metric and viewpoint. A part of the page Computers.
+-->
 <script lang="ts">
   import Minus from "@lucide/svelte/icons/minus";
   import Plus from "@lucide/svelte/icons/plus";
@@ -20,7 +22,7 @@
     value: value as Fill,
     label,
   }));
-  /** Computers from which on a closer look shows more. */
+  /** Number of computers from which zooming is offered. */
   const CROWD = 10;
 
   const fill = $derived(

@@ -29,7 +29,7 @@
   };
   const { what, isName, agents, strategy, nodes, reason, actions }: Props = $props();
 
-  /** From so many agents on, a click on a button is not enough. */
+  /** Number of agents from which an action needs the danger dialog. */
   const MANY = 10;
 
   const idle = $derived(agents.every(isIdle));

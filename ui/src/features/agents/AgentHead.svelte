@@ -1,4 +1,4 @@
-<!-- @component Head of the page of an agent: name, health, kind, place, address, and what can be done. -->
+<!-- @component Header of an agent's page: name, health, kind, computer, address and actions. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 
@@ -17,7 +17,7 @@
     group: AgentGroup;
     now: number;
     nodeName: (id: string) => string;
-    /** Shows the console; none for agents that accept no messages. */
+    /** Shows the console; undefined for agents that accept no messages. */
     ontry: (() => void) | undefined;
     actions: Snippet;
   };

@@ -1,4 +1,4 @@
-<!-- @component Fencing token and lease of an exclusive agent; nothing for others. -->
+<!-- @component Fencing token and lease of an exclusive agent. Empty for other agents. -->
 <script lang="ts">
   import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
@@ -12,7 +12,7 @@
   type Props = { name: string; now: number; nodeName: (id: string) => string };
   const { name, now, nodeName }: Props = $props();
 
-  /** A lease is renewed about this often. */
+  /** About the renewal interval of a lease. */
   const AGAIN_MS = 1_500;
 
   let read = $state.raw<{ lease: AgentLeaseView; at: number }>();

@@ -1,4 +1,4 @@
-<!-- @component Agents in short: name, kind, address or another fact, and computer. -->
+<!-- @component Short list of agents: name, kind, address or details, and computer. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
@@ -11,7 +11,7 @@
   type Props = { agents: readonly AgentView[]; nodeName: (id: string) => string };
   const { agents, nodeName }: Props = $props();
 
-  /** As many as fit on a screen beside the rest of Home. */
+  /** Rows that fit on Home without scrolling. */
   const MOST = 10;
 
   const rows = $derived(agentRows(agents, MOST));

@@ -1,4 +1,4 @@
-<!-- @component Agents as a table that holds ten thousand; the copies of a name are one row. -->
+<!-- @component Virtualized table of agents. The replicas of a service share one row. -->
 <script lang="ts">
   import DataGrid from "$design/DataGrid.svelte";
   import type { Column } from "$design/grid";
@@ -21,7 +21,7 @@
     nodeName: (id: string) => string;
     onselect: (id: string, follow: boolean) => void;
     onvisible?: (rows: readonly string[] | null) => void;
-    /** Ids of the marked rows; without, rows cannot be marked. */
+    /** Ids of the marked rows; undefined disables marking. */
     marked?: ReadonlySet<string>;
     /** Shows the marks on a phone, too. */
     marking?: boolean;
@@ -46,7 +46,7 @@
   const restarts = ({ agents }: AgentGroup): number =>
     agents.reduce((sum, agent) => sum + agent.restarts, 0);
   const command = ({ agents: [first] }: AgentGroup): string => runtimeLabel(first.runtime);
-  /** Start of the phase of a single agent; copies began at different times. */
+  /** Start of the current phase of a single agent. Replicas have no common start. */
   const sinceOf = (group: AgentGroup): AgentView["since"] =>
     isSet(group) ? null : group.agents[0].since;
 
@@ -147,7 +147,7 @@
 >
   {#snippet cell(group, key)}
     {#if key === "mark"}
-      <!-- The keyboard marks the row with the focus by M. -->
+      <!-- Keyboard users mark the focused row with M. -->
       <label class="mark">
         <input
           type="checkbox"
@@ -161,7 +161,7 @@
       <StatusMark {...STATUSES[worstStatus(group)]} />
     {:else}
       {@const address = addressOf(group.agents[0])}
-      <!-- The keyboard reaches it on the page of the agent: Enter opens the row. -->
+      <!-- Not a tab stop: Enter opens the agent's page, which has the same link. -->
       {#if address}<AgentAddress {address} tabindex={-1} />{/if}
     {/if}
   {/snippet}

@@ -1,4 +1,4 @@
-<!-- @component Answer of an agent to a call: its value, and from where it came how fast. -->
+<!-- @component Response to a call: value, node and latency. -->
 <script lang="ts">
   import { took } from "$lib/format/number";
   import type { callAgent } from "$lib/state/commands";

@@ -1,4 +1,4 @@
-<!-- @component Configurations with which assistants use the tools of all agents. -->
+<!-- @component Configuration snippets that give assistants the tools of all agents. -->
 <script lang="ts">
   import Copy from "$design/Copy.svelte";
   import Segments from "$design/Segments.svelte";

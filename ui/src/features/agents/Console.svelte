@@ -1,4 +1,7 @@
-<!-- @component Calls an agent: a method, its parameters as JSON, and what came back from where, how fast. -->
+<!--
+  @component
+  Console that calls an agent: method, JSON parameters, and the response with its node and latency.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";

@@ -1,4 +1,7 @@
-<!-- @component Form that starts an agent, from a template or like another one, and that edits an agent. -->
+<!--
+  @component
+  Form that starts an agent from a template, duplicates an agent, or edits an agent.
+-->
 <script lang="ts">
   import { untrack } from "svelte";
 
@@ -27,12 +30,12 @@
   import Templates from "./Templates.svelte";
 
   type Props = {
-    /** Template that is chosen at first. */
+    /** Initial template. */
     first: Template;
     /** Agent to edit or to duplicate. */
     model: AgentModel | undefined;
     nodes: readonly NodeView[];
-    /** Returns true for the name of an agent, or of copies. */
+    /** Returns `true` for the name of an agent or a replicated service. */
     known: (name: string) => boolean;
     start: (
       spec: SpecDraft,
@@ -48,16 +51,16 @@
   const edits = $derived(model?.edits ?? false);
   let draft = $state(untrack(() => (model ? draftOf(model.spec) : emptyDraft(first))));
   let pin = $state(untrack(() => model?.pin ?? ""));
-  /** Specification that the form changes; undefined: it makes a new one. */
+  /** Specification that is being edited; undefined for a new agent. */
   let base = $state.raw(untrack(() => model?.spec));
   let raw = $state<string>();
-  /** Folder with the files from which the data begins. */
+  /** Folder that seeds the agent's data. */
   let dataFrom = $state("");
   let tried = $state(false);
   let busy = $state(false);
   let refusal = $state<string>();
 
-  /** Form of the JSON. */
+  /** Form values parsed from the JSON text. */
   const form = $derived(raw === undefined ? undefined : formOf(raw));
   const parsed = $derived(raw === undefined ? undefined : parse(raw));
   const name = $derived(raw === undefined ? draft.name.trim() : (parsed?.spec?.name ?? ""));
@@ -115,7 +118,7 @@
     raw = undefined;
   }
 
-  /** Shows the specification as JSON, or in the form again. */
+  /** Switches between the form and the JSON text. */
   function toggleJson() {
     const written = JSON.stringify(specOf(), null, 2);
     if (form !== undefined && raw !== written) {

@@ -1,4 +1,7 @@
-<!-- @component Placement of an agent: what holds it, and every node as a candidate. -->
+<!--
+  @component
+  Explains the placement of an agent: its constraints, and every node as a candidate.
+-->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import type { AgentView, CandidateView, PlacementView } from "$lib/ipc/bindings";
@@ -15,7 +18,7 @@
   let fault = $state<string>();
   let all = $state(false);
 
-  /** Enough to see who would be next. */
+  /** Enough candidates to show the next choices. */
   const FEW = 4;
 
   const name = $derived(agent.id);

@@ -1,4 +1,4 @@
-<!-- @component Signs of trouble in the last hour of an agent, with their evidence; nothing without any. -->
+<!-- @component Anomalies in the last hour of an agent, with their evidence. -->
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";

@@ -1,4 +1,4 @@
-<!-- @component First agents to choose from, while a cluster has none. -->
+<!-- @component Suggestions for a first agent, shown while the cluster has none. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Empty from "$design/Empty.svelte";

@@ -14,7 +14,7 @@
   };
   const { spec, pin }: Props = $props();
 
-  /** A person pauses longer than this between two words, rarely between two letters. */
+  /** Debounce delay: longer than most pauses between letters, shorter than those between words. */
   const PAUSE_MS = 400;
 
   let placement = $state.raw<PlacementView>();

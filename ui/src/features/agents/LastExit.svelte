@@ -1,4 +1,4 @@
-<!-- @component Why a life of an agent ended, and the last it wrote. -->
+<!-- @component Exit reason and last output of an agent's previous instance. -->
 <script lang="ts">
   import Copy from "$design/Copy.svelte";
   import type { AgentExit } from "$lib/ipc/bindings";

@@ -1,4 +1,8 @@
-<!-- @component What an agent writes on any computer, as it writes it, and a search in all that is kept. It follows the end until one scrolls up. -->
+<!--
+  @component
+  Live log of an agent on all computers, with a search in the retained lines. Follows the end until
+  the user scrolls up.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import LogPane from "$design/LogPane.svelte";
@@ -16,7 +20,7 @@
   };
   const { name, hasMessages, nodeName }: Props = $props();
 
-  /** Lines of one reading, and of the live log; the nodes keep more. */
+  /** Lines of one request, and of the live log. The nodes retain more. */
   const PAGE = 500;
 
   // The parent makes a new component for another agent.
@@ -24,9 +28,9 @@
   const topic = new Topic("logs", { name }, { keep: PAGE });
   let following = $state(true);
   let search = $state("");
-  /** Lines that were searched for, or read back; undefined: the live log. */
+  /** Search results or older lines; undefined shows the live log. */
   let found = $state.raw<readonly LogLine[]>();
-  /** Whether nothing comes before what was found. */
+  /** True if no older line exists. */
   let whole = $state(false);
   let fault = $state<string>();
   let readings = 0;
@@ -36,7 +40,7 @@
 
   $effect(() => topic.start());
 
-  /** Reads the newest lines with the text, or those before the ones that are `shown`. */
+  /** Reads the newest matching lines, or the page before the lines that are `shown`. */
   async function read(shown: readonly LogLine[]) {
     const reading = (readings += 1);
     const [first] = shown;

@@ -27,7 +27,7 @@
     done: { label: "Done", tone: "ok" },
     failed: { label: "Failed", tone: "bad" },
   } as const satisfies Record<BulkStep["state"], { label: string; tone: Tone }>;
-  /** From so many agents on, only failures are worth a line. */
+  /** Number of agents from which only failures are listed. */
   const MANY = 50;
 
   const names = $derived(marked.map(({ id }) => id));

@@ -1,4 +1,4 @@
-<!-- @component Calls of each method since the start of an agent's instance; nothing before the first. -->
+<!-- @component Calls of each method since the instance started. Empty before the first call. -->
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import Table from "$design/Table.svelte";

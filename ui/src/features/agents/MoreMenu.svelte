@@ -8,7 +8,7 @@
 
   type Props = {
     name: string;
-    /** Reason why this node may change no agent. */
+    /** Reason why this node may not change agents. */
     reason: string | null;
     onduplicate: () => unknown;
     onremove: () => unknown;

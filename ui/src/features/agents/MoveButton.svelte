@@ -15,7 +15,7 @@
     isName: boolean;
     /** Name of a single agent. */
     agent: string | undefined;
-    /** Preferred node; null: none, or different ones. */
+    /** Preferred node; null if the agents have none, or differ. */
     pin: string | null;
     /** Placement strategy; unknown for several agents. */
     strategy: PlacementStrategy | undefined;

@@ -1,10 +1,10 @@
-<!-- @component Fields that stay folded until they are opened, or one of them has a fault. -->
+<!-- @component Collapsed fields that expand on a click or a validation error. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 
   type Props = {
     title: string;
-    /** Values in short. */
+    /** Summary of the values. */
     note?: string;
     faults: readonly (string | undefined)[];
     children: Snippet;

@@ -1,4 +1,4 @@
-<!-- @component Placement: permitted computers, other agents, copies, and the state that moves along. -->
+<!-- @component Placement fields: permitted computers, affinity, replicas and state transfer. -->
 <script lang="ts">
   import NumberField from "$design/NumberField.svelte";
   import SelectField from "$design/SelectField.svelte";
@@ -12,7 +12,7 @@
   type Props = {
     draft: Draft;
     faults: Faults;
-    /** Returns true for the name of an agent, or of copies. */
+    /** Returns `true` for the name of an agent or a replicated service. */
     known: (name: string) => boolean;
   };
   let { draft = $bindable(), faults, known }: Props = $props();
@@ -65,7 +65,7 @@
       : "Agents to run beside, separated by commas. Waits until they run.",
   );
   const systems = $derived(
-    // A specification may name several.
+    // A specification may list several systems.
     draft.os.includes(",") ? { ...SYSTEMS, [draft.os]: { label: draft.os } } : SYSTEMS,
   );
 </script>

@@ -1,4 +1,4 @@
-<!-- @component The program: its source, its image, or a command with its folder; and its port. -->
+<!-- @component Fields of the program: source, image or command, and port. -->
 <script lang="ts">
   import Columns from "$design/Columns.svelte";
   import Field from "$design/Field.svelte";
@@ -14,7 +14,7 @@
   type Props = {
     draft: Draft;
     faults: Faults;
-    /** True once the form was sent: a field that is still empty is no fault before. */
+    /** True once the form was submitted. Before that, an empty field shows no error. */
     tried: boolean;
   };
   let { draft = $bindable(), faults, tried }: Props = $props();
@@ -51,7 +51,7 @@
   const texts = $derived(COMMANDS[draft.template === "web" ? "web" : "program"]);
   const folder = $derived(draft.folder.trim());
 
-  /** Suggests the command for a chosen file; a page needs a web server. */
+  /** Suggests the command for a chosen file. An HTML page gets a web server. */
   function commandOf(file: string): string {
     if (file.endsWith(".html")) return COMMANDS.web.example;
     return file.endsWith(".py") ? `python3 ${file}` : `./${file}`;
@@ -62,7 +62,7 @@
     draft.speaks = speaks;
   }
 
-  /** Completes what is still empty, by the first file that was picked. */
+  /** Fills empty fields from the first file that was picked. */
   function suggest(file: string) {
     if (draft.command === "") draft.command = commandOf(file);
     if (draft.name !== "") return;

@@ -1,4 +1,4 @@
-<!-- @component Files that go with a program to each node that runs it. -->
+<!-- @component Files that are sent with a program to each node that runs it. -->
 <script lang="ts">
   import X from "@lucide/svelte/icons/x";
 

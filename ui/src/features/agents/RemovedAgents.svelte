@@ -1,4 +1,4 @@
-<!-- @component Agents that were removed within the last minute, with the way to what happened to them. -->
+<!-- @component Agents that were removed within the last minute, with links to their events. -->
 <script lang="ts">
   import { count } from "$lib/format/number";
   import { pageHref } from "$lib/state/route.svelte";
@@ -8,7 +8,7 @@
   type Props = { agents: readonly RemovedAgent[] };
   const { agents }: Props = $props();
 
-  /** As many as fit into one line. */
+  /** Names that fit into one line. */
   const SHOWN = 6;
 </script>
 

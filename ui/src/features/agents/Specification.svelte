@@ -1,4 +1,4 @@
-<!-- @component Specification of an agent in short: program, ports, rules, and origin. -->
+<!-- @component Summary of an agent's specification: program, ports, rules and origin. -->
 <script lang="ts">
   import Properties from "$design/Properties.svelte";
   import { restartSentence, runtimeLabel } from "$lib/format/agent";

@@ -1,4 +1,4 @@
-<!-- @component Computer on which an agent continues if its own is lost, or the reason and the cure. -->
+<!-- @component Failover target of an agent, or the reason why it has none and the remedy. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
@@ -27,7 +27,7 @@
     actions: {
       connect: () => unknown;
       edit: () => unknown;
-      /** Lets this computer run agents of others. */
+      /** Lets this computer run the agents of other members. */
       allow: () => unknown;
       uncordon: (node: NodeView) => unknown;
     };
@@ -40,7 +40,7 @@
   const name = $derived(agent.id);
   const isOver = $derived(agent.phase === "failed" || agent.phase === "finished");
   const host = $derived(agent.should_run && !isOver ? agent.node : null);
-  /** Changes with all that decides the placement, and not with each measure. */
+  /** Changes with the inputs of placement, and not with each metric sample. */
   const basis = $derived(
     JSON.stringify([
       agent.pin,
@@ -69,7 +69,7 @@
     return () => (current = false);
   });
 
-  /** The node of a random choice is not known before it is made. */
+  /** Random placement has no predictable target. */
   const isRandom = $derived(
     strategy === "random" && candidates.some((one) => !one.hosts && one.score !== null),
   );

@@ -1,4 +1,4 @@
-<!-- @component What to start, each with what one will see. -->
+<!-- @component Templates for a new agent, each with its expected result. -->
 <script lang="ts">
   import type { Template } from "./spec";
 

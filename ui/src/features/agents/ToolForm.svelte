@@ -1,4 +1,4 @@
-<!-- @component Form of a tool, made from the schema of its arguments, and the answer to its call. -->
+<!-- @component Form of a tool, generated from the schema of its arguments, with the response. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";

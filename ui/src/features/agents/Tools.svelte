@@ -1,4 +1,4 @@
-<!-- @component Tools of an MCP server: one is chosen, and has a form. -->
+<!-- @component Tools of an MCP server, with a form for the chosen tool. -->
 <script lang="ts">
   import SelectField from "$design/SelectField.svelte";
   import { readAgentTools } from "$lib/state/commands";
@@ -10,7 +10,7 @@
   const { name, running, nodeName }: Props = $props();
 
   const NONE = "No tools yet. They appear once the server has started.";
-  /** The tools of a new server are known by then. */
+  /** Polling interval: a new server has listed its tools by then. */
   const AGAIN_MS = 5_000;
 
   let read = $state.raw<Awaited<ReturnType<typeof readAgentTools>>>();
@@ -28,7 +28,7 @@
       AGAIN_MS,
       () => readAgentTools(agent),
       (answer) => {
-        // A tool that is filled in outlives a lost answer.
+        // A failed poll must not discard the form that the user is filling in.
         if (answer.ok || !read?.ok) read = answer;
       },
     );

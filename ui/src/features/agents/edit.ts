@@ -1,4 +1,4 @@
-// Changes of an existing specification in the form: all that the form does not show stays.
+// Editing of an existing specification. Values that the form does not show are preserved.
 
 import { counted } from "$lib/format/number";
 import { quoted } from "$lib/format/shell";
@@ -86,11 +86,13 @@ function sourceOf({ command, files }: Program): string | undefined {
   return new TextDecoder().decode(Uint8Array.from(atob(file.contents), (c) => c.charCodeAt(0)));
 }
 
-/** Joins words so that `splitCommand` finds them again. */
+/** Inverse of `splitCommand`. */
 const joined = (command: readonly string[]): string =>
   command.map((label) => (/^[^\s"'\\]+$/.test(label) ? label : quoted(label))).join(" ");
 
-/** Returns the specification of another agent like `spec`; each TCP number belongs to one agent. */
+/**
+ * Returns a copy of `spec` for another agent, without fixed TCP ports: each belongs to one agent.
+ */
 export function duplicate(spec: AgentSpec, name: string): AgentSpec {
   const ports = spec.ports.map((port) =>
     port.speaks === "tcp" ? { ...port, number: null } : port,
@@ -111,7 +113,7 @@ export function formOf(text: string): { spec: AgentSpec; draft: Draft } | undefi
   }
 }
 
-/** Returns `base` with the changes that a person made in its form. */
+/** Returns `base` with the changes that the user made in the form. */
 export function edited(base: AgentSpec, draft: Draft): AgentSpec {
   return patched(base, toSpec(draftOf(base)), toSpec(draft)) as AgentSpec;
 }
@@ -142,7 +144,7 @@ function isTree(value: unknown): value is Tree {
   return typeof value === "object" && value !== null;
 }
 
-/** True for a list of words or numbers, which reads best as a whole. */
+/** Returns `true` for a list of strings or numbers, which is compared as a whole. */
 function isList(value: unknown): boolean {
   return Array.isArray(value) && !value.some(isTree);
 }

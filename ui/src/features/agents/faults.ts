@@ -1,11 +1,11 @@
-// What is wrong with a draft, by field.
+// Validation of the agent form.
 
 import { nameFault } from "$lib/format/id";
 import { count } from "$lib/format/number";
 
 import { type Draft, keepsState, MAX_STOP_MS, toSpec, UNLIMITED_MIB, splitList } from "./spec";
 
-/** What is wrong with a field beside the name. */
+/** Validation errors of the fields other than the name. */
 export type Faults = Partial<
   Record<
     | "command"
@@ -39,12 +39,15 @@ const IMAGE = /^[A-Za-z0-9][\w.\-/:@]*$/;
 /** `NAME:/PATH` or `/FOLDER:/PATH`, with options such as `ro`. */
 const VOLUME = /^(?:[A-Za-z0-9][\w.-]*|\/[^:]*):\/[^:]*(?::[a-zA-Z,]+)?$/;
 const SECRET = /^(?!COVEY_)[A-Za-z_]\w{0,63}$/;
-/** Characters of a name. */
+/** Maximum length of a name. */
 const MAX_NAME = 64;
 
-/** What the node would refuse of `draft`, or never run, as far as that can be seen without it. */
+/**
+ * Returns the errors for which the node would reject `draft` or never run it, as far as the panel
+ * can tell.
+ */
 export function faultsOf(draft: Draft): Faults {
-  // The specification lacks what the template has no field for.
+  // The specification omits the fields that the template hides.
   const spec = toSpec(draft);
   const { runtime } = spec;
   const port = spec.ports?.[0];
@@ -99,12 +102,12 @@ function exclusiveFault(draft: Draft): string | undefined {
   return keepsState(draft) ? "An exclusive agent cannot keep its state when moved" : undefined;
 }
 
-/** True for a path that does not begin with a slash. */
+/** Returns `true` for a path without a leading slash. */
 function isRelative(path: string): boolean {
   return path.trim() !== "" && !path.trim().startsWith("/");
 }
 
-/** What is wrong with the names of other agents; with `own` if it would wait for itself. */
+/** Validates the names of related agents. With `own`, an agent must not depend on itself. */
 function relationFault(names: readonly string[], own?: string): string | undefined {
   const bad = names.find((name) => nameFault(name) !== undefined);
   if (bad !== undefined) return `${bad}: ${nameFault(bad) ?? ""}`;

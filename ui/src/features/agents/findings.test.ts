@@ -5,7 +5,7 @@ import type { Metric, SeriesView } from "$lib/ipc/bindings";
 import { findingsOf } from "./findings";
 
 const calm = { restarts: 0, last_exit: null };
-/** An hour of one value, and then the values of the last minutes. */
+/** Returns an hour of the value `before`, followed by the values `last`. */
 const series = (metric: Metric, before: number, last: number[]): SeriesView => {
   const mean = [...Array.from({ length: 60 - last.length }, () => before), ...last];
   return { metric, mean, min: mean, max: mean };

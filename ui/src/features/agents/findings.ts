@@ -1,4 +1,4 @@
-// Findings about an agent: signs of trouble in its last hour, each with its evidence.
+// Anomalies in the last hour of an agent, each with its evidence.
 
 import type { AgentView, Metric, MethodProfile, SeriesView } from "$lib/ipc/bindings";
 import { exitCause } from "$lib/format/agent";
@@ -8,7 +8,7 @@ import { counted } from "$lib/format/number";
 export type Finding = {
   name: string;
   evidence: string;
-  /** Part of the agent's page that explains the finding. */
+  /** Tab of the agent's page that explains the finding. */
   tab: "logs" | "settings" | "activity";
 };
 
@@ -18,16 +18,16 @@ type Hour = {
   agent: Agent;
   /** Values of the last minutes. */
   recent: (metric: Known, minutes?: number) => readonly number[];
-  /** Values before them. */
+  /** Values before the recent ones. */
   earlier: (metric: Known) => readonly number[];
   methods: readonly MethodProfile[];
 };
 
-/** Ordinary peaks are shorter. */
+/** Minutes that a rise must last. Ordinary peaks are shorter. */
 const LASTING = 10;
-/** A slow call may last a minute or two. */
+/** Minutes after which a call counts as stuck. A slow call may last one or two. */
 const STUCK = 3;
-/** Fewer calls say little about a share of failures. */
+/** Minimum number of calls for a meaningful failure rate. */
 const ENOUGH_CALLS = 20;
 /** A single crash may be an accident. */
 const MANY_RESTARTS = 3;
@@ -35,7 +35,7 @@ const MANY_RESTARTS = 3;
 const mean = (values: readonly number[]): number =>
   values.length === 0 ? 0 : values.reduce((sum, value) => sum + value, 0) / values.length;
 
-/** Finding if a metric rose `times`, from a value above `least`. */
+/** Reports a metric that rose by the factor `times` from a value above `least`. */
 function rise(
   hour: Hour,
   metric: Known,
@@ -96,7 +96,7 @@ const RULES: readonly ((hour: Hour) => Finding | undefined)[] = [
   },
 ];
 
-/** Findings about an agent, by its metrics of an hour in minutes. */
+/** Returns the findings for an hour of metrics, in steps of a minute. */
 export function findingsOf(
   agent: Agent,
   series: readonly SeriesView[],

@@ -1,4 +1,4 @@
-// Agents that were removed a moment ago, for someone who still looks for them.
+// Recently removed agents, for a user who still looks for them.
 
 import type { EventRecord } from "$lib/ipc/bindings";
 import { exitCause } from "$lib/format/agent";
@@ -6,13 +6,13 @@ import { eachAgent } from "$lib/format/fact";
 
 /** Time for which a removed agent is listed. */
 const GRACE_MS = 60_000;
-/** Events to look through, which are more than those of a usual minute. */
+/** Events to scan: more than a usual minute has. */
 const RECENT = 500;
 
-/** `how`: failure of its program before; empty without one. */
+/** `how` is the last failure of the program, or empty. */
 export type RemovedAgent = { name: string; how: string };
 
-/** Removed agents, the latest first, by the events that came last. */
+/** Returns the recently removed agents, the latest first. */
 export function removedOf(
   events: readonly EventRecord[],
   isThere: (name: string) => boolean,

@@ -1,4 +1,4 @@
-// Agents as rows: the copies of a name are one.
+// Agents as table rows. The replicas of a service share one row.
 
 import type { AgentView } from "$lib/ipc/bindings";
 import {
@@ -19,7 +19,7 @@ import { grouped } from "$lib/format/words";
 
 type Some = readonly [AgentView, ...AgentView[]];
 
-/** An agent, or the copies of a name. */
+/** A single agent, or the replicas of a service. */
 export type AgentGroup = { id: string; agents: Some };
 
 export type AgentRow = {
@@ -28,9 +28,9 @@ export type AgentRow = {
   label: string;
   kind: string;
   address: AgentAddress | undefined;
-  /** Most useful fact of an agent without an address. */
+  /** Most useful detail of an agent without an address. */
   fact: string;
-  /** Ids of the nodes that run it. */
+  /** Ids of the nodes that run the agents. */
   nodes: readonly string[];
 };
 
@@ -39,13 +39,13 @@ export function groupsOf(agents: readonly AgentView[]): AgentGroup[] {
   return [...groups].map(([id, agents]) => ({ id, agents }));
 }
 
-/** True for the copies of a name, false for a single agent. */
+/** Returns `true` for replicas, `false` for a single agent. */
 export const isSet = ({ id, agents: [first] }: AgentGroup): boolean => first.id !== id;
 
-/** Standing of the agent that needs attention most. */
+/** Returns the status of the agent that most needs attention. */
 export const worstStatus = ({ agents }: AgentGroup): AgentStatus => statusOf(worstOf(agents));
 
-/** Returns `most` rows at most. */
+/** Returns at most `most` rows. */
 export function agentRows(agents: readonly AgentView[], most: number): AgentRow[] {
   const groups = groupsOf(agents);
   const crowded = groups.length > most;
@@ -84,7 +84,7 @@ export function formatRunning(agents: readonly AgentView[]): string {
   return `${count(running)} of ${count(agents.length)} running`;
 }
 
-/** Preferred node of all `agents`; null: none, or different ones. */
+/** Returns the preferred node of all `agents`; null if they have none, or differ. */
 export function commonPin(agents: readonly AgentView[]): string | null {
   const [pin = null, ...others] = new Set(agents.map(({ pin }) => pin));
   return others.length === 0 ? pin : null;
@@ -94,7 +94,7 @@ const nodesOf = (agents: readonly AgentView[]): string[] => [
   ...new Set(agents.flatMap(({ node }) => (node === null ? [] : [node]))),
 ];
 
-/** Computer that runs an agent, or the number of those that run copies. */
+/** Returns the computer that runs an agent, or the number of computers that run replicas. */
 export function describeLocation(
   nodes: readonly string[],
   nodeName: (id: string) => string,
@@ -104,7 +104,7 @@ export function describeLocation(
   return nodes.length === 1 ? nodeName(node) : counted(nodes.length, "computer");
 }
 
-/** Place of a row in the table, with the reason if there is none. */
+/** Returns the computers of a row, or the reason why it has none. */
 export function describeNodes({ agents }: AgentGroup, nodeName: (id: string) => string): string {
   const [{ node, waiting, pin }] = agents;
   if (agents.length > 1) return describeLocation(nodesOf(agents), nodeName);

@@ -1,17 +1,17 @@
-// Forms of tools, made from the JSON Schema of their arguments.
+// Forms of tools, generated from the JSON Schema of their arguments.
 
 import { jsonFault } from "$lib/format/fault";
 
-/** Argument of a tool. Its value is a text: JSON, but for the type `string`. */
+/** Argument of a tool. Its value is typed as JSON, except for the type `string`. */
 export type Argument = {
   name: string;
-  /** Undefined: several types, or any. */
+  /** JSON type; undefined if several or all types are allowed. */
   type: string | undefined;
   hint: string | undefined;
   required: boolean;
-  /** Value that an argument has if it is left out. */
+  /** Default value. */
   preset: string;
-  /** Values to choose from; none: all of the type. */
+  /** Allowed values; empty allows every value of the type. */
   choices: readonly string[];
 };
 
@@ -44,12 +44,12 @@ export function argumentsOf(schema: string): Argument[] {
   });
 }
 
-/** The types of a value that is there; many schemas also allow `null` for one that is not. */
+/** Returns the types of a value without `null`, which many schemas use for optional values. */
 function typesOf({ type = [], anyOf = [] }: Schema): string[] {
   return [type, ...anyOf.map(typesOf)].flat().filter((type) => type !== "null");
 }
 
-/** Reads what a person typed; an empty text leaves its argument out. */
+/** Parses the typed values. An empty text omits its argument. */
 export function valuesOf(
   args: readonly Argument[],
   texts: Readonly<Record<string, string>>,

@@ -1,4 +1,4 @@
-// From what a person typed to a specification.
+// Conversion of the agent form to a specification.
 
 import type {
   Builtin,
@@ -22,7 +22,7 @@ export type Draft = {
   source: string;
   command: string;
   files: readonly SpecFile[];
-  /** Working folder on the node; empty: a new one with the files. */
+  /** Working directory on the node; empty: a new directory with the files. */
   folder: string;
   /** Agents with `json_rpc` accept messages. */
   stdio: Stdio;
@@ -30,10 +30,10 @@ export type Draft = {
   volumes: string;
   /** Protocol of the port; empty: the program has no port. */
   speaks: PortProtocol | "";
-  /** Port number; null: a free one. */
+  /** Port number; null: any free port. */
   port: number | null;
   healthPath: string;
-  /** Time for the answer at that path; null: the interval of the checks. */
+  /** Timeout of the health check; null: the interval of the checks. */
   healthMs: number | null;
   /** Keeps a folder for the program on every node. */
   data: boolean;
@@ -42,9 +42,9 @@ export type Draft = {
   policy: RestartPolicy;
   /** Memory limit; null: none. */
   memoryMib: number | null;
-  /** How long it may take to start. */
+  /** Start timeout. */
   startMs: number;
-  /** Time to end after the request to stop; null: the default of its class. */
+  /** Stop timeout; null: the default of the agent's class. */
   stopMs: number | null;
   os: string;
   labels: string;
@@ -66,7 +66,7 @@ export type Draft = {
   onLoss: OnLoss;
 };
 
-/** What may travel with one agent; the node refuses more. */
+/** Maximum total size of an agent's files. The node rejects more. */
 export const MAX_FILES_SIZE = 1_048_576;
 /** Memory limit above the memory of any machine. */
 export const UNLIMITED_MIB = 1_048_576;
@@ -106,10 +106,10 @@ export function isBuiltin(template: Template): template is Builtin {
   return !["web", "program", "container", "python"].includes(template);
 }
 
-/** Default time to start: servers take longer to listen than agents to answer. */
+/** Default start timeout. Servers take longer to listen than agents to respond. */
 export const startTime = (speaks: Draft["speaks"]): number => (speaks === "" ? 10_000 : 60_000);
 
-/** Default stop timeout: short where each takeover waits for it. */
+/** Default stop timeout. Short for exclusive agents, because each takeover waits for it. */
 export const stopTime = (draft: Pick<Draft, "class">): number =>
   draft.class === "exclusive" || draft.class === "majority_only" ? 5_000 : 30_000;
 /** Longest stop timeout: a year. */
@@ -231,7 +231,7 @@ export function toSpec(draft: Draft): SpecDraft {
   };
 }
 
-/** True for an agent that exports its state, which only agents that accept messages can. */
+/** Returns `true` if the agent exports its state. Only agents that accept messages can. */
 export function keepsState({ handoff, stdio, data }: Draft): boolean {
   return handoff && stdio === "json_rpc" && !data;
 }
@@ -243,12 +243,12 @@ function portOf({ port, healthPath, healthMs }: Draft, speaks: PortProtocol): Po
   return { name: speaks === "tcp" ? "tcp" : "web", speaks, number: port, health };
 }
 
-/** Whether a label can tell the places of copies apart. */
+/** Returns `true` if the replicas can be spread by a label. */
 export function spreads(draft: Pick<Draft, "strategy" | "replicas">): boolean {
   return draft.strategy === "spread" && draft.replicas > 1;
 }
 
-/** What is said of the place, in a line: what differs from one copy anywhere. */
+/** Summarizes how the placement differs from one replica on any computer. */
 export function describePlacement(draft: Draft): string {
   const near = splitList(draft.near);
   const apart = splitList(draft.apart);
@@ -299,7 +299,7 @@ function runtime(draft: Draft): SpecDraft["runtime"] {
         kind: "program",
         command: splitCommand(draft.command),
         env: {},
-        // They would lie in another folder than the program runs in.
+        // With a working directory, the files would be written elsewhere than the program runs.
         files: folder === "" ? [...draft.files] : [],
         stdio: draft.stdio,
         ...(folder === "" ? {} : { folder }),
@@ -308,12 +308,12 @@ function runtime(draft: Draft): SpecDraft["runtime"] {
   }
 }
 
-/** Names that are parted by blanks or commas. */
+/** Splits a list at whitespace and commas. */
 export function splitList(text: string): string[] {
   return text.split(/[\s,]+/).filter((item) => item !== "");
 }
 
-/** Words as a shell splits them: blanks part, quotes keep together, a backslash takes what follows. */
+/** Splits a command as a shell does: whitespace separates, quotes group, a backslash escapes. */
 export function splitCommand(text: string): string[] {
   const parts: string[] = [];
   let part: string | undefined;
@@ -341,7 +341,7 @@ export function base64(bytes: Uint8Array): string {
   return btoa(text);
 }
 
-/** The bytes that a base64 text stands for, without decoding it. */
+/** Returns the decoded size of a base64 text in bytes, without decoding. */
 export function decodedSize(contents: string): number {
   return Math.floor((contents.replace(/=+$/, "").length * 3) / 4);
 }

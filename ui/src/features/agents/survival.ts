@@ -1,4 +1,4 @@
-// Survival of an agent: what would let it continue elsewhere if its computer were lost.
+// Remedies for an agent that has no failover target.
 
 import type { AgentView, CandidateView, NodeView, PlacementStrategy } from "$lib/ipc/bindings";
 
@@ -20,7 +20,7 @@ export function remedyOf(
     agent.runtime.kind !== "builtin" && node.programs === "own" && node.id !== agent.owner;
   const isCordoned = ({ scheduling }: NodeView) =>
     scheduling?.cordoned === true && scheduling.drain === null && !scheduling.leaving;
-  // With a single reason, its cure is enough.
+  // Only a node that is excluded for a single reason can be fixed by one action.
   const near = new Set(
     candidates.flatMap(({ node, excluded }) => (excluded.length === 1 ? node : [])),
   );

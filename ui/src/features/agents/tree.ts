@@ -1,4 +1,4 @@
-// Supervision of agents as a tree: groups, and their members in the order of their start.
+// Supervision tree: groups with their members in start order.
 
 import type { AgentView, GroupStrategy } from "$lib/ipc/bindings";
 import { byName } from "$lib/format/id";
@@ -11,11 +11,11 @@ export type Branch = {
   agents: readonly AgentView[];
 };
 
-/** True for an agent that starts or restarts because of others. */
+/** Returns `true` for an agent with a group or with dependencies. */
 export const isRelated = ({ group, depends_on: needs }: AgentView): boolean =>
   group !== undefined || needs !== undefined;
 
-/** Agents of groups and of dependencies; others stand alone, and are left out. */
+/** Returns the branches of the tree. Unrelated agents are omitted. */
 export function branchesOf(agents: readonly AgentView[]): Branch[] {
   const needed = new Set(agents.flatMap(({ depends_on: needs }) => needs ?? []));
   const related = agents.filter(

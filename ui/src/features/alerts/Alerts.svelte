@@ -1,4 +1,4 @@
-<!-- @component What is wrong by the rules, what was, and what is watched for. -->
+<!-- @component Active alerts, cleared alerts, and the rules. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
@@ -28,14 +28,14 @@
     now: number;
     nodeName: (id: string) => string;
     hrefOf: (subject: Subject) => string;
-    /** Why nothing can be done about them; null: something can. */
+    /** Reason why the actions are disabled, or null. */
     reason: string | null;
     actions: AlertActions;
   };
   const { active, over, rules, now, nodeName, hrefOf, reason, actions }: Props = $props();
 
   const HOUR = 3_600_000;
-  /** Alerts that are over, at most. */
+  /** Maximum number of cleared alerts shown. */
   const SHOWN = 8;
   const nameOf = (subject: Subject) => subjectName(subject, nodeName);
 </script>
@@ -148,7 +148,7 @@
 </details>
 
 <style>
-  /* Among words a colour alone tells no link. */
+  /* Within text, colour alone does not identify a link. */
   .what a,
   dd a,
   th a {

@@ -1,4 +1,4 @@
-<!-- @component Alert rules that people wrote, and a form for another one. -->
+<!-- @component User-defined alert rules, with a form for a new rule. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
@@ -13,7 +13,7 @@
 
   type Props = {
     rules: readonly AlertRuleRow[];
-    /** Agents and computers, by the names that rules have for them. */
+    /** Names of agents and computers, as rules spell them. */
     names: Readonly<Record<RuleDraft["kind"], readonly string[]>>;
     /** Reason why rules cannot be changed. */
     reason: string | null;

@@ -1,4 +1,4 @@
-// Alert rules that people write, in the form of the setting `alerts.rules`.
+// User-defined alert rules, in the syntax of the setting `alerts.rules`.
 
 import type { MetricSubject, MetricUnit } from "$lib/ipc/bindings";
 import { METRICS } from "$lib/format/metric";
@@ -15,7 +15,7 @@ export type RuleDraft = {
   seconds: number;
 };
 
-/** Units of limits: nobody counts bytes. */
+/** Units in which thresholds are typed, such as MiB for bytes. */
 const UNITS = {
   percent: "%",
   bytes: "MiB",
@@ -27,7 +27,7 @@ const UNITS = {
 const MIB = 1_048_576;
 const AGENT = "agent_";
 
-/** Metrics of agents or of computers, by the names that rules have for them. */
+/** Returns the metrics of agents or of computers, as rules name them. */
 export function metricNames(kind: MetricSubject): { name: string; label: string }[] {
   return Object.entries(METRICS)
     .filter(([key]) => key.startsWith(AGENT) === (kind === "agent"))
@@ -39,7 +39,7 @@ function unitOf({ kind, metric }: RuleDraft): MetricUnit {
   return Object.entries(METRICS).find(([known]) => known === key)?.[1].unit ?? "count";
 }
 
-/** Unit in which a person states the limit; empty for a number alone. */
+/** Returns the unit of the threshold; empty for a plain number. */
 export const unitLabel = (draft: RuleDraft): string => UNITS[unitOf(draft)];
 
 export function ruleText(draft: RuleDraft): string {

@@ -10,11 +10,11 @@
 
   type Props = {
     jobs: readonly JobView[];
-    /** Job whose output is shown, and the output once it is read. */
+    /** Job whose output is shown. */
     shown: number | null;
     output: JobOutputView | undefined;
     nodeName: (id: string) => string;
-    /** Why this node may cancel none. */
+    /** Reason why jobs cannot be cancelled. */
     reason: string | null;
     onshow: (job: number | null) => unknown;
     oncancel: (job: number) => unknown;

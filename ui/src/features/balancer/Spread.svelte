@@ -1,4 +1,4 @@
-<!-- @component What each node and each agent was given: a bar each, and the numbers. -->
+<!-- @component Tasks assigned to each node and each agent, as bars with numbers. -->
 <script lang="ts">
   import Bar from "$design/Bar.svelte";
   import Bars from "$design/Bars.svelte";
@@ -11,7 +11,7 @@
   type Props = {
     agents: readonly AgentLoadView[];
     nodeName: (id: string) => string;
-    /** Whether tasks are auctioned. */
+    /** True if tasks are auctioned. */
     auctioned: boolean;
   };
   const { agents, nodeName, auctioned }: Props = $props();

@@ -1,4 +1,4 @@
-<!-- @component How agents are chosen, and how a burst would spread by another strategy. -->
+<!-- @component Balancing strategy, with a preview of how another strategy would spread a burst. -->
 <script lang="ts">
   import Bar from "$design/Bar.svelte";
   import Confirm from "$design/Confirm.svelte";
@@ -11,7 +11,7 @@
 
   type Props = {
     balance: BalancerView;
-    /** Why this node may not choose. */
+    /** Reason why the strategy cannot be changed. */
     reason: string | null;
     preview: (
       queue: string,

@@ -7,9 +7,9 @@
   import { copies } from "./copies";
 
   type Props = {
-    /** Why this node may not submit any. */
+    /** Reason why tasks cannot be submitted. */
     reason: string | null;
-    /** Whether tasks are auctioned: then they may pay. */
+    /** True if tasks are auctioned, and so may offer a payment. */
     auctioned: boolean;
     onsubmit: (tasks: NewTaskRequest[]) => Promise<boolean>;
   };
@@ -26,7 +26,7 @@
   let sending = $state(false);
 
   const some = $derived(Number.isInteger(times) && times >= 1 && times <= 1_000);
-  /** An empty field is `null`, or not there. */
+  /** An empty number field is `null` or undefined. */
   const pays = $derived(auctioned ? (pay ?? undefined) : undefined);
   const payable = $derived(pays === undefined || (Number.isSafeInteger(pays) && pays >= 1));
   const each = $derived(copies(params, some ? times : 1));
@@ -129,7 +129,7 @@
     align-items: start;
   }
 
-  /* In line with the fields, below a label's height. */
+  /* Aligns the button with the fields, below their labels. */
   form > :global(button) {
     margin-top: calc(var(--line-body) + var(--space-1));
   }

@@ -1,4 +1,4 @@
-<!-- @component The newest tasks, how far each is, and what came of it. -->
+<!-- @component The newest tasks, with their progress and results. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
@@ -9,7 +9,7 @@
 
   type Props = {
     tasks: readonly TaskView[];
-    /** Why this node may cancel none. */
+    /** Reason why tasks cannot be cancelled. */
     reason: string | null;
     oncancel: (task: number) => unknown;
   };

@@ -1,4 +1,4 @@
-// One task many times: what differs from one to the next is its number.
+// Parameters for a batch of numbered tasks.
 
 import { jsonFault } from "$lib/format/fault";
 
@@ -7,8 +7,8 @@ const NUMBER = "{n}";
 export type Copies = { ok: true; params: readonly unknown[] } | { ok: false; fault: string };
 
 /**
- * The parameters of so many tasks, as a person typed them: JSON, in which `{n}` stands for the number
- * of the task, from 1.
+ * Parses the JSON parameters for `times` tasks. `{n}` is replaced by the number of each task, from
+ * 1.
  */
 export function copies(text: string, times: number): Copies {
   const written = text.trim() === "" ? "null" : text;

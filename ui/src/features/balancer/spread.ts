@@ -1,16 +1,16 @@
-// How tasks are spread over nodes, from what each agent was given.
+// Distribution of tasks over nodes, summed from the counts of agents.
 
 import type { AgentLoadView } from "$lib/ipc/bindings";
 
-/** The tasks of one node's agents; null: of agents that run on no node now. */
+/** Tasks of the agents of one node. A null node collects agents that run nowhere. */
 export type Place = {
   node: string | null;
   tasks: number;
-  /** Of what the busiest node was given, in percent. */
+  /** Percentage of the busiest node's tasks. */
   share: number;
 };
 
-/** What each node was given, in the order in which its first agent comes. */
+/** Sums the tasks by node, in order of first appearance. */
 export function byNode(
   agents: readonly Pick<AgentLoadView, "node" | "assigned">[],
 ): readonly Place[] {

@@ -1,4 +1,4 @@
-<!-- @component Adds to a counter, or takes from it, at its button. -->
+<!-- @component Popover that adds to a counter or subtracts from it. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";

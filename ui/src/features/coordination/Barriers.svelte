@@ -1,4 +1,4 @@
-<!-- @component Who is at the barriers, and breaking one. -->
+<!-- @component Barriers with their participants, and the action to break a barrier. -->
 <script lang="ts">
   import Confirm from "$design/Confirm.svelte";
   import type { BarrierView } from "$lib/ipc/bindings";
@@ -11,7 +11,7 @@
   type Props = {
     barriers: readonly BarrierView[];
     nodeName: (id: string) => string;
-    /** Whether this node's user may break one. */
+    /** True if the user may break a barrier. */
     may: boolean;
     onbreak: (barrier: BarrierView) => unknown;
   };

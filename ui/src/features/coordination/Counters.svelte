@@ -1,4 +1,4 @@
-<!-- @component What the counters are at, adding to one, and removing one. -->
+<!-- @component Counters with their values, and the actions to add and remove. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
@@ -11,7 +11,7 @@
 
   type Props = {
     counters: readonly CounterView[];
-    /** Whether this node's user may change one. */
+    /** True if the user may change a counter. */
     may: boolean;
     onadd: (counter: CounterView, by: number) => unknown;
     onremove: (counter: CounterView) => unknown;

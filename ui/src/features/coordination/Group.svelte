@@ -1,4 +1,4 @@
-<!-- @component Who leads, who votes and who learns, and how far each is. -->
+<!-- @component Members of the Raft group, with their roles and replication progress. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import type { GroupView } from "$lib/ipc/bindings";

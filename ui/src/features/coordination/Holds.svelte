@@ -1,4 +1,4 @@
-<!-- @component Who holds the locks, elections or semaphores, and taking one away. -->
+<!-- @component Holders of locks, elections or semaphores, and the action to revoke a lease. -->
 <script lang="ts">
   import Confirm from "$design/Confirm.svelte";
   import type { LockKey, LockView } from "$lib/ipc/bindings";
@@ -16,7 +16,7 @@
     kind: Held;
     locks: readonly LockView[];
     nodeName: (id: string) => string;
-    /** Whether this node's user may take one away. */
+    /** True if the user may revoke a lease. */
     may: boolean;
     onrevoke: (lock: LockKey, token: number, who: string) => unknown;
   };

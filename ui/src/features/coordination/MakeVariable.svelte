@@ -1,4 +1,4 @@
-<!-- @component Makes a variable: what it holds, who has it, and the rule it keeps. -->
+<!-- @component Form for a new variable: value, scope and validation rule. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";

@@ -8,7 +8,7 @@
   type Props = {
     cluster: string;
     nodeName: (id: string) => string;
-    /** Whether this node's user may do it. */
+    /** True if the user may force a recovery. */
     may: boolean;
     /** Each change of this text reloads the preview. */
     basis: string;

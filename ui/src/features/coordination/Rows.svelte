@@ -1,15 +1,15 @@
-<!-- @component A short table: its first column names the row, the last may be numbers. -->
+<!-- @component Table of coordination objects. The first column names the row. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 
   type Props = {
-    /** A wide one takes as much room as two. */
+    /** A wide column takes twice the room. */
     columns: readonly { title: string; number?: boolean; wide?: boolean }[];
     rows: readonly (readonly string[])[];
-    /** What to do when there are none, as typed. */
+    /** Command line that is suggested if there are no rows. */
     hint: string;
     what: string;
-    /** What can be done about a row, by its place. */
+    /** Actions of a row, by its index. */
     actions?: Snippet<[number]> | undefined;
   };
   const { columns, rows, hint, what, actions }: Props = $props();

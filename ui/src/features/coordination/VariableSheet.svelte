@@ -1,4 +1,4 @@
-<!-- @component One variable: what it holds and held, writing it at the version shown, removing it. -->
+<!-- @component One variable: value, history, and a write or removal at the version shown. -->
 <script lang="ts" module>
   import type { VariableRead, VariableRow, VariableSet } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";

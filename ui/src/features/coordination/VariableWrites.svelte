@@ -1,4 +1,4 @@
-<!-- @component Writes of a variable, each with who wrote it. -->
+<!-- @component Writes of a variable, each with its writer. -->
 <script lang="ts">
   import type { ConflictView, WrittenView } from "$lib/ipc/bindings";
   import { count } from "$lib/format/number";

@@ -1,4 +1,4 @@
-<!-- @component The variables; each is opened to be read, written and removed. -->
+<!-- @component List of variables. Each opens a sheet to read, write and remove it. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import type { VariableRow } from "$lib/ipc/bindings";
@@ -10,7 +10,7 @@
   type Props = {
     variables: readonly VariableRow[];
     nodeName: (id: string) => string;
-    /** Whether this node's user may change one. */
+    /** True if the user may change a variable. */
     may: boolean;
     actions: VariableActions;
   };

@@ -22,7 +22,7 @@
   const { name, from, to, most = Infinity, actions }: Props = $props();
 
   let read = $state.raw<Result<FileChanges>>();
-  /** Changes with the ids alone, and not with each reading of the history. */
+  /** Changes only with the ids, and not with each poll of the history. */
   const pair = $derived(`${from} ${to}`);
 
   $effect(() => {

@@ -1,4 +1,4 @@
-<!-- @component Changes that the agent continues without, until a person decides. -->
+<!-- @component Conflict: changes that the agent runs without, until the user decides. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
@@ -24,7 +24,7 @@
   };
   const { name, snapshot, newest, now, nodeName, reason, onopen }: Props = $props();
 
-  /** Differences that the card has room for; the dialog has all. */
+  /** Differences shown on the card. The dialog lists all. */
   const SHOWN = 5;
 
   const { id, since, taken } = $derived(snapshot);
@@ -32,7 +32,7 @@
   const computer = $derived(nodeName(snapshot.node));
   const when = $derived(snapshotTime(taken, now));
   const span = $derived.by(() => {
-    // The snapshot after a crash bears the time of the computer's return.
+    // A snapshot after a crash is dated when the computer returned.
     if (isMinor) return since === null ? "before it crashed" : `after ${formatTime(since, now)}`;
     const end = formatTime(taken, now);
     return since === null ? `until ${end}` : `between ${formatTime(since, now)} and ${end}`;

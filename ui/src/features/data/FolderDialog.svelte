@@ -1,4 +1,7 @@
-<!-- @component Dialog that asks for a folder on this computer, and stays open until the deed is done. -->
+<!--
+  @component
+  Dialog that asks for a folder on this computer, and stays open until the action succeeds.
+-->
 <script lang="ts">
   import { untrack } from "svelte";
 
@@ -13,11 +16,11 @@
     action: string;
     /** Name of this computer. */
     computer: string;
-    /** Folder that the field has at first. */
+    /** Initial value of the field. */
     first?: string;
-    /** Returns the command line that does the same. */
+    /** Returns the equivalent command line. */
     line: (folder: string) => string;
-    /** Returns the refusal, or null. */
+    /** Returns the error message, or null. */
     onsubmit: (folder: string) => Promise<string | null>;
     onclose: () => void;
   };

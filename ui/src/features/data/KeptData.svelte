@@ -1,4 +1,4 @@
-<!-- @component Data that outlived its agents, and the way to continue from an export. -->
+<!-- @component Data of removed agents, and the import of an export. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import { lineOf } from "$lib/format/shell";
@@ -8,7 +8,7 @@
   import FolderDialog from "./FolderDialog.svelte";
 
   type Props = {
-    /** Whether the cluster has no agent, as after the loss of all computers. */
+    /** True if the cluster has no agent, as after the loss of all computers. */
     isEmpty: boolean;
     /** Name of this computer. */
     computer: string;

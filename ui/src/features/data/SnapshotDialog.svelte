@@ -21,7 +21,7 @@
     newest: string | undefined;
     now: number;
     nodeName: (id: string) => string;
-    /** Why nothing can be restored. */
+    /** Reason why nothing can be restored. */
     reason: string | null;
     /** Receives the path to download; empty: all files. */
     ondownload: (path: string) => void;

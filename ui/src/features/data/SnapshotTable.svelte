@@ -11,7 +11,7 @@
     snapshots: readonly SnapshotView[];
     now: number;
     nodeName: (id: string) => string;
-    /** Why this node may not read the files. */
+    /** Reason why the files cannot be read. */
     reason: string | null;
     onopen: (snapshot: SnapshotView) => void;
   };

@@ -1,4 +1,7 @@
-<!-- @component Data of an agent: a wait and conflicts, and on request all snapshots with their deeds. -->
+<!--
+  @component
+  Data of an agent: pending waits and conflicts, and on request all snapshots with their actions.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Help from "$design/Help.svelte";
@@ -18,13 +21,16 @@
 
   type Props = {
     name: string;
-    /** `decisions`: only what waits for a person. `kept`: snapshots only if there are any. */
+    /**
+     * `decisions` shows only items that wait for the user. `kept` shows the snapshots only if there
+     * are any.
+     */
     shows: "decisions" | "kept" | "all";
     now: number;
     nodeName: (id: string) => string;
     /** Name of this computer. */
     computer: string;
-    /** Why this node may not read and change data. */
+    /** Reason why the data cannot be read or changed. */
     reason: string | null;
   };
   const { name, shows, now, nodeName, computer, reason }: Props = $props();

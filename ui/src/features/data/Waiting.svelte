@@ -1,4 +1,7 @@
-<!-- @component Agent that waits for the computer with its newest data, and the way to start without it. -->
+<!--
+  @component
+  Agent that waits for the computer with its newest data, with an action to start without that data.
+-->
 <script lang="ts">
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";

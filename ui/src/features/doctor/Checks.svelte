@@ -1,4 +1,4 @@
-<!-- @component What was looked at, worst first: how it stands, what was seen, and what to do. -->
+<!-- @component Results of the doctor's checks, worst first: verdict, observation and fix. -->
 <script lang="ts">
   import Copy from "$design/Copy.svelte";
   import StatusMark from "$design/StatusMark.svelte";

@@ -1,4 +1,4 @@
-<!-- @component Each way of finding nodes, and each place the settings name: how it fares. -->
+<!-- @component State of each discovery method and each configured address. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import type { SourceReport } from "$lib/ipc/bindings";

@@ -1,5 +1,8 @@
-<!-- @component Sequence of the events of a correlation: a lifeline for each source, and an arrow from each
-     event to those that it caused. The table below says the same in words. -->
+<!--
+  @component
+  Sequence diagram of a correlation: a lifeline for each source, and an arrow from each event to its
+  effects. The table below has the same content as text.
+-->
 <script lang="ts">
   import type { EventRecord } from "$lib/ipc/bindings";
   import { factWord } from "$lib/format/fact";
@@ -15,11 +18,11 @@
   };
   const { events, nodeName }: Props = $props();
 
-  /** More are no longer a picture. */
+  /** Maximum number of events in a readable diagram. */
   const MOST = 100;
   const STEP = 18;
   const HEAD = 28;
-  /** Room for the name of a source, and for the words beside the last lifeline. */
+  /** Room for the name of a source, and for the label beside the last lifeline. */
   const LANE = 120;
   const LABELS = 260;
 

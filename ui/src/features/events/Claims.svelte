@@ -1,5 +1,8 @@
-<!-- @component Details of a name that two nodes claimed: what each had registered with it, and the way to the
-     other outcome. -->
+<!--
+  @component
+  Conflict over a name that two nodes claimed: the values of each claim, and how to get the other
+  outcome.
+-->
 <script lang="ts">
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";

@@ -1,4 +1,4 @@
-<!-- @component Choices that narrow the events: type, node, severity and trigger. -->
+<!-- @component Event filters: type, node, severity and trigger. -->
 <script lang="ts">
   import type { EventRecord, NodeView } from "$lib/ipc/bindings";
   import { EVENT_SEVERITIES, kindFacets, nodeCounts } from "$lib/format/facets";

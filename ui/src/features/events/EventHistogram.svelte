@@ -1,4 +1,4 @@
-<!-- @component How many events there were when, from the first that is shown to the last. -->
+<!-- @component Histogram of the shown events over time. -->
 <script lang="ts">
   import type { EventRecord } from "$lib/ipc/bindings";
   import { histogram } from "$lib/format/facets";

@@ -1,4 +1,4 @@
-<!-- @component One event: the sentence, who saw it, who caused it, and the record as it is stored. -->
+<!-- @component One event: sentence, observers, cause and the stored record. -->
 <script lang="ts">
   import Copy from "$design/Copy.svelte";
   import Properties from "$design/Properties.svelte";
@@ -19,7 +19,7 @@
   type Props = {
     event: EventRecord;
     related: readonly EventRecord[];
-    /** Event that shows what came of the action. */
+    /** Event that records the result of the action. */
     result: EventRecord | undefined;
     now: number;
     nodeName: (id: string) => string;

@@ -45,7 +45,7 @@
     { key: "origin", title: "Source", width: "120px", from: 760, plain: source },
   ];
 
-  /** Folds whose events are shown below them. */
+  /** Keys of the expanded groups. */
   let opened = $state.raw<ReadonlySet<string>>(new Set());
   const rows = $derived(
     folds.flatMap((fold) => (opened.has(fold.key) ? [fold, ...fold.events.map(foldOf)] : [fold])),

@@ -1,4 +1,4 @@
-<!-- @component A sentence about an event, whose nouns lead to what they name. -->
+<!-- @component Sentence about an event, with links to the objects that it names. -->
 <script lang="ts">
   import type { Part } from "$lib/format/fact";
   import { agentHref, nodeHref } from "$lib/state/route.svelte";

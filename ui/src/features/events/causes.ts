@@ -6,7 +6,7 @@ import { eventKey, seenBy } from "$lib/format/fact";
 export type Step = {
   event: EventRecord;
   lane: number;
-  /** Step of the causing event, if that is among the events. */
+  /** Index of the causing step, if that event is listed. */
   cause: number | undefined;
 };
 

@@ -1,4 +1,4 @@
-<!-- @component Asks before a change of an agent that this computer left at home. -->
+<!-- @component Confirms a change of an agent while this computer is away from its home network. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Modal from "$design/Modal.svelte";

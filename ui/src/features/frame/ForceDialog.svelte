@@ -1,4 +1,7 @@
-<!-- @component States which data a refused command would lose, and lets a person force it. -->
+<!--
+  @component
+  Lists the data that a rejected command would lose, and lets the user force the command.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Modal from "$design/Modal.svelte";

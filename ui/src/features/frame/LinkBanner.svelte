@@ -1,4 +1,4 @@
-<!-- @component What to know while the node does not answer: everything on the page is from before. -->
+<!-- @component Banner that marks the page as stale while the node does not respond. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import { ago } from "$lib/format/time";
@@ -7,7 +7,7 @@
   type Props = {
     link: LinkState;
     node: string;
-    /** When the node was heard last. */
+    /** Time of the last frame from the node. */
     updatedAt: number;
     now: number;
     onretry: () => void;

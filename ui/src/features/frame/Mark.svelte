@@ -1,6 +1,6 @@
-<!-- @component Three birds: a small flock of which each could be the one in front. -->
+<!-- @component Logo: a flock of three birds, each of which could lead. -->
 <script lang="ts">
-  // A drawing: nothing to be told.
+  // The logo has no props.
 </script>
 
 <svg viewBox="0 0 512 512" aria-hidden="true">

@@ -1,4 +1,4 @@
-<!-- @component What commands came to, for a few seconds; the events keep it. -->
+<!-- @component Results of commands, shown for a few seconds. -->
 <script lang="ts">
   import X from "@lucide/svelte/icons/x";
 

@@ -1,4 +1,4 @@
-<!-- @component Places of the panel: beside the page, or below it on a phone, where the first five fit. -->
+<!-- @component Main navigation: beside the page, or below it on a phone. -->
 <script lang="ts">
   import Activity from "@lucide/svelte/icons/activity";
   import Bot from "@lucide/svelte/icons/bot";

@@ -1,4 +1,4 @@
-<!-- @component The cluster in one line. Only a change of level is announced. -->
+<!-- @component Status of the cluster in one line. Screen readers hear only changes of severity. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import type { NodeView, StatusView } from "$lib/ipc/bindings";
@@ -7,7 +7,7 @@
   import { took } from "$lib/format/number";
   import { pageHref } from "$lib/state/route.svelte";
 
-  /** Follows a figure in the corner of the eye, which stays until it is a tenth off. */
+  /** Holds a figure until it changes by a tenth, so that the bar does not flicker. */
   function steady(read: () => number | undefined): () => number | undefined {
     let shown: number | undefined;
     return () => {
@@ -22,11 +22,11 @@
   type Props = {
     status: StatusView | undefined;
     nodes: readonly NodeView[];
-    /** How many things are wrong, as the first page lists them. */
+    /** Number of problems, as listed on Home. */
     problems: number;
-    /** Whether the node answers: else all that is known is from before. */
+    /** False while the node does not respond, and all values are stale. */
     live: boolean;
-    /** Whether the node reaches no other. */
+    /** True if the node reaches no other member. */
     cutOff: boolean;
   };
   const { status, nodes, problems, live, cutOff }: Props = $props();

@@ -1,4 +1,4 @@
-<!-- @component Name of the cluster, the node that is shown, the state of the link, and the way to everything: search. -->
+<!-- @component Top bar: cluster name, node, link state and search. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
   import Lock from "@lucide/svelte/icons/lock";
@@ -21,7 +21,7 @@
     status: StatusView | undefined;
     requests: number;
     live: { tone: "ok" | "warn" | "bad" | "moving"; label: string };
-    /** Modes that are on; a click ends one. */
+    /** Active modes. A click turns a mode off. */
     modes: readonly Mode[];
     onsearch: () => void;
     ontheme: () => void;
@@ -200,7 +200,7 @@
       display: none;
     }
 
-    /* Out of sight, and still the name of the button. */
+    /* Visually hidden, but still the accessible name of the button. */
     .prompt {
       position: absolute;
       clip-path: inset(50%);

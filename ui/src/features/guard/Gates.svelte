@@ -10,7 +10,7 @@
     gates: readonly GateView[];
     atOnce: number;
     nodeName: (id: string) => string;
-    /** Why a breaker may not be reset, if so. */
+    /** Reason why a breaker cannot be reset. */
     reason: string | null;
     onreset: (name: string) => void;
   };

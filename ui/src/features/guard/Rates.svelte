@@ -7,7 +7,7 @@
 
   type Props = {
     rates: readonly RateView[];
-    /** Why a rate may not be reset, if so. */
+    /** Reason why a rate limit cannot be reset. */
     reason: string | null;
     onreset: (operation: string, actor: string | null) => void;
   };

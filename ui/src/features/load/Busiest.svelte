@@ -1,4 +1,4 @@
-<!-- @component The agents of the cluster, the busiest first, each with its last measures or averages. -->
+<!-- @component Agents by load, busiest first, with their latest or averaged metrics. -->
 <script lang="ts">
   import Segments from "$design/Segments.svelte";
   import type { Metric, MetricsNow } from "$lib/ipc/bindings";
@@ -29,7 +29,7 @@
   let by = $state<(typeof COLUMNS)[number]>(COLUMNS[0]);
   let asked = $state<(typeof FORMS)[number]["value"]>("value");
 
-  /** Latest values have no change. */
+  /** Only averages have a change to show. */
   const averaged = $derived(
     rows.some(({ values }) => values.some(({ change }) => change !== null)),
   );

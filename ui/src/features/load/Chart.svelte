@@ -1,5 +1,8 @@
-<!-- @component One series over time: its mean as a line, its least and greatest as a band; where
-     nothing was measured there is nothing. -->
+<!--
+  @component
+  Time series with the mean as a line, and minimum and maximum as a band. Missing samples leave a
+  gap.
+-->
 <script lang="ts">
   import type { SeriesView } from "$lib/ipc/bindings";
   import { ceiling, measure, metricDisplay } from "$lib/format/metric";
@@ -12,7 +15,7 @@
     series: SeriesView;
     from: number;
     stepS: number;
-    /** Moment that is looked at; null: now. */
+    /** Selected time; null: now. */
     moment?: number | null;
   };
   const { series, from, stepS, moment = null }: Props = $props();

@@ -1,5 +1,8 @@
-<!-- @component One metric of every node over time: a row for each, a cell for each step. Arrow keys go
-     from cell to cell, and what it holds is said. -->
+<!--
+  @component
+  Heat map of one metric: a row for each node, a cell for each step. Arrow keys move between cells,
+  and a live region announces the value.
+-->
 <script lang="ts">
   import type { HeatView } from "$lib/ipc/bindings";
   import { ceiling, measure, metricDisplay } from "$lib/format/metric";
@@ -12,7 +15,7 @@
     /** Each change repaints the map. */
     theme: string;
     chosen: string | null;
-    /** Moment that is looked at; null: now. */
+    /** Selected time; null: now. */
     moment: number | null;
     onchoose: (node: string, moment: number | null) => void;
   };
@@ -23,7 +26,7 @@
   let width = $state(0);
   /** Cell under the pointer or with the focus. */
   let pointed = $state<Cell | null>(null);
-  /** How often the system went to other colours. */
+  /** Counts changes of the system's colours, to trigger a repaint. */
   let recoloured = $state(0);
 
   const unit = $derived(metricDisplay(heat.metric).unit);

@@ -1,5 +1,4 @@
-<!-- @component The heat map in numbers: of each node the last value, and the least, mean and greatest of
-     what is shown. -->
+<!-- @component The heat map as a table: last, minimum, mean and maximum value of each node. -->
 <script lang="ts">
   import type { HeatView } from "$lib/ipc/bindings";
   import { measure, metricDisplay } from "$lib/format/metric";

@@ -1,4 +1,4 @@
-// Paths of a series: each run of steps with data is drawn by itself, so that a gap stays one.
+// SVG paths of a series. Each run of samples has its own path, so that gaps stay visible.
 
 import type { SeriesView } from "$lib/ipc/bindings";
 
@@ -6,7 +6,7 @@ export type Scale = { width: number; height: number; top: number; steps: number 
 
 type Run = { step: number; value: number }[];
 
-/** Steps that follow one another and have data. */
+/** Returns the runs of consecutive steps with data. */
 export function runs(values: readonly (number | null)[]): Run[] {
   const found: Run[] = [];
   values.forEach((value, step) => {
@@ -19,7 +19,7 @@ export function runs(values: readonly (number | null)[]): Run[] {
 }
 
 export function line(values: readonly (number | null)[], scale: Scale): string {
-  // One step alone is as wide as itself, or it would not be seen.
+  // A single step is drawn one step wide, or it would be invisible.
   const path = (run: Run) => {
     const [first] = run;
     if (run.length === 1 && first) {

@@ -1,4 +1,4 @@
-// How the heat map is painted: a cell for each node and step, hatched where nothing was measured.
+// Painting of the heat map: a cell for each node and step, hatched where no sample exists.
 
 import type { HeatRow, HeatView } from "$lib/ipc/bindings";
 
@@ -14,12 +14,12 @@ export type Plan = {
 };
 
 const HEAT_STOPS = 10;
-/** Between two rows, in pixels. */
+/** Gap between rows, in pixels. */
 const GAP = 2;
-/** Between two lines of a hatching, in pixels. */
+/** Spacing of the hatch lines, in pixels. */
 const HATCH = 5;
 
-/** The colours of the theme as it is. */
+/** Reads the colours of the current theme. */
 export function colorsOf(element: Element): Colors {
   const style = getComputedStyle(element);
   const role = (name: string) => style.getPropertyValue(`--color-${name}`).trim();
@@ -31,7 +31,7 @@ export function colorsOf(element: Element): Colors {
   };
 }
 
-/** By how many rows and steps a key goes; one that exceeds the map ends at its edge. */
+/** Rows and steps that each key moves by. A move stops at the edge of the map. */
 const MOVES: Readonly<Record<string, readonly [rows: number, steps: number]>> = {
   ArrowLeft: [0, -1],
   ArrowRight: [0, 1],
@@ -41,7 +41,7 @@ const MOVES: Readonly<Record<string, readonly [rows: number, steps: number]>> = 
   End: [0, Infinity],
 };
 
-/** The cell to which a key leads, from `cell` or into the map; null: it is none of the arrows. */
+/** Returns the cell that a key moves to from `cell`; null for other keys. */
 export function cellAfter(
   key: string,
   cell: Cell | null,
@@ -56,14 +56,14 @@ export function cellAfter(
   };
 }
 
-/** The cell of a node at a moment; null: the map does not hold it. */
+/** Returns the cell of a node at a time; null if it is outside the map. */
 export function cellAt(heat: HeatView, node: string | null, at: number | null): Cell | null {
   const row = heat.rows.findIndex((row) => row.node === node);
   const step = stepAt(heat, at);
   return row < 0 || step === null ? null : { row, step };
 }
 
-/** The step of a chart that covers a moment; null: none does. */
+/** Returns the step that covers a time, or null. */
 export function stepAt(
   { from, step_s, steps }: Pick<HeatView, "from" | "step_s" | "steps">,
   at: number | null,
@@ -72,7 +72,7 @@ export function stepAt(
   return step < 0 || step >= steps ? null : step;
 }
 
-/** Which stop of a ramp a value has. */
+/** Returns the index of a value in the colour ramp. */
 export function stopOf(value: number, top: number, stops = HEAT_STOPS): number {
   return Math.min(stops - 1, Math.max(0, Math.floor((value / top) * stops)));
 }
@@ -95,7 +95,7 @@ export function paint(context: CanvasRenderingContext2D, colors: Colors, plan: P
     row.values.forEach((value, step) => {
       if (value === null) return;
       context.fillStyle = colors.ramp[stopOf(value, top)] ?? colors.hatch;
-      // A pixel more than it is wide, so that no seam shows between two.
+      // One pixel of overlap hides the seam between cells.
       context.fillRect(step * wide, y, wide + 1, rowHeight - GAP);
     });
   });
@@ -105,13 +105,13 @@ export function paint(context: CanvasRenderingContext2D, colors: Colors, plan: P
   context.strokeRect(cell.step * wide, cell.row * rowHeight, Math.max(4, wide), rowHeight - GAP);
 }
 
-/** The rows with the one that has most to show at last first; those that show nothing come last. */
+/** Sorts the rows by their latest value, highest first. Rows without data come last. */
 export function byLoad(rows: readonly HeatRow[]): HeatRow[] {
   const last = (row: HeatRow) => row.values.findLast((value) => value !== null) ?? -1;
   return [...rows].sort((a, b) => last(b) - last(a));
 }
 
-/** Where a row has nothing, from a step to one that has. */
+/** Returns the ranges of steps without data, with exclusive ends. */
 export function gaps(row: HeatRow, steps: number): [number, number][] {
   const found: [number, number][] = [];
   for (let step = 0; step < steps; step += 1) {
@@ -133,7 +133,7 @@ function hatch(context: CanvasRenderingContext2D, colors: Colors, box: Box): voi
   context.strokeStyle = colors.hatch;
   context.lineWidth = 1;
   context.beginPath();
-  // From one grid for all, so that hatchings beside each other meet.
+  // All hatches share one grid, so that adjacent hatches line up.
   const start = Math.floor((box.x - box.height) / HATCH) * HATCH;
   for (let x = start; x < box.x + box.width; x += HATCH) {
     context.moveTo(x, box.y + box.height);

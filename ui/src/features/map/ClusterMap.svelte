@@ -1,4 +1,7 @@
-<!-- @component The cluster as a node sees it: nodes filled by load, agents as dots, messages as pulses. -->
+<!--
+  @component
+  Map of the cluster as one node sees it: nodes filled by load, agents as dots, messages as pulses.
+-->
 <script lang="ts">
   import type { AgentView, EventRecord, NodeView, TrafficView } from "$lib/ipc/bindings";
   import { factTone } from "$lib/format/fact";
@@ -17,9 +20,9 @@
     nodes: readonly NodeView[];
     agents: readonly AgentView[];
     traffic: readonly TrafficView[];
-    /** Measure that the fill of a node shows. */
+    /** Metric that the fill of a node shows. */
     fill: Fill;
-    /** Width and height of the picture in those of its frame, in which it scrolls. */
+    /** Size of the map as a multiple of its scrolling frame. */
     zoom: number;
     newest: EventRecord | undefined;
     onnode: (id: string) => void;
@@ -28,8 +31,8 @@
   const { nodes, agents, traffic, fill, zoom, newest, onnode, onagent }: Props = $props();
 
   /**
-   * How often the still layer is drawn at most, with what moves on top of it: a new measure may
-   * wait, a start or a loss may not, but of a storm of those twenty pictures a second are enough.
+   * Minimum intervals between redraws of the static layers. New metrics can wait. Starts and losses
+   * cannot, but twenty redraws a second are enough for a burst of them.
    */
   const MEASURES_MS = 250;
   const EVENTS_MS = 50;
@@ -69,7 +72,7 @@
   });
 
   $effect(() => {
-    // What is in the middle stays there.
+    // Zooms around the centre.
     const by = zoom / zoomed;
     zoomed = zoom;
     box.scrollLeft = (box.scrollLeft + box.clientWidth / 2) * by - box.clientWidth / 2;
@@ -104,7 +107,7 @@
     renewAt(0);
   }
 
-  /** Draws the still layer then, or at once if that is past, unless it is to be drawn before. */
+  /** Schedules a redraw of the static layers at `at`, unless an earlier one is scheduled. */
   function renewAt(at: number) {
     if (at >= dueAt) return;
     clearTimeout(due);
@@ -124,7 +127,7 @@
     redraw();
   }
 
-  /** Draws the part on screen. */
+  /** Draws the visible part. */
   function redraw() {
     if (scene === undefined) return;
     colors ??= readColors(probe);
@@ -160,7 +163,7 @@
 
   function onpointermove(event: PointerEvent) {
     const target = under(event);
-    // Near an edge it moves inwards, so that it is never cut.
+    // Near an edge, the hint moves inwards so that it is not clipped.
     hint = target && {
       x: Math.max(HINT_MARGIN, Math.min(width * zoom - HINT_MARGIN, target.x)),
       y: Math.max(HINT_MARGIN, target.y),
@@ -189,7 +192,7 @@
 >
   <span bind:this={probe} hidden></span>
   <div class="ground" style:width="{100 * zoom}%" style:height="{100 * zoom}%">
-    <!-- What a click does here, the table does by keyboard. -->
+    <!-- The table offers the same actions to keyboard users. -->
     <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_noninteractive_element_interactions -->
     <div
       class={["canvas", { target: hint !== undefined }]}

@@ -1,4 +1,4 @@
-<!-- @component What is under the pointer on the map. -->
+<!-- @component Tooltip of the map. -->
 <script lang="ts">
   type Props = { x: number; y: number; title: string; note: string };
   const { x, y, title, note }: Props = $props();

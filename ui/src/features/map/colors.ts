@@ -1,4 +1,4 @@
-// The colours of the theme, as a canvas takes them.
+// Colours of the theme, resolved for a canvas.
 
 const ROLES = [
   "text",
@@ -19,9 +19,12 @@ const ROLES = [
 
 export type Colors = Record<(typeof ROLES)[number], string>;
 
-/** Custom properties keep `light-dark()` unresolved; the colour of an element does not. */
+/**
+ * Resolves each role through the colour of `probe`: custom properties leave `light-dark()`
+ * unresolved.
+ */
 export function readColors(probe: HTMLElement): Colors {
-  // Else a high-contrast theme answers every role with the colour of text.
+  // Otherwise a high-contrast theme resolves every role to the text colour.
   probe.style.setProperty("forced-color-adjust", "none");
   const colors = ROLES.map((role) => {
     probe.style.setProperty("color", `var(--color-${role})`);
@@ -30,14 +33,14 @@ export function readColors(probe: HTMLElement): Colors {
   return Object.fromEntries(colors) as Colors;
 }
 
-/** What changes the colours besides the choices of the panel. */
+/** Media queries that affect the colours. */
 const SCHEMES = [
   "(prefers-color-scheme: dark)",
   "(prefers-contrast: more)",
   "(forced-colors: active)",
 ];
 
-/** Calls `act` whenever colours or fonts are others, until the function it gives is called. */
+/** Calls `act` whenever colours or fonts change. Returns a function that stops watching. */
 export function watchColors(act: () => void): () => void {
   const schemes = SCHEMES.map((query) => matchMedia(query));
   for (const scheme of schemes) scheme.addEventListener("change", act);

@@ -1,5 +1,4 @@
-// The still layers of the map: links below, nodes, names and dots above the pulses. Drawn when data
-// changes, then copied.
+// Drawing of the static layers of the map: links below the pulses; nodes, names and dots above.
 
 import type { Tone } from "$lib/format/agent";
 import { NODE_STATES } from "$lib/format/node";
@@ -17,16 +16,16 @@ const TONE_COLORS = {
   idle: "status-idle",
 } as const satisfies Record<Tone, keyof Colors>;
 
-/** A shorter link has no room for its note; the table has it. */
+/** Minimum length of a link with a note, in pixels. The table shows all notes. */
 const NOTE_LENGTH = 36;
-/** Between two lines of a hatching, in pixels. */
+/** Spacing of the hatch lines, in pixels. */
 const HATCH = 5;
 
 export function toneColor(tone: Tone, colors: Colors): string {
   return colors[TONE_COLORS[tone]];
 }
 
-/** Whether the link has a note, and is long enough for it. */
+/** Returns `true` if the link has a note and is long enough to show it. */
 export function hasNote({ x1, y1, x2, y2, note }: Edge, { layout }: Scene): boolean {
   return note !== "" && layout.roomy && Math.hypot(x2 - x1, y2 - y1) >= NOTE_LENGTH;
 }
@@ -40,7 +39,7 @@ export function drawNodes(context: CanvasRenderingContext2D, scene: Scene, color
   stampDots(context, scene, colors);
 }
 
-/** A thousand paths take ten times as long as a thousand copies of six small pictures. */
+/** Draws dots from six cached sprites, which is ten times faster than a path for each dot. */
 function stampDots(context: CanvasRenderingContext2D, scene: Scene, colors: Colors): void {
   const radius = scene.layout.size < 28 ? 2.2 : 3.4;
   const side = Math.ceil(radius * 3);
@@ -150,7 +149,7 @@ function drawNode(
   write(context, clipped(context, caption, layout.label), node.x, below + 15, colors);
 }
 
-/** Marks a node without data: an empty one would read as zero. */
+/** Hatches a node without data: an empty node would read as zero. */
 function hatch(
   context: CanvasRenderingContext2D,
   { left, top, size }: { left: number; top: number; size: number },
@@ -166,7 +165,7 @@ function hatch(
   context.stroke();
 }
 
-/** A text with a rim of the ground, so that it can be read over a link. */
+/** Draws a text with an outline in the background colour, so that it is legible over a link. */
 function write(
   context: CanvasRenderingContext2D,
   text: string,
@@ -197,7 +196,7 @@ function drawCross(
   context.stroke();
 }
 
-/** Shape and colour both say how the agent is. */
+/** Draws an agent. Both shape and colour show its status. */
 function drawDot(context: CanvasRenderingContext2D, dot: Dot, r: number, colors: Colors): void {
   context.fillStyle = toneColor(dot.tone, colors);
   context.strokeStyle = context.fillStyle;

@@ -1,4 +1,4 @@
-// What the fill of a node shows: one measure, and the same in words below its name.
+// Metrics that the fill of a node can show, each with the note below the node's name.
 
 import type { NodeView } from "$lib/ipc/bindings";
 import { count, counted, memory, percent } from "$lib/format/number";
@@ -6,7 +6,7 @@ import { count, counted, memory, percent } from "$lib/format/number";
 type Measure = {
   label: string;
   value: (node: NodeView) => number;
-  /** Value that fills a node; without, the highest of all nodes does. */
+  /** Value of a full node. Defaults to the highest value of all nodes. */
   full?: (node: NodeView) => number;
   note: (node: NodeView) => string;
 };
@@ -35,7 +35,7 @@ export const FILLS = {
 
 export type Fill = keyof typeof FILLS;
 
-/** Value of a full node, in words. */
+/** Formats the value of a full node. */
 export function formatFullValue(nodes: readonly NodeView[], fill: Fill): string {
   const { value, full, note }: Measure = FILLS[fill];
   const [first, ...others] = nodes;
@@ -43,7 +43,7 @@ export function formatFullValue(nodes: readonly NodeView[], fill: Fill): string 
   return note(others.reduce((most, node) => (value(node) > value(most) ? node : most), first));
 }
 
-/** Share of each node that is filled, by its id. */
+/** Returns the filled share of each node, by its id. */
 export function fillsOf(nodes: readonly NodeView[], fill: Fill): Map<string, number> {
   const { value, full }: Measure = FILLS[fill];
   const highest = Math.max(1, ...nodes.map(value));

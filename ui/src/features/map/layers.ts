@@ -1,11 +1,11 @@
-// The still layers of the map: links below what moves, nodes above it. Both are drawn when data
+// Static layers of the map: links below the animation, nodes above. Both are drawn when data
 // changes, and copied for each frame.
 
 import { drawLinks, drawNodes } from "./draw";
 import type { Colors } from "./colors";
 import type { Scene } from "./scene";
 
-/** Part of the picture that is on screen, in its own pixels, and how many of the device one has. */
+/** Visible part of the map in CSS pixels, with the device pixel ratio. */
 export type Part = { left: number; top: number; width: number; height: number; ratio: number };
 
 const LAYERS = { links: drawLinks, nodes: drawNodes } as const;
@@ -23,7 +23,7 @@ export class Layers {
     const width = Math.round(part.width * part.ratio);
     const height = Math.round(part.height * part.ratio);
     for (const canvas of [this.#canvases.links, this.#canvases.nodes, target]) {
-      // A new size clears a canvas, which would blink.
+      // Resizing clears a canvas, which would flicker.
       if (canvas.width !== width || canvas.height !== height)
         Object.assign(canvas, { width, height });
     }
@@ -37,7 +37,7 @@ export class Layers {
     }
   }
 
-  /** Copies a layer; what is drawn next has its place in the scene. */
+  /** Copies a layer, and leaves `context` in the coordinates of the scene. */
   copy(layer: keyof typeof LAYERS, context: CanvasRenderingContext2D): void {
     context.setTransform(1, 0, 0, 1, 0, 0);
     context.drawImage(this.#canvases[layer], 0, 0);

@@ -1,27 +1,27 @@
-// Where nodes stand: this node in the middle of its links, the others around it, never dancing.
+// Stable layout of the map: this node in the centre, the others around it.
 //
-// Places depend on who is there and on the size of the picture, not on any value that changes.
+// Position of a node. Depends only on the set of nodes and the size of the map.
 
 export type Place = { id: string; x: number; y: number };
 export type Layout = {
   places: Place[];
   size: number;
   reach: number;
-  /** Whether links have notes. */
+  /** True if links have room for notes. */
   roomy: boolean;
   /** Maximum width of a name. */
   label: number;
 };
 
-/** Beyond this many nodes a ring has no room for names, and rows are read more easily. */
+/** Maximum number of nodes on a ring. More nodes are laid out in rows, where names fit. */
 const RING_MAX = 10;
 /** Room for a name below a node. */
 const LABEL_HEIGHT = 30;
 /** Half the width of the note below a name. */
 const NOTE_HALF = 29;
-/** Maximum width of a name around the middle. */
+/** Maximum width of a name in the ring layout. */
 const LABEL_WIDTH = 160;
-/** Width of a name from which a note fits below. */
+/** Minimum width of a name that has a note below. */
 const NOTED_WIDTH = 110;
 const DOT_GAP = 9;
 
@@ -34,7 +34,7 @@ export function layout(
   const order = self === undefined ? others : [self, ...others];
   if (order.length > RING_MAX) return rows(order, { width, height, agents });
   const size = clamp(Math.min(width, height) * (order.length <= 4 ? 0.15 : 0.12), 30, 58);
-  const reach = timeRangeOf(size, agents);
+  const reach = outerRadius(size, agents);
   const box = {
     x: width / 2,
     y: (height - LABEL_HEIGHT) / 2,
@@ -76,7 +76,7 @@ function rows(
   const below = isNoted({ label }) ? LABEL_HEIGHT : 14;
   const size = clamp(Math.min(cell.width, cell.height) * 0.26, 12, 40);
   const room = Math.min(cell.width / 2, (cell.height - below - 2) / 2) - 2;
-  const reach = Math.min(timeRangeOf(size, agents), Math.max(size * 0.75, room));
+  const reach = Math.min(outerRadius(size, agents), Math.max(size * 0.75, room));
   const slots = Array.from({ length: n }, (_, slot) => {
     const line = Math.floor(slot / columns);
     const inLine = line === lines - 1 ? n - line * columns : columns;
@@ -85,7 +85,7 @@ function rows(
       y: line * cell.height + (cell.height - below) / 2,
     };
   });
-  // The slot nearest to the middle is for this node: all links that are drawn begin there.
+  // This node takes the most central slot, because all drawn links start from it.
   const middle = slots.reduce(
     (best, slot, i) =>
       distance(slot, width, height) < distance(slots[best] ?? slot, width, height) ? i : best,
@@ -104,8 +104,8 @@ function distance(slot: { x: number; y: number }, width: number, height: number)
   return Math.hypot(slot.x - width / 2, slot.y - height / 2);
 }
 
-/** From the middle of a node to the outer edge of the rings that hold `agents` dots. */
-function timeRangeOf(size: number, agents: number): number {
+/** Returns the outer radius of the rings that hold `agents` dots. */
+function outerRadius(size: number, agents: number): number {
   let held = 0;
   for (let ring = 0; ring < 4; ring += 1) {
     held += ringCapacity(size, ring);
@@ -120,7 +120,9 @@ const ringRadius = (size: number, ring: number): number =>
 const ringCapacity = (size: number, ring: number): number =>
   Math.floor((2 * Math.PI * ringRadius(size, ring)) / gapOf(size));
 
-/** Where the dot of a slot lies, from the middle of its node; nothing past the last ring. */
+/**
+ * Returns the offset of a slot's dot from the centre of its node; undefined beyond the last ring.
+ */
 export function dotOffset(
   slot: number,
   { size, reach }: Pick<Layout, "size" | "reach">,
@@ -129,7 +131,7 @@ export function dotOffset(
   for (let ring = 0; ringRadius(size, ring) <= reach; ring += 1) {
     const capacity = ringCapacity(size, ring);
     if (left < capacity) {
-      // From the top to both sides in turn, so that a few dots stand in the middle.
+      // Slots alternate left and right from the top, so that a few dots stay centred.
       const step = (left % 2 === 0 ? 1 : -1) * Math.ceil(left / 2);
       const turn = (step / capacity) * 2 * Math.PI - Math.PI / 2;
       const radius = ringRadius(size, ring);
@@ -140,17 +142,17 @@ export function dotOffset(
   return undefined;
 }
 
-/** Whether there is room for a note below each name. */
+/** Returns `true` if a note fits below each name. */
 export const isNoted = ({ label }: Pick<Layout, "label">): boolean => label >= NOTED_WIDTH;
 
-/** From the middle of a node to where links end. */
+/** Returns the radius at which links end. */
 export function rimOf({ size, reach, roomy }: Omit<Layout, "places">): number {
   return roomy ? size * 0.72 : reach;
 }
 
 export type TextBox = { half: number; top: number; bottom: number };
 
-/** The two lines below a roomy node, from its middle; about, as no text is measured. */
+/** Returns estimated boxes of the two text lines below a node, relative to its centre. */
 export function labelBoxes(name: string, { reach }: Pick<Layout, "reach">): TextBox[] {
   const middle = reach + LABEL_HEIGHT / 2 + 4;
   return [

@@ -201,7 +201,7 @@ test("outline tells facts and no measures", () => {
   expect(outline(nodes.slice(1), [])).not.toBe(before);
 });
 
-/** A running agent, as far as the map reads one. */
+/** Returns a running agent with the fields that the map reads. */
 function agent(id: string, node: string): AgentView {
   return { id, node, phase: "running", should_run: true } as unknown as AgentView;
 }

@@ -19,7 +19,10 @@ const scene: Scene = {
   ],
 };
 
-/** Draws for five seconds with so many milliseconds between two frames; `true`: pulses moved last. */
+/**
+ * Draws for five seconds with `gap` milliseconds between frames. Returns `true` if the last frame
+ * had pulses.
+ */
 function drawn(motion: Motion, gap: number, start: number): boolean {
   const context = { fillRect: () => undefined } as unknown as CanvasRenderingContext2D;
   let pulses = false;

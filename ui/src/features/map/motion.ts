@@ -1,4 +1,4 @@
-// What moves on the map, and only because something happened: messages, moves of agents, events.
+// Animation of the map: messages, migrations and events. Nothing moves without a cause.
 
 import type { Tone } from "$lib/format/agent";
 import { appearance } from "$lib/state/appearance.svelte";
@@ -9,12 +9,12 @@ import type { Scene } from "./scene";
 
 const FLIGHT_MS = 700;
 const RIPPLE_MS = 1_100;
-/** Pulses at most, by what the machine can draw. */
+/** Maximum numbers of pulses, from fast machines to slow ones. */
 const BUDGETS = [400, 120, 0] as const;
-/** A mean gap between frames above this, over a second, takes the next smaller budget. */
+/** Mean frame time, over a second, above which the next smaller budget applies. */
 const SLOW_FRAME_MS = 45;
 
-/** Half of what the note of a link takes, which pulses pass under. */
+/** Half the size of a link's note, which pulses pass under. */
 const NOTE = { x: 24, y: 10 };
 
 type Flight = { from: { x: number; y: number }; to: { x: number; y: number }; start: number };
@@ -28,7 +28,7 @@ export class Motion {
   #frames = 0;
   #second = 0;
 
-  /** Sees where agents live; one that changed its node flies there. */
+  /** Records the node of each agent, and animates agents whose node changed. */
   settle(scene: Scene, owners: ReadonlyMap<string, string>, at: number): void {
     const homes = new Map<string, { x: number; y: number; node: string }>();
     for (const dot of scene.dots) {
@@ -48,7 +48,7 @@ export class Motion {
     if (this.#ripples.length < 40) this.#ripples.push({ node, tone, start: at });
   }
 
-  /** Draws what flies over the nodes, and says whether there is anything. */
+  /** Draws the animations above the nodes. Returns `true` if any is running. */
   drawAbove(context: CanvasRenderingContext2D, scene: Scene, colors: Colors, at: number): boolean {
     this.#flights = this.#flights.filter(({ start }) => at - start < FLIGHT_MS);
     this.#ripples = this.#ripples.filter(({ start }) => at - start < RIPPLE_MS);
@@ -74,7 +74,7 @@ export class Motion {
     return this.#flights.length > 0 || this.#ripples.length > 0;
   }
 
-  /** Draws messages on the links, below the nodes, and says whether there are any. */
+  /** Draws the pulses on the links, below the nodes. Returns `true` if any was drawn. */
   drawBelow(context: CanvasRenderingContext2D, scene: Scene, colors: Colors, at: number): boolean {
     this.#govern(at);
     let left: number = BUDGETS[this.#level] ?? 0;
@@ -109,7 +109,7 @@ export class Motion {
     return drawn > 0;
   }
 
-  /** Takes fewer pulses on a machine that draws slowly; a person who asked for all of them has them. */
+  /** Lowers the budget of pulses on a slow machine, unless the user chose full motion. */
   #govern(at: number): void {
     if (appearance().motion === "full") {
       this.#level = 0;
@@ -128,14 +128,14 @@ export class Motion {
   }
 }
 
-/** The number of pulses grows with the logarithm of messages a second; none is drawn for none. */
+/** Returns the number of pulses, which grows with the logarithm of the message rate. */
 export function pulsesFor(rate: number): number {
   return rate <= 0 ? 0 : Math.min(12, Math.ceil(Math.log2(1 + rate)));
 }
 
 /**
- * Time of a pulse from one end of a link to the other: longer over a slower link, in steps, so that
- * pulses do not jump with each measure.
+ * Returns the time that a pulse takes to cross a link. The time grows with the round trip in steps,
+ * so that pulses do not jump with each sample.
  */
 export function crossingMs(rttUs: number): number {
   if (rttUs < 2_000) return 900;

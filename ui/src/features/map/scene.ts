@@ -1,4 +1,4 @@
-// The picture as plain arrays: built when data changes, drawn by `draw.ts`.
+// Scene of the map as plain arrays: built when data changes, drawn by `draw.ts`.
 
 import type { AgentView, NodeView, TrafficView } from "$lib/ipc/bindings";
 import { statusOf, STATUSES, type Tone } from "$lib/format/agent";
@@ -18,10 +18,10 @@ export type NodeShape = {
   state: NodeView["state"];
   /** Share that is filled; null: no data. */
   fill: number | null;
-  /** Whether the data is some seconds old. */
+  /** True if the data is a few seconds old. */
   aging: boolean;
   note: string;
-  /** That it takes no agents, in a word; empty for one that does. */
+  /** Label of a node that accepts no agents; otherwise empty. */
   badge: string;
   hidden: number;
 };
@@ -51,12 +51,12 @@ export type Input = {
   height: number;
 };
 
-/** Late heartbeats from which a link is drawn as broken: calls over it are slow as well. */
+/** Percentage of late heartbeats from which a link is drawn as broken. */
 const POOR_PERCENT = 10;
 
 /**
- * What a person must see at once: who is there, and where each agent is and how it stands. Two texts
- * are equal if only measures changed.
+ * Returns a key of everything that must be redrawn at once: the nodes, and the node and status of
+ * each agent. A change of metrics leaves the key equal.
  */
 export function outline(nodes: readonly NodeView[], agents: readonly AgentView[]): string {
   const those = nodes.map((node) => `${node.id} ${node.state} ${nodeStatus(node).label}`);
@@ -123,8 +123,8 @@ export class SceneBuilder {
 }
 
 /**
- * Links between two others of which one sees the other otherwise than this node does: it lacks a
- * member that is reached from here, or reaches one that is not.
+ * Returns links between two other nodes where one disagrees with this node about the reachability
+ * of the other.
  */
 function distant(
   shapes: readonly NodeShape[],
@@ -183,7 +183,7 @@ function between(a: NodeShape, b: NodeShape, plan: Layout): Pick<Edge, "x1" | "y
   return { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
 }
 
-/** Where the line from the middle of `node` to `target` leaves its rim, or what is written below. */
+/** Returns the point at which the line from `node` to `target` leaves the node and its label. */
 function outside(node: NodeShape, target: Point, plan: Layout): Point {
   const { x, y } = node;
   const [dx, dy] = [target.x - x, target.y - y];
@@ -192,7 +192,10 @@ function outside(node: NodeShape, target: Point, plan: Layout): Point {
   return { x: x + dx * part, y: y + dy * part };
 }
 
-/** What part of the way is over when a line has passed the label; none if it passes it by. */
+/**
+ * Returns the fraction of a line that lies before the far edge of the label; zero if the line
+ * misses the label.
+ */
 function pastLabel(name: string, dx: number, dy: number, plan: Layout): number {
   if (!plan.roomy || dy <= 0) return 0;
   const parts = labelBoxes(name, plan).map(({ half, top, bottom }) => {
@@ -202,7 +205,7 @@ function pastLabel(name: string, dx: number, dy: number, plan: Layout): number {
   return Math.max(...parts);
 }
 
-/** Rings grow by steps, so that one more agent does not move anything. */
+/** Rounds the capacity up in steps, so that one more agent moves nothing. */
 function roomFor(agents: number): number {
   return [12, 30, 56].find((room) => agents <= room) ?? 120;
 }

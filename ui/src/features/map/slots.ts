@@ -1,9 +1,9 @@
-// Which dot an agent is on its node: once given, a slot is kept, so dots never dance.
+// Slots of the dots around a node. An agent keeps its slot, so that dots never move.
 
 export class Slots {
   readonly #byNode = new Map<string, { slots: Map<string, number>; used: Set<number> }>();
 
-  /** Gives each agent of `node` its slot; those that are gone free theirs. */
+  /** Assigns a slot to each agent of `node`, and frees the slots of agents that left. */
   assign(node: string, agents: readonly string[]): ReadonlyMap<string, number> {
     const place = this.#byNode.get(node) ?? { slots: new Map<string, number>(), used: new Set() };
     this.#byNode.set(node, place);

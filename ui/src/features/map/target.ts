@@ -1,4 +1,4 @@
-// What lies under the pointer on the map, and what is said of it.
+// Hit testing on the map, and the tooltip of each target.
 
 import type { AgentView, NodeView } from "$lib/ipc/bindings";
 import { statusOf, STATUSES } from "$lib/format/agent";
@@ -10,7 +10,7 @@ import type { Scene } from "./scene";
 
 export type Target = { kind: "node" | "agent"; id: string; x: number; y: number };
 
-/** A dot is smaller than what a hand hits. */
+/** Hit radius of a dot, which is larger than the dot. */
 const DOT_REACH = 6;
 
 export function targetAt(scene: Scene, x: number, y: number): Target | undefined {

@@ -2,7 +2,10 @@
 
 import type { NodeLinks, NodeView, TrafficView } from "$lib/ipc/bindings";
 
-/** Nodes as the member that reported `links` judges and reaches them; it takes the place of this node. */
+/**
+ * Returns the nodes as seen by the member that reported `links`, which takes the place of this
+ * node.
+ */
 export function seenFrom(
   nodes: readonly NodeView[],
   { node: viewer, links }: NodeLinks,

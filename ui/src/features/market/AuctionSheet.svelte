@@ -1,4 +1,4 @@
-<!-- @component One auction: its rule, its bidding, a bid of one's own, and how it ended. -->
+<!-- @component One auction: rule, bids, the bid form and the outcome. -->
 <script lang="ts">
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
@@ -25,15 +25,15 @@
 
   type Props = {
     auction: AuctionView;
-    /** This node. */
+    /** Id of this node. */
     me: string;
     nodeName: (id: string) => string;
     accounts: readonly AccountView[];
     /** Parties that may bid at this node. */
     bidders: readonly Bidder[];
-    /** Why one may not bid, if so. */
+    /** Reason why bidding is disabled. */
     reason: string | null;
-    /** Bids; why not, if so. */
+    /** Places a bid. Returns the error message, or null. */
     onoffer: (amount: number, agent: string | null) => Promise<string | null>;
     onclose: () => unknown;
     oncancel: () => unknown;

@@ -1,4 +1,4 @@
-<!-- @component Every auction in a row: open ones first. -->
+<!-- @component Table of auctions, open auctions first. -->
 <script lang="ts">
   import RowName from "$design/RowName.svelte";
   import StatusMark from "$design/StatusMark.svelte";
@@ -74,7 +74,7 @@
     width: 13%;
   }
 
-  /* Beside an inspector other columns are gone. */
+  /* An open inspector leaves room for fewer columns. */
   @container (width < 600px) {
     .phase {
       width: 20%;

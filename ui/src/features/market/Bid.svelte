@@ -1,4 +1,4 @@
-<!-- @component A bid of one's own, as the kind takes it. -->
+<!-- @component Bid form for each kind of auction. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";

@@ -1,4 +1,4 @@
-<!-- @component Opens an auction: the kind's own options make the form. -->
+<!-- @component Form for a new auction, generated from the options of its kind. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Columns from "$design/Columns.svelte";
@@ -18,7 +18,7 @@
   type Outcome = { ok: true } | { ok: false; text: string };
   type Props = {
     kinds: readonly AuctionKindView[];
-    /** Whether anyone else has credits. */
+    /** True if another account has credits. */
     biddable: boolean;
     oncreate: (terms: Args<"auction.create">) => Promise<Outcome>;
     onclose: () => void;

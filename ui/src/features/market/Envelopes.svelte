@@ -1,4 +1,4 @@
-<!-- @component Sealed bids: envelopes that are counted, and opened when all are in. -->
+<!-- @component Sealed bids as envelopes, which open once all are in. -->
 <script lang="ts">
   import Mail from "@lucide/svelte/icons/mail";
   import MailOpen from "@lucide/svelte/icons/mail-open";
@@ -13,13 +13,13 @@
 
   type Props = {
     bidding: Extract<AuctionBidsView, { kind: "sealed" }>;
-    /** What the winner pays, once that is settled. */
+    /** Clearing price, once the auction is settled. */
     price: number | null;
     nodeName: (id: string) => string;
   };
   const { bidding, price, nodeName }: Props = $props();
 
-  /** Envelopes and bids that are drawn; the table has all. */
+  /** Maximum number of bids drawn. The table lists all. */
   const DRAWN = 24;
 
   const opened = $derived(

@@ -1,4 +1,7 @@
-<!-- @component Bids that go up: a step line of the best one, the reserve, and the ladder. -->
+<!--
+  @component
+  Ascending auction: step line of the best bid, the reserve price and the list of bids.
+-->
 <script lang="ts">
   import { formatAccount } from "$lib/format/market";
   import { count, counted } from "$lib/format/number";
@@ -11,7 +14,7 @@
 
   type Props = {
     bidding: Extract<AuctionBidsView, { kind: "ascending" }>;
-    /** How long it has been open, in milliseconds. */
+    /** Time since the auction opened, in milliseconds. */
     lasts: number;
     nodeName: (id: string) => string;
   };

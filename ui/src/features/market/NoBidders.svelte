@@ -1,4 +1,4 @@
-<!-- @component That an auction gets no bids, because nobody else has credits, and the way to issue some. -->
+<!-- @component Warning that no other account has credits to bid with, and a link to issue some. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import { pageHref } from "$lib/state/route.svelte";

@@ -11,7 +11,7 @@
     nodes: readonly { id: string; name: string }[];
     agents: readonly { id: string }[];
     nodeName: (id: string) => string;
-    /** This node. */
+    /** Id of this node. */
     me: string;
     mayIssue: boolean;
     mayPay: boolean;
@@ -19,7 +19,7 @@
   };
   const { nodes, agents, nodeName, me, mayIssue, mayPay, onpay }: Props = $props();
 
-  /** Names that are offered while one types. */
+  /** Maximum number of suggested names. */
   const OFFERED = 50;
   /** Characters of an account that are shown. */
   const SHOWN = 24;
@@ -108,7 +108,7 @@
     padding: 0 var(--space-4) var(--space-3);
   }
 
-  /* In line with the fields, below a label's height. */
+  /* Aligns the button with the fields, below their labels. */
   .pay > :global(button) {
     margin-top: calc(var(--line-body) + var(--space-1));
   }

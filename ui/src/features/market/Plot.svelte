@@ -1,4 +1,4 @@
-<!-- @component Credits over time: the axes and their numbers; what is drawn in it is handed in. -->
+<!-- @component Axes of a plot of credits over time. The children draw the data. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 
@@ -7,9 +7,9 @@
   import { HEIGHT, level, numbered, WIDTH } from "./plot";
 
   type Props = {
-    /** Credits near the top. */
+    /** Largest amount in the plot. */
     most: number;
-    /** Credits that are numbered at the axis, those that matter most first. */
+    /** Amounts to label on the axis, the most important first. */
     marks: readonly number[];
     /** Times at the left and at the right edge. */
     times: readonly [string, string];

@@ -1,4 +1,4 @@
-<!-- @component A price that falls: where it is, when it falls next, and who took it. -->
+<!-- @component Descending auction: current price, next step and buyer. -->
 <script lang="ts">
   import { formatAccount } from "$lib/format/market";
   import { count } from "$lib/format/number";
@@ -11,18 +11,18 @@
 
   type Props = {
     bidding: Extract<AuctionBidsView, { kind: "descending" }>;
-    /** How long it has been open, in milliseconds. */
+    /** Time since the auction opened, in milliseconds. */
     elapsed: number;
     nodeName: (id: string) => string;
   };
   const { bidding, elapsed, nodeName }: Props = $props();
 
-  /** Steps that are drawn one by one; more look like a line. */
+  /** Maximum number of steps drawn. More look like a straight line. */
   const STEPS = 400;
-  /** What is shown, of the time that the price falls. */
+  /** Shown time as a multiple of the time in which the price falls. */
   const AFTERWARDS = 1.25;
 
-  /** How long the price falls, with some of what follows, and no less than has passed. */
+  /** Shown time: the descent with a margin, and at least the elapsed time. */
   const shown = $derived.by(() => {
     const { start, floor, step, interval_ms, duration_ms } = bidding;
     const falls = Math.ceil((start - floor) / step) * interval_ms;

@@ -1,4 +1,4 @@
-<!-- @component What a balance is made of: brought forward, and each change since. -->
+<!-- @component Statement of an account: opening balance and each change since. -->
 <script lang="ts">
   import Table from "$design/Table.svelte";
   import { formatAccount, describeEntry } from "$lib/format/market";

@@ -1,19 +1,19 @@
-// The measures of a plot of credits over time, in the units of its picture.
+// Geometry of a plot of credits over time, in SVG units.
 
 export const WIDTH = 380;
 export const HEIGHT = 120;
-/** Of the height, the least between two numbers at the axis. */
+/** Minimum distance between two axis labels, as a fraction of the height. */
 const APART = 0.1;
 
-/** Of the height, what stays free above what is drawn. */
+/** Free space above the data, as a fraction of the height. */
 const HEADROOM = 0.08;
 
-/** Where so many credits are, if `most` are near the top. */
+/** Returns the y coordinate of `credits` in a plot whose maximum is `most`. */
 export function level(credits: number, most: number): number {
   return HEIGHT * (1 - (1 - HEADROOM) * (credits / most));
 }
 
-/** The amounts that are numbered at the axis, from the greatest: none so near another that they overlap. */
+/** Returns the amounts to label on the axis, descending, without overlaps. */
 export function numbered(amounts: readonly number[], most: number): readonly number[] {
   const apart = HEIGHT * APART;
   return [...new Set([...amounts, 0])].reduce<number[]>((kept, amount) => {
@@ -22,7 +22,7 @@ export function numbered(amounts: readonly number[], most: number): readonly num
   }, []);
 }
 
-/** Line of a balance that changes in steps; what came last ends at the right edge. */
+/** Returns the step line of a balance. The last value extends to the right edge. */
 export function balanceSteps(
   lines: readonly { at: number; balance: number }[],
   most: number,

@@ -8,7 +8,7 @@
   type Props = {
     /** Names of the models that can be reached. */
     models: readonly string[];
-    /** Why this node may use none. */
+    /** Reason why models cannot be used. */
     reason: string | null;
     onsend: (model: string, messages: ChatMessage[]) => Promise<Result<string>>;
   };

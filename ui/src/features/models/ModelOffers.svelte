@@ -6,7 +6,7 @@
 
   type Props = {
     offers: readonly ModelOffer[];
-    /** Why this node may start no agent. */
+    /** Reason why agents cannot be started. */
     reason: string | null;
     onshare: (offer: ModelOffer) => unknown;
   };

@@ -1,4 +1,4 @@
-<!-- @component That a node takes no agents, and how far it is with handing its own over. -->
+<!-- @component Cordon or drain of a node, with the progress of the hand-offs. -->
 <script lang="ts">
   import Meter from "$design/Meter.svelte";
   import StatusMark from "$design/StatusMark.svelte";

@@ -1,4 +1,4 @@
-<!-- @component Links of a computer to the others, as it measures them: the worst first. -->
+<!-- @component Links from a computer to the other members, as it measures them, worst first. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
@@ -10,7 +10,7 @@
   type Props = { links: readonly MemberLink[]; nodeName: (id: string) => string };
   const { links, nodeName }: Props = $props();
 
-  /** As many as one reads: the others are better. */
+  /** Maximum number of links shown. */
   const SHOWN = 12;
 
   /** A lost link is worse than any slow one. */

@@ -1,4 +1,4 @@
-<!-- @component Whether a node takes agents, and having it hand over those it has. -->
+<!-- @component Cordon and drain actions of a node. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";

@@ -1,4 +1,4 @@
-<!-- @component One member: how it is, what it has, how it is reached, and what runs on it. -->
+<!-- @component One member: status, resources, addresses and agents. -->
 <script lang="ts">
   import Lock from "@lucide/svelte/icons/lock";
   import type { Snippet } from "svelte";
@@ -34,7 +34,7 @@
   type Props = {
     node: NodeView;
     agents: readonly AgentView[];
-    /** Memory of its agents in MiB, and links that it measured itself, once they are known. */
+    /** Memory of the node's agents in MiB, and the links that the node measured, once known. */
     measured: { agentMib: number | undefined; links: readonly MemberLink[] | undefined };
     /** Each change of this text reloads the failover preview. */
     basis: string;
@@ -53,7 +53,7 @@
     cluster.status && cluster.status.nodes_known > 1 ? WITNESSES[cluster.status.witness] : null,
   );
   const labels = $derived(Object.entries(node.labels));
-  /** As many as one reads; the page of agents has them all. */
+  /** Maximum number of agents shown. The page Agents lists all. */
   const SHOWN = 24;
 </script>
 

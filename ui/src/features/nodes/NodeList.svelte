@@ -1,4 +1,4 @@
-<!-- @component Computers in short: name, CPU, memory, and number of agents. -->
+<!-- @component Short list of computers: name, CPU, memory and number of agents. -->
 <script lang="ts">
   import Meter from "$design/Meter.svelte";
   import StatusMark from "$design/StatusMark.svelte";
@@ -12,11 +12,11 @@
   type Props = { nodes: readonly NodeView[]; trendOf: (node: string) => Trend | undefined };
   const { nodes, trendOf }: Props = $props();
 
-  /** As many as fit on a screen beside the rest of Home. */
+  /** Rows that fit on Home without scrolling. */
   const MOST = 6;
 
   const isWell = (node: NodeView): boolean => nodeStatus(node).tone === "ok";
-  /** Those with a fault come first if there is no room for all. */
+  /** Faulty computers come first if not all fit. */
   const shown = $derived(
     nodes.length > MOST
       ? nodes.toSorted((a, b) => Number(isWell(a)) - Number(isWell(b))).slice(0, MOST)

@@ -1,4 +1,4 @@
-<!-- @component How busy a computer is, and which part of its memory agents use. -->
+<!-- @component Load of a computer, with the share of memory that agents use. -->
 <script lang="ts">
   import Properties from "$design/Properties.svelte";
   import Meter from "$design/Meter.svelte";

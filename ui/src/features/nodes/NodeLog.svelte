@@ -1,4 +1,4 @@
-<!-- @component Log of a node on any computer, live, with a search and its level. -->
+<!-- @component Live log of any node, with a search and the log level. -->
 <script lang="ts">
   import LogPane from "$design/LogPane.svelte";
   import Modal from "$design/Modal.svelte";
@@ -8,13 +8,13 @@
 
   type Props = {
     node: { id: string; name: string };
-    /** Reason against a change of the level. */
+    /** Reason why the level cannot be changed. */
     reason: string | null;
     onclose: () => void;
   };
   const { node, reason, onclose }: Props = $props();
 
-  /** A person sees new lines soon, and another node is not kept busy. */
+  /** Polling interval: new lines appear soon, and the load on another node stays low. */
   const AGAIN_MS = 2_000;
 
   let typed = $state("");
@@ -45,7 +45,7 @@
     const own = (level: string) => (level === "" ? null : level);
     await setLogLevel(node, own(select.value), own(level));
     await readLevel();
-    // After a refusal, the level is still the old one.
+    // A rejected change leaves the old level.
     select.value = level;
   }
 </script>

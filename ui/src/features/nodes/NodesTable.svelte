@@ -1,4 +1,4 @@
-<!-- @component Every member, with what it has and how much of it is in use. -->
+<!-- @component Table of members with their resources and usage. -->
 <script lang="ts">
   import DataGrid from "$design/DataGrid.svelte";
   import type { Column } from "$design/grid";
@@ -135,7 +135,7 @@
     },
   ];
   const skewed = $derived(versionsOf(nodes).length > 1);
-  /** Versions have a column while they differ. */
+  /** The version column appears only while versions differ. */
   const shown = $derived([...columns, ...(skewed ? [version] : []), uptime]);
 </script>
 

@@ -1,4 +1,7 @@
-<!-- @component Where the agents of a node would go if it were lost, or why nowhere. -->
+<!--
+  @component
+  Failover preview: the target of each agent if this node were lost, or the reason why it has none.
+-->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import type { FailoverTargetView } from "$lib/ipc/bindings";
@@ -16,7 +19,7 @@
   };
   const { node, basis, nodeName }: Props = $props();
 
-  /** Names of one group that one reads at a glance. */
+  /** Maximum number of names shown for one group. */
   const FEW = 6;
 
   let targets = $state.raw<readonly FailoverTargetView[]>();

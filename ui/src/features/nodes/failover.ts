@@ -1,17 +1,17 @@
-// Agents of one node by where they would go.
+// Agents of one node, grouped by failover target.
 
 import type { FailoverTargetView } from "$lib/ipc/bindings";
 
 export type FailoverGroup = {
   key: string;
-  /** The node; none if no node is certain. */
+  /** Target node; null if no target is certain. */
   to: string | null;
-  /** Why no node is certain. */
+  /** Reason why no target is certain. */
   why: string;
   agents: string[];
 };
 
-/** Agents without a certain place first, by their reason; then each node with what it would take. */
+/** Groups agents by target. Agents without a certain target come first, grouped by reason. */
 export function groupByTarget(targets: readonly FailoverTargetView[]): FailoverGroup[] {
   const groups = new Map<string, FailoverGroup>();
   for (const { agent, to, waiting } of targets) {

@@ -1,4 +1,7 @@
-<!-- @component Archives of the clusters that this computer left, and their restoration here. -->
+<!--
+  @component
+  Archives of the clusters that this computer left, with the action to replay them.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Table from "$design/Table.svelte";
@@ -16,7 +19,7 @@
   type Props = {
     archives: readonly ArchiveRow[];
     now: number;
-    /** Why nothing may be replayed, if so. */
+    /** Reason why archives cannot be replayed. */
     reason: string | null;
     onread: (id: number) => Promise<Result<Archive>>;
     onreplay: (id: number) => Promise<Result<Replayed>>;

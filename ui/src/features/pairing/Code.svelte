@@ -1,4 +1,8 @@
-<!-- @component Six digits and four words that two screens show alike, or someone stands between them. -->
+<!--
+  @component
+  Pairing code of six digits and four words. Different codes on the two screens reveal a man in the
+  middle.
+-->
 <script lang="ts">
   import { codeDigits } from "$lib/format/id";
 

@@ -1,4 +1,7 @@
-<!-- @component How much each member lacks of each kind of replicated data, and who sees whom otherwise. -->
+<!--
+  @component
+  Replication lag of each member by kind of data, and disagreements about reachability.
+-->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";

@@ -1,4 +1,4 @@
-<!-- @component Whether agents may move between two computers that are being paired. -->
+<!-- @component Choice that lets agents move between two computers that are being paired. -->
 <script lang="ts">
   import Toggle from "$design/Toggle.svelte";
   import type { ProgramPolicy } from "$lib/ipc/bindings";

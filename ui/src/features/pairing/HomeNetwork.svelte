@@ -1,4 +1,7 @@
-<!-- @component Whether this computer is portable, and whether its network is a home. -->
+<!--
+  @component
+  Settings of this computer: portable or fixed, and the home status of its network.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";

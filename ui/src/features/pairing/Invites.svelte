@@ -1,4 +1,4 @@
-<!-- @component Links that let one computer in, once, for a short while. -->
+<!-- @component Invite links. Each admits one computer, once, for a limited time. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Copy from "$design/Copy.svelte";
@@ -13,7 +13,7 @@
   type Props = {
     invites: readonly InviteView[];
     now: number;
-    /** What an invite admits as unless a person chooses another role. */
+    /** Default role of an invite. */
     newcomer: Role;
     reason: string | null;
     oncreate: (role: Role, ttl_ms: number) => Promise<Result<Made>>;
@@ -35,7 +35,7 @@
   let made = $state.raw<Made>();
   let refusal = $state<string>();
 
-  /** The made invite, until it is used, revoked or expired. */
+  /** The new invite, until it is used, revoked or expired. */
   const shown = $derived(invites.some(({ id }) => id === made?.id) ? made : undefined);
 
   async function create() {

@@ -1,4 +1,4 @@
-<!-- @component The way to a cluster that is not seen nearby: an invite link, or an address. -->
+<!-- @component Form to join a cluster that was not discovered: by invite link or by address. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
@@ -12,11 +12,11 @@
   };
   const { onlink, onaddress }: Props = $props();
 
-  /** A link that any website can open fills the field; a person joins by the button. */
+  /** Any website can open such a link, so it only fills the field. Joining takes a click. */
   const opened = $derived((route().query["link"] ?? "").trim());
   let text = $derived(opened);
   let busy = $state(false);
-  /** Whether a person is asked about the opened link. */
+  /** True while the user is asked about the opened link. */
   let asks = $state(false);
 
   const given = $derived(text.trim());

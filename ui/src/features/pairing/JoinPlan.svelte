@@ -1,4 +1,4 @@
-<!-- @component What leaving a cluster takes along and what stays there, before a person says yes. -->
+<!-- @component Confirmation before leaving a cluster: lists what moves along and what stays. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Modal from "$design/Modal.svelte";

@@ -1,4 +1,7 @@
-<!-- @component A computer that asks to join: who, the code to compare, as what, and three answers. -->
+<!--
+  @component
+  Join request of another computer: identity, pairing code, role, and the three responses.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import type { ProgramPolicy, RequestView, Role } from "$lib/ipc/bindings";
@@ -12,9 +15,9 @@
     request: RequestView;
     now: number;
     reason: string | null;
-    /** Its role unless a person chooses another. */
+    /** Default role of the new member. */
     newcomer: Role;
-    /** Whose programs this computer runs. */
+    /** Program policy of this computer. */
     programs: ProgramPolicy;
     onprograms: (programs: ProgramPolicy) => unknown;
     onaccept: (role: Role) => unknown;

@@ -1,4 +1,4 @@
-<!-- @component What agents can ask of the node they run on, as this computer's owner says. -->
+<!-- @component Labels of this computer, which agents can require for placement. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";

@@ -1,5 +1,8 @@
-<!-- @component Members with role, last contact, version, address, key and admission, and the way to
-     remove one. -->
+<!--
+  @component
+  Members with role, last contact, version, address, key and admission, and the action to remove
+  one.
+-->
 <script lang="ts">
   import Danger from "$design/Danger.svelte";
   import StatusMark from "$design/StatusMark.svelte";

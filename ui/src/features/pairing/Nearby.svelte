@@ -1,4 +1,7 @@
-<!-- @component Computers with Covey that are no members: whose they are, and the way to join them. -->
+<!--
+  @component
+  Discovered computers that are not members, with their clusters and the action to join.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import type { NearbyView } from "$lib/ipc/bindings";
@@ -9,19 +12,19 @@
   type Props = {
     nearby: readonly NearbyView[];
     now: number;
-    /** Whether this computer is alone: only then it can join a cluster. */
+    /** True if this computer is alone. Only then can it join a cluster. */
     alone: boolean;
-    /** Whom this computer asks already. */
+    /** Node that this computer has already asked. */
     asked: string | undefined;
     /** Reason why this computer cannot add others. */
     reason: string | null;
     onask: (node: string, name: string) => unknown;
-    /** Offers a lone computer the membership; true if the offer was sent. */
+    /** Offers membership to a lone computer. Returns `true` if the offer was sent. */
     onadd: (node: string, name: string) => Promise<boolean>;
   };
   const { nearby, now, alone, asked, reason, onask, onadd }: Props = $props();
 
-  /** Computers with an offer from here. */
+  /** Computers that were sent an offer. */
   let added = $state.raw<readonly string[]>([]);
 
   /** One row per cluster, with a member that can admit others. */

@@ -1,4 +1,4 @@
-<!-- @component What this computer asks of another: how far it got, and the code to compare. -->
+<!-- @component Join request of this computer: progress and pairing code. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
@@ -10,9 +10,9 @@
 
   type Props = {
     ask: OwnRequestView;
-    /** Which computer to update if the versions are incompatible. */
+    /** Advice on which computer to update if the versions are incompatible. */
     update: string;
-    /** Whose programs this computer runs. */
+    /** Program policy of this computer. */
     programs: ProgramPolicy;
     onprograms: (programs: ProgramPolicy) => unknown;
     onconfirm: () => unknown;

@@ -1,4 +1,4 @@
-<!-- @component This computer as others see it: its name, its key, and whose programs it runs. -->
+<!-- @component Name, key and program policy of this computer. -->
 <script lang="ts">
   import { tick } from "svelte";
 

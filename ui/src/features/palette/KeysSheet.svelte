@@ -1,4 +1,4 @@
-<!-- @component Every key there is, by group. -->
+<!-- @component All keyboard shortcuts, by group. -->
 <script lang="ts">
   import Keys from "$design/Keys.svelte";
   import Modal from "$design/Modal.svelte";

@@ -1,4 +1,4 @@
-<!-- @component Menu for the page as it is: its pin, the columns of its tables, and its files. -->
+<!-- @component Menu of the current page: pin, table columns and exports. -->
 <script lang="ts">
   import Ellipsis from "@lucide/svelte/icons/ellipsis";
   import { untrack } from "svelte";
@@ -15,7 +15,7 @@
 
   const pinned = $derived(pins().some(({ hash }) => hash === pageHash()));
 
-  /** Tables whose columns can be hidden, all but the first. Their rows change all the time. */
+  /** Finds the tables whose columns can be hidden, except for the first column. */
   const grids = () =>
     tablesIn(document)
       .filter((table) => table.getAttribute("role") === "grid")

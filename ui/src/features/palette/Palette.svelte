@@ -1,4 +1,7 @@
-<!-- @component Everything by its name: actions, agents, nodes. Works while the node does not answer. -->
+<!--
+  @component
+  Command palette: finds actions, agents and nodes by name. Works while the node does not respond.
+-->
 <script lang="ts">
   import Keys from "$design/Keys.svelte";
   import type { PaletteEntry } from "$lib/state/palette";
@@ -17,7 +20,7 @@
   let dialog: HTMLDialogElement;
   let query = $state("");
   let at = $state(0);
-  /** Entry that was chosen once, and has a consequence to confirm. */
+  /** Entry that awaits confirmation. */
   let asked = $state<string>();
 
   const found = $derived(search(query, entries, verbs));
@@ -60,7 +63,7 @@
     if (step !== undefined && found.length > 0) {
       at = (Math.min(at, found.length - 1) + step + found.length) % found.length;
     } else if (event.key === "Enter") {
-      // A key that is held confirms nothing.
+      // Key repeat must not confirm.
       if (!event.repeat) run(current);
     } else return;
     event.preventDefault();
@@ -94,7 +97,7 @@
     />
     <div class="list" id="palette-list" role="listbox" aria-label="Results">
       {#each found as entry, i (entry.id)}
-        <!-- The keys are the input's: the focus stays there. -->
+        <!-- The input keeps the focus and handles the keys. -->
         <div
           id="palette-{entry.id}"
           class={["entry", { off: entry.reason }]}
@@ -105,7 +108,7 @@
           onpointermove={() => (at = i)}
           onmousedown={(event) => event.preventDefault()}
           onclick={(event) => {
-            // Nor does a double click.
+            // A double click must not confirm.
             if (event.detail < 2) run(entry);
           }}
           onkeydown={undefined}

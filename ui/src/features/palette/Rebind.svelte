@@ -6,7 +6,7 @@
   import { appearance, setAppearance } from "$lib/state/appearance.svelte";
   import { conflicts, pressed } from "$lib/state/keys";
 
-  /** Keys that only change others. */
+  /** Modifier keys. */
   const MODIFIERS = ["Shift", "Control", "Alt", "Meta", "AltGraph"];
 
   let id = $state(ACTIONS[0]?.id ?? "");
@@ -26,7 +26,7 @@
     event.preventDefault();
     const press = pressed(event);
     if (press === "backspace") keys = "";
-    // A sequence has two keys, parted by a blank.
+    // A sequence has two keys, separated by a space.
     else if (press !== " ") keys = keys === "" || keys.includes(" ") ? press : `${keys} ${press}`;
   }
 

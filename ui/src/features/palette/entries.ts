@@ -1,4 +1,4 @@
-// What the palette finds: actions and objects, by one rule.
+// Search of the palette, which ranks actions and objects alike.
 
 import { lineOf } from "$lib/format/shell";
 import type { PaletteEntry } from "$lib/state/palette";
@@ -13,15 +13,15 @@ const PREFIXES: Record<string, PaletteEntry["kind"]> = {
   "~": "session",
   $: "auction",
 };
-/** More than fit on a screen help nobody. */
+/** Maximum number of results: about one screen. */
 const SHOWN = 40;
-/** Objects of one verb. */
+/** Maximum number of objects for one verb. */
 const FEW = 8;
 
 /**
- * The best answers; a first character such as `>` or `@` asks for one kind alone. What cannot be done
- * now comes last while nothing is asked for. After a verb come the objects that it can act on:
- * "stop gre" finds "Stop greeter".
+ * Returns the best matches. A prefix such as `>` or `@` selects one kind of entry. With an empty
+ * query, disabled actions come last. A verb is followed by its objects: "stop gre" finds "Stop
+ * greeter".
  */
 export function search(
   query: string,
@@ -36,14 +36,14 @@ export function search(
   const off = (entry: PaletteEntry): number => (text === "" && entry.reason ? 1 : 0);
   const inOrder = among.toSorted((a, b) => off(a) - off(b));
   const acts = kind === undefined || kind === "action" ? actsOf(text, entries, verbs) : [];
-  // The verb without an object leads to these.
+  // The bare verb is omitted, since it only leads to these entries.
   const others = acts.length > 0 ? inOrder.filter(({ next }) => next === undefined) : inOrder;
   return ranked(text, [...others, ...acts], searchTexts).slice(0, SHOWN);
 }
 
 const searchTexts = ({ title, keywords }: PaletteEntry): [string, string] => [title, keywords];
 
-/** Actions on single objects, if `text` is a verb and a space, or more. */
+/** Returns the actions on single objects, if `text` begins with a verb and a space. */
 function actsOf(
   text: string,
   entries: readonly PaletteEntry[],

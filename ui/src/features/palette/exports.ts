@@ -1,4 +1,4 @@
-// Tables and pictures of the page as files.
+// Export of the tables and charts of a page.
 
 import { cellsOf, tablesIn } from "$design/cells";
 import { csvOf, jsonOf } from "$lib/format/export";
@@ -30,13 +30,13 @@ export function exportEntries(page: ParentNode): PaletteEntry[] {
   return [...tables, ...pictures, ...drawings];
 }
 
-/** Properties that make up the look of a drawing: its file has no style sheet. */
+/** Style properties to inline, because the exported file has no style sheet. */
 const LOOK = [
   ...["fill", "stroke", "stroke-width", "stroke-dasharray", "opacity", "visibility"],
   ...["font-family", "font-size", "font-weight", "text-anchor", "paint-order"],
 ];
 
-/** Drawing as a file of its own, in the colours of the screen. */
+/** Serializes a drawing as a standalone SVG file, in the current colours. */
 function svgOf(drawing: SVGElement): string {
   const copy = drawing.cloneNode(true) as SVGElement;
   const copies = [copy, ...copy.querySelectorAll<SVGElement>("*")];
@@ -57,7 +57,7 @@ const entry = (id: string, what: string, run: () => void): PaletteEntry => ({
   run,
 });
 
-/** Name of a table or picture, or else the title of the part that it is in. */
+/** Returns the name of a table or chart, or else the title of its section. */
 function nameOf(element: Element): string {
   const name =
     element.getAttribute("aria-label") ??
@@ -65,7 +65,7 @@ function nameOf(element: Element): string {
     element.closest("section")?.querySelector("h2")?.textContent ??
     element.closest("[aria-label]")?.getAttribute("aria-label") ??
     "";
-  // The label of a picture ends with its contents.
+  // The label of a chart ends with its contents.
   return name.replace(/[.:,].*/s, "");
 }
 

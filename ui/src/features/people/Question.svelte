@@ -1,5 +1,7 @@
-<!-- @component A question to people: its text, who asks, what happens without an answer, and the possible
-     answers as buttons or a form. -->
+<!--
+  @component
+  Question to people: text, asker, default outcome, and the answers as buttons or a form.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import { formatAnswer, askerOf, describeDefault } from "$lib/format/question";

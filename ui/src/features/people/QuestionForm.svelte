@@ -1,4 +1,4 @@
-<!-- @component Form of a question to people, made from its JSON Schema. -->
+<!-- @component Form of a question to people, generated from its JSON Schema. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Columns from "$design/Columns.svelte";

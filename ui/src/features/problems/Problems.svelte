@@ -119,7 +119,7 @@
     white-space: nowrap;
   }
 
-  /* A label with a computer and a time is wider than a phone. */
+  /* A label that names a computer and a time can be wider than a phone. */
   li :global(button.small) {
     height: auto;
     min-height: var(--size-control-small);

@@ -1,4 +1,4 @@
-<!-- @component How many agents each node has, and how many it would have after the moves. -->
+<!-- @component Number of agents on each node before and after the planned moves. -->
 <script lang="ts">
   import { count } from "$lib/format/number";
 

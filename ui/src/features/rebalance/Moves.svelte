@@ -1,4 +1,4 @@
-<!-- @component Planned moves in their order: which agent, from where to where, why, and what came of it. -->
+<!-- @component Planned moves in order: agent, source, target, reason and result. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
@@ -10,13 +10,13 @@
   type Props = {
     label: string;
     moves: readonly (PlannedMove | PlannedMoveView)[];
-    /** Whether moves that wait will never begin. */
+    /** True if pending moves will never start. */
     over?: boolean;
     nodeName: (id: string) => string;
   };
   const { label, moves, over = false, nodeName }: Props = $props();
 
-  /** Moves that one reads at a glance. */
+  /** Number of moves shown at first. */
   const FEW = 20;
 
   let whole = $state(false);

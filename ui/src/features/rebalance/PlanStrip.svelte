@@ -1,4 +1,4 @@
-<!-- @component That agents are being moved by plan, on every page: how far it is, and the way to it. -->
+<!-- @component Progress of a running rebalance, shown on every page, with a link to the plan. -->
 <script lang="ts">
   import Meter from "$design/Meter.svelte";
   import StatusMark from "$design/StatusMark.svelte";

@@ -1,4 +1,4 @@
-<!-- @component The moves that would even the cluster out, how fast, and their start. -->
+<!-- @component Preview of a rebalance: moves, rate and the start button. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
@@ -17,7 +17,7 @@
     nodes: readonly NodeView[];
     /** Each change of this text reloads the preview. */
     basis: string;
-    /** Why this node may not start it. */
+    /** Reason why the rebalance cannot be started. */
     reason: string | null;
     nodeName: (id: string) => string;
     onstart: (moves: readonly PlannedMove[], interval_ms: number) => unknown;
@@ -116,7 +116,7 @@
     margin-top: var(--space-3);
   }
 
-  /* In line with the control of the field beside it. */
+  /* Aligns the button with the control beside it. */
   .start > :global(.anchor) {
     margin-top: calc(var(--line-body) + var(--space-1) + var(--space-half));
   }

@@ -1,4 +1,7 @@
-<!-- @component How far planned moves are, with what a person can do to them while some are to come. -->
+<!--
+  @component
+  Progress of the planned moves, with pause, resume and end while moves are pending.
+-->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
@@ -15,7 +18,7 @@
   type Props = {
     plan: PlanView;
     now: number;
-    /** Why this node may not steer it. */
+    /** Reason why the plan cannot be paused, resumed or ended. */
     reason: string | null;
     nodeName: (id: string) => string;
     onsteer: (step: RebalanceStep) => unknown;
@@ -27,7 +30,7 @@
   const sums = $derived(tally(plan));
   const due = $derived(dues(plan, now));
   const left = $derived(sums.waiting + sums.moving);
-  /** What came of it beside moves that worked out, in words. */
+  /** Counts of the moves that did not succeed, as text. */
   const rest = $derived(
     [
       sums.moving > 0 ? `${count(sums.moving)} moving` : "",

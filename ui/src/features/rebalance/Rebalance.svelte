@@ -1,4 +1,4 @@
-<!-- @component Evening the cluster out: what would move, what moves, and what came of the last time. -->
+<!-- @component Rebalance: preview, progress, and the result of the last plan. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Inspector from "$design/Inspector.svelte";
@@ -10,7 +10,7 @@
   import Progress from "./Progress.svelte";
 
   type Props = {
-    /** The moves planned last; null: none ever were; undefined: not read yet. */
+    /** Latest plan; null if none was ever made, undefined until loaded. */
     plan: PlanView | null | undefined;
     fault: string | undefined;
     nodes: readonly NodeView[];
@@ -27,7 +27,7 @@
   const { plan, fault, nodes, now, reason, nodeName, actions, onclose }: Props = $props();
 
   const open = $derived(isOpen(plan));
-  /** Changes with how many agents each node has and with who could take some: not with each measure. */
+  /** Changes with the agent counts and the eligible nodes, and not with each metric sample. */
   const basis = $derived(
     nodes
       .map(

@@ -1,10 +1,10 @@
-// What planned moves make of the number of agents on each node.
+// Effect of planned moves on the number of agents of each node.
 
 import type { NodeView, PlannedMove } from "$lib/ipc/bindings";
 
 export type Change = { node: string; before: number; after: number };
 
-/** Nodes that gain or lose agents, the greatest loss first, the greatest gain last. */
+/** Returns the nodes that gain or lose agents, from the greatest loss to the greatest gain. */
 export function changes(
   nodes: readonly Pick<NodeView, "id" | "agents">[],
   moves: readonly Pick<PlannedMove, "from" | "to">[],

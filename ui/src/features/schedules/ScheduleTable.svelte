@@ -9,13 +9,13 @@
   import { moment, span, formatTime } from "$lib/format/time";
   import type { ScheduleView } from "$lib/ipc/bindings";
 
-  /** Latest runs that a row has room for. */
+  /** Number of latest runs shown in a row. */
   const SHOWN = 5;
 
   type Props = {
     schedules: readonly ScheduleView[];
     now: number;
-    /** Why this node may start and remove none. */
+    /** Reason why schedules cannot be started or removed. */
     reason: string | null;
     onrun: (name: string) => unknown;
     onremove: (name: string) => unknown;

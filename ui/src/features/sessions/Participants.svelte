@@ -38,7 +38,7 @@
           autocomplete="off"
           bind:value={sought}
           onkeydown={(event) => {
-            // It would start the session.
+            // Enter would submit the form and start the session.
             if (event.key === "Enter") event.preventDefault();
           }}
         />

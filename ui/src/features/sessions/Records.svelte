@@ -1,4 +1,7 @@
-<!-- @component Agents by how they did in past sessions, on which the weights of votes depend. -->
+<!--
+  @component
+  Track records of agents in past sessions, which determine the weights of their votes.
+-->
 <script lang="ts">
   import DataGrid from "$design/DataGrid.svelte";
   import Empty from "$design/Empty.svelte";

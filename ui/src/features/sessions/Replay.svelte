@@ -1,5 +1,8 @@
-<!-- @component Messages of a session as a sequence, with a slider that goes through them one by one, and how
-     its rounds converge. -->
+<!--
+  @component
+  Replay of a session: a sequence diagram with a slider over the messages, and the convergence of
+  the rounds.
+-->
 <script lang="ts">
   import Bars from "$design/Bars.svelte";
   import { count, took } from "$lib/format/number";
@@ -11,7 +14,7 @@
   type Props = { session: SessionView };
   const { session }: Props = $props();
 
-  /** Last event that is drawn in full; undefined: the newest, also while more come. */
+  /** Last event that is drawn in full; undefined follows the newest. */
   let chosen = $state<number>();
 
   const last = $derived(session.journal.length - 1);

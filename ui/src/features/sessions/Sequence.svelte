@@ -1,5 +1,8 @@
-<!-- @component What went between the session and its participants, as it followed in time: a lifeline
-     each, an arrow for each question and each word. The journal says the same in a table. -->
+<!--
+  @component
+  Sequence diagram of a session: a lifeline for each participant, an arrow for each request and
+  response. The journal has the same content as a table.
+-->
 <script lang="ts">
   import { utterancesOf } from "$lib/format/session";
   import { took } from "$lib/format/number";
@@ -13,7 +16,7 @@
   const { session, step }: Props = $props();
 
   const STEP = 18;
-  /** The least for a name. */
+  /** Minimum width of a name. */
   const LEAST = 52;
   const HEAD = 28;
 
@@ -116,7 +119,7 @@
     text-anchor: middle;
   }
 
-  /* Lines pass below it. */
+  /* The outline keeps a caption legible over lines. */
   .caption {
     stroke: var(--color-surface);
     stroke-width: var(--space-1);

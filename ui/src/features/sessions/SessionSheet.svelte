@@ -1,4 +1,4 @@
-<!-- @component One session: where it stands, who said what, and the evidence. -->
+<!-- @component One session: state, responses of the participants, and the evidence. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
@@ -24,11 +24,13 @@
   type Props = {
     session: SessionView;
     nodeName: (id: string) => string;
-    /** Whether one may cancel it, and rate who took part; false for an exported session. */
+    /**
+     * True if the user may cancel the session and rate participants; false for an exported session.
+     */
     may: boolean;
     oncancel: () => unknown;
     onrate: (agent: string, accuracy: number, efficiency: number) => unknown;
-    /** Opens the form for a session like this one; undefined: none may be started. */
+    /** Opens the form for a similar session; undefined if the user may not start sessions. */
     onrepeat: (() => void) | undefined;
   };
   const { session, nodeName, may, oncancel, onrate, onrepeat }: Props = $props();

@@ -1,4 +1,4 @@
-<!-- @component Sessions as a table, those that run first. -->
+<!-- @component Table of sessions, running sessions first. -->
 <script lang="ts">
   import DataGrid from "$design/DataGrid.svelte";
   import type { Column } from "$design/grid";

@@ -1,4 +1,4 @@
-<!-- @component Begins a session: the protocol's own options make the form. -->
+<!-- @component Form for a new session, generated from the options of the protocol. -->
 <script lang="ts">
   import { untrack } from "svelte";
 
@@ -22,7 +22,7 @@
     protocols: readonly ProtocolView[];
     /** The agents that may take part. */
     agents: readonly Pick<AgentView, "id" | "capabilities">[];
-    /** Choices to begin with. */
+    /** Initial values of the form. */
     model: SessionModel | undefined;
     onbegin: (plan: Args<"session.start">) => Promise<Outcome>;
     onclose: () => void;

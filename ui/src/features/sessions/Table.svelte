@@ -1,8 +1,8 @@
-<!-- @component A few columns of text: participants, or the journal. -->
+<!-- @component Table of texts, for the participants or the journal. -->
 <script lang="ts">
   type Props = {
     label: string;
-    /** What stands above each, and how wide it is, in percent. */
+    /** Title and width in percent of each column. */
     columns: readonly (readonly [string, number])[];
     rows: readonly (readonly string[])[];
   };

@@ -1,4 +1,4 @@
-<!-- @component Where a session stands: amounts side by side, and what it takes. -->
+<!-- @component Tally of a session as bars, with the threshold to reach. -->
 <script lang="ts">
   import Bars from "$design/Bars.svelte";
   import { count } from "$lib/format/number";

@@ -1,4 +1,4 @@
-<!-- @component Sets one setting: what to, and for whom; a refusal is told at the field. -->
+<!-- @component Form that changes one setting: value and scope. Errors appear at the field. -->
 <script lang="ts" module>
   import type { Target } from "$lib/format/setting";
   import type { Result } from "$lib/state/commands";

@@ -1,4 +1,4 @@
-<!-- @component Changes that wait at this node until a majority is there, in their order. -->
+<!-- @component Changes that are queued on this node until a majority is reachable. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import { countdown } from "$lib/format/time";

@@ -1,4 +1,4 @@
-<!-- @component Every setting, narrowed by what is typed. -->
+<!-- @component All settings, with a text filter. -->
 <script lang="ts">
   import Field from "$design/Field.svelte";
   import type { SettingsView } from "$lib/ipc/bindings";

@@ -1,4 +1,4 @@
-<!-- @component One setting: what it is, where that comes from, and a form to change it. -->
+<!-- @component One setting: value, source, and a form to change it. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import { ago, moment } from "$lib/format/time";

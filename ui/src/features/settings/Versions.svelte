@@ -1,4 +1,4 @@
-<!-- @component Who changed which settings and when, the newest first, and the way back. -->
+<!-- @component History of the settings, newest first, with the action to roll back. -->
 <script lang="ts">
   import Confirm from "$design/Confirm.svelte";
   import { describeEdit, describeChangeKind, formatTarget } from "$lib/format/setting";
@@ -16,7 +16,7 @@
   };
   const { versions, now, nodeName, reason, onrollback }: Props = $props();
 
-  /** Edits of one version that are shown. */
+  /** Maximum number of edits shown for one version. */
   const SHOWN = 6;
 </script>
 

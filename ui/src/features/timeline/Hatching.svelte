@@ -1,5 +1,8 @@
-<!-- @component Pattern for a time in which a node accepted no agents, or was not reached. It fills its
-     parent, or the given part. -->
+<!--
+  @component
+  Hatching for a period in which a node was cordoned or unreachable. Fills its parent, or the given
+  part.
+-->
 <script lang="ts">
   type Props = { away?: boolean; left?: number; width?: number; title?: string };
   const { away = false, left, width, title }: Props = $props();

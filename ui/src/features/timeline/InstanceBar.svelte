@@ -1,4 +1,4 @@
-<!-- @component Bar of the timeline: an agent on a node, from its start to its end. -->
+<!-- @component Bar of the timeline: one instance of an agent, from start to end. -->
 <script lang="ts">
   import { agentHref } from "$lib/state/route.svelte";
 
@@ -7,21 +7,21 @@
 
   type Props = {
     bar: Bar;
-    /** Day whose times have no date. */
+    /** Day whose times are shown without a date. */
     today: number;
     /** True for the bar that the Tab key reaches. */
     stop: boolean;
     nodeName: (id: string) => string;
-    /** Receives `true` when a person points at the bar or focuses it, and then `false`. */
+    /** Receives `true` on hover or focus, and `false` afterwards. */
     onhover: (hovered: boolean) => void;
     onfocus: () => void;
   };
   const { bar, today, stop, nodeName, onhover, onfocus }: Props = $props();
 
-  /** A narrower bar has no room for its name. */
+  /** Minimum width of a bar with a label, in pixels. */
   const LABEL = 44;
 
-  /** Stays the same while the bar moves with the time, so that its label is made once. */
+  /** Stays the same object while the bar moves, so that the label is computed once. */
   const instance = $derived(bar.instance);
   const label = $derived(instanceLabel(instance, today, nodeName));
 </script>

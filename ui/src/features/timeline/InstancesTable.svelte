@@ -1,4 +1,4 @@
-<!-- @component The timeline as a table: every life, where it was, how it came there and how it ended. -->
+<!-- @component The timeline as a table: node, origin and end of each instance. -->
 <script lang="ts">
   import DataGrid from "$design/DataGrid.svelte";
   import type { Column } from "$design/grid";

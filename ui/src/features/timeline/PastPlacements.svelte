@@ -1,4 +1,4 @@
-<!-- @component Agents that ran on each node at a past moment, as far as events tell. -->
+<!-- @component Agents that ran on each node at a past time, rebuilt from events. -->
 <script lang="ts">
   import { untrack } from "svelte";
 
@@ -17,7 +17,7 @@
   };
   const { at, agents, nodes, nodeName }: Props = $props();
 
-  /** Of a thousand events each: a day of a busy cluster. */
+  /** Pages of a thousand events: a day of a busy cluster. */
   const PAGES = 8;
 
   const past = new Past(INSTANCE_KINDS);
@@ -34,7 +34,7 @@
 
   const places = $derived.by(() => {
     if (!ready || past.fault !== undefined) return [];
-    // Their measures change each second, and say nothing of then.
+    // Untracked, because current metrics change each second and do not affect the past.
     const present = untrack(() => ({ agents, nodes }));
     const { instances } = instancesOf(past.events, present, at);
     const then = instances.filter(({ from, until }) => from <= at && (until ?? Infinity) > at);

@@ -1,4 +1,4 @@
-<!-- @component Where agents ran as far back as one looks, as a picture or as a table. -->
+<!-- @component Placement history of agents, as a timeline or a table. -->
 <script lang="ts">
   import { untrack } from "svelte";
 
@@ -19,7 +19,7 @@
     now: number;
     reach: TimeRange;
     asTable: boolean;
-    /** Part of a name; if no agent has it, all are shown. */
+    /** Name filter. All agents are shown if none matches. */
     text?: string;
     /** Names of the agents to show, with the nodes that ran them. */
     only?: readonly string[];
@@ -38,13 +38,13 @@
     onselect,
   }: Props = $props();
 
-  /** Of a thousand facts each: more than a quarter of an hour of a busy cluster. */
+  /** Pages of a thousand events: more than a quarter of an hour of a busy cluster. */
   const PAGES = 8;
-  /** Less is not worth an axis. */
+  /** Minimum span of the axis, in milliseconds. */
   const LEAST = 60_000;
 
   const past = new Past(INSTANCE_KINDS);
-  /** From when on facts are asked for. */
+  /** Start of the range of events to request. */
   const since = $derived(reach.ms === null ? 0 : Date.now() - reach.ms);
 
   $effect(() => {
@@ -52,11 +52,11 @@
   });
 
   const oldest = $derived(past.events[0]?.stamp.wall);
-  /** Where the picture begins if it goes as far back as it can. */
+  /** Start of the timeline if all events are shown. */
   const beginning = $derived(Math.min(oldest ?? now, now - LEAST));
   const shown = $derived(reach.ms ?? now - beginning);
   const start = $derived(reach.ms === null ? beginning : since);
-  /** Text that changes when an agent or a node does, and not with each of their measures. */
+  /** Changes with the state of agents and nodes, and not with each metric sample. */
   const present = $derived(
     [
       ...agents.map(({ id, node, since, phase }) => `${id} ${node} ${since} ${phase}`),

@@ -1,4 +1,4 @@
-<!-- @component Where agents ran in the last minutes: a lane for each node, a bar for each life. -->
+<!-- @component Placement timeline: a lane for each node, a bar for each instance. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import { nodeStatus } from "$lib/format/node";
@@ -22,17 +22,17 @@
     closures: readonly Closure[];
     absences: readonly Absence[];
     now: number;
-    /** How much time is shown, in milliseconds. */
+    /** Span of time shown, in milliseconds. */
     reach: number;
-    /** That time in words. */
+    /** Description of that span. */
     what: string;
     nodeName: (id: string) => string;
   };
   const { nodes, instances, closures, absences, now, reach, what, nodeName }: Props = $props();
 
-  /** Pixels of a label of the axis. */
+  /** Width of an axis label, in pixels. */
   const LABEL = 64;
-  /** A label has its middle at its mark: what half of it needs, and what the last needs before `now`. */
+  /** Labels are centred on their ticks. These are the margins at the left edge and before `now`. */
   const [EDGE, BEFORE_NOW] = [22, 56];
 
   let width = $state(0);
@@ -53,7 +53,7 @@
     bars.find(({ instance }) => instance.id === hoveredId)?.instance,
   );
 
-  /** One of the bars is a stop of the Tab key; arrows go from it to the others. */
+  /** Roving focus: one bar is a tab stop, and arrow keys move to the others. */
   function onkeydown(event: KeyboardEvent) {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
     const all = [...(chart?.querySelectorAll<HTMLElement>("[data-stop]") ?? [])];

@@ -1,4 +1,4 @@
-<!-- @component Marks of the timeline, with their meaning. -->
+<!-- @component Legend of the timeline. -->
 <script lang="ts">
   import Hatching from "./Hatching.svelte";
 </script>

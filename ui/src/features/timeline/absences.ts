@@ -1,4 +1,4 @@
-// When the other nodes did not reach a node, and whether it ran meanwhile.
+// Periods in which a node was unreachable, and whether it kept running.
 
 import type { EventRecord } from "$lib/ipc/bindings";
 
@@ -6,11 +6,14 @@ export type Absence = {
   node: string;
   from: number;
   until: number | null;
-  /** `true` if the node ran: the network was cut, and the computer was not lost. */
+  /** True for a partition, in which the node kept running. */
   cut: boolean;
 };
 
-/** Absences of which `events`, oldest first, tell. After a cut both sides tell of the other. */
+/**
+ * Rebuilds absences from `events`, oldest first. After a partition, each side reports the other as
+ * down.
+ */
 export function absencesOf(events: readonly EventRecord[]): Absence[] {
   const all: Absence[] = [];
   const open = new Map<string, Absence>();

@@ -1,25 +1,25 @@
-// The axis of time: where its marks stand, and what is written at them.
+// Time axis: ticks and their labels.
 
 import { dayOfYear, minuteOfDay } from "$lib/format/time";
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
-/** Between two marks: whole parts of an hour, of a day, or of a year. */
+/** Intervals between ticks: whole fractions of an hour, a day or a year. */
 const STEPS = [
   ...[1, 2, 3, 5, 10, 15, 30].map((minutes) => minutes * MINUTE),
   ...[1, 2, 3, 6, 12].map((hours) => hours * HOUR),
   ...[1, 2, 7, 14, 28, 91, 365].map((days) => days * DAY),
 ];
 
-/** Where local time is, ahead of UTC, in milliseconds. */
+/** Returns the offset of local time from UTC, in milliseconds. */
 const zone = (at: number): number => -new Date(at).getTimezoneOffset() * MINUTE;
 
 export type Axis = { marks: number[]; step: number };
 
 /**
- * Marks of an axis that is `width` pixels wide, each with `room` pixels, on whole steps of local
- * time.
+ * Returns the ticks of an axis of `width` pixels, at least `room` pixels apart, on round local
+ * times.
  */
 export function axisOf(
   [from, until]: readonly [number, number],
@@ -33,7 +33,7 @@ export function axisOf(
   return { marks: Array.from({ length: count }, (_, i) => first + i * step), step };
 }
 
-/** The time of day; the day where one begins, and where marks are whole days. */
+/** Formats a tick as the time of day, or as the date at midnight and for steps of whole days. */
 export function tickLabel(at: number, step: number, ahead = zone(at)): string {
   return step >= DAY || (at + ahead) % DAY === 0 ? dayOfYear(at) : minuteOfDay(at);
 }

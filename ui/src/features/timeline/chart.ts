@@ -1,23 +1,24 @@
-// Geometry of the timeline in pixels: a lane for each node, a bar for each life, an arrow for each move.
+// Geometry of the timeline in pixels: a lane for each node, a bar for each instance, an arrow for
+// each move.
 
 import type { NodeView } from "$lib/ipc/bindings";
 
 import type { Absence } from "./absences";
 import { type Closure, type Instance, packed } from "./instances";
 
-/** Rows of a lane; other lives are counted. */
+/** Maximum number of rows in a lane. Further instances are only counted. */
 const MOST_ROWS = 8;
 /** Heights of a row, a bar, the name of a lane, and the space below it. */
 const [ROW, BAR, NAME, FOOT] = [20, 16, 24, 8];
-/** Least width of what has a start and an end. */
+/** Minimum width of a bar. */
 const LEAST = 4;
-/** Least bend of an arrow. */
+/** Minimum bend of an arrow. */
 const BEND = 10;
 
 /** Time that the chart covers, and its width. */
 export type Scale = { start: number; now: number; width: number };
 
-/** Time in which a node accepted no agents, or was not reached. */
+/** Period in which a node was cordoned or unreachable. */
 export type Shade = {
   node: string;
   from: number;
@@ -44,7 +45,7 @@ export function leftOf(at: number, { start, now, width }: Scale): number {
   return (width * (Math.max(at, start) - start)) / (now - start);
 }
 
-/** Left edge and width of a time that may go on. */
+/** Returns the left edge and width of a period that may be open-ended. */
 export function stripOf(
   { from, until }: { from: number; until: number | null },
   scale: Scale,
@@ -74,7 +75,7 @@ export type ChartLane = {
   shades: readonly Shade[];
   top: number;
   height: number;
-  /** Number of lives that found no row. */
+  /** Number of instances that did not fit. */
   hidden: number;
   bars: readonly Bar[];
 };
@@ -115,7 +116,7 @@ function barOf(instance: Instance, top: number, scale: Scale): Bar {
   };
 }
 
-/** Arrows from the bar that an agent left to the one that it began, if both are drawn. */
+/** Returns an arrow for each move whose source and target bars are both drawn. */
 export function movesOf(bars: readonly Bar[], scale: Scale): Move[] {
   const endOf = (agent: string, node: string, at: number | null): string =>
     `${agent} ${node} ${at}`;

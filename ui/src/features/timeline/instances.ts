@@ -1,10 +1,10 @@
-// From facts to the lives of agents: who ran where, from when to when, and why it went there.
+// Rebuilds the instances of agents from events: node, start, end, and the reason for each move.
 
 import type { AgentView, EventRecord, EventKind, NodeView } from "$lib/ipc/bindings";
 import { exitCause } from "$lib/format/agent";
 import { eachAgent, PLACED } from "$lib/format/fact";
 
-/** Facts that tell of lives, and of nodes that take none or are away. */
+/** Kinds of events about instances, and about cordoned or unreachable nodes. */
 export const INSTANCE_KINDS = [
   "agent_placed",
   "agent_started",
@@ -19,7 +19,7 @@ export const INSTANCE_KINDS = [
   "drain_requested",
 ] as const satisfies readonly EventKind["kind"][];
 
-/** How a life is over, or that it is not. */
+/** Outcome of an instance; `runs` until it ends. */
 export type End = "runs" | "ended" | "failed" | "lost" | "moved";
 
 export type Instance = {
@@ -27,20 +27,20 @@ export type Instance = {
   agent: string;
   node: string;
   from: number;
-  /** Whether `from` is when it began; else it began before that. */
+  /** True if `from` is the start. Otherwise the instance started earlier. */
   known: boolean;
-  /** When it ended; none while it goes on. */
+  /** End time; null while the instance runs. */
   until: number | null;
-  /** When it was started again without leaving its node. */
+  /** Times of restarts on the same node. */
   restarts: number[];
   end: End;
-  /** How it ended, in words. */
+  /** Description of the end. */
   how: string;
-  /** The node it was on before, and why it went here, if it came from another. */
+  /** Previous node and the reason for the move, if the agent came from another node. */
   cameFrom: { node: string; at: number; why: string } | null;
 };
 
-/** A time in which a node takes no agents. */
+/** Period in which a node accepts no agents. */
 export type Closure = { node: string; from: number; until: number | null; drain: boolean };
 
 export type History = { instances: Instance[]; closures: Closure[] };
@@ -51,8 +51,8 @@ type Present = {
 };
 
 /**
- * The lives that `events`, oldest first, tell of; `present` supplies what began before the first of
- * them. What is not told is not made up: a life of which only the end is known begins at `start`.
+ * Rebuilds instances from `events`, oldest first. `present` supplies agents that started before the
+ * first event. An instance without a start event begins at `start`.
  */
 export function instancesOf(
   events: readonly EventRecord[],
@@ -68,14 +68,14 @@ class Book {
   readonly #start: number;
   readonly #instances: Instance[] = [];
   readonly #closures: Closure[] = [];
-  /** The life of each agent on each node that goes on, by `NODE AGENT`. */
+  /** Running instances, by `NODE AGENT`. */
   readonly #open = new Map<string, Instance>();
-  /** Where each agent has had a life, as `NODE AGENT`. */
+  /** Keys `NODE AGENT` of all instances seen so far. */
   readonly #known = new Set<string>();
-  /** The newest life of each agent. */
+  /** Newest instance of each agent. */
   readonly #last = new Map<string, Instance>();
   readonly #reasons = new Map<string, string>();
-  /** When each agent was placed that has not run there since, by `NODE AGENT`. */
+  /** Placement times of agents that have not started yet, by `NODE AGENT`. */
   readonly #placed = new Map<string, number>();
   readonly #closed = new Map<string, Closure>();
 
@@ -84,7 +84,7 @@ class Book {
   }
 
   read({ origin, stamp, fact }: EventRecord): void {
-    // A fact that repeats is recorded later than it happened, and may stand for several.
+    // A repeated event is recorded late, and may stand for several occurrences.
     const first = fact.since ?? stamp.wall;
     const at = fact.times === 1 ? first : stamp.wall;
     switch (fact.kind) {
@@ -154,7 +154,10 @@ class Book {
     else if (instance.from < at) instance.restarts.push(at);
   }
 
-  /** An agent that runs though no fact says so: it began before them, or its node was not lost. */
+  /**
+   * Adds a running agent without a start event: it started earlier, or its node was not lost after
+   * all.
+   */
   #found(node: string, agent: string, since: number): void {
     const last = this.#last.get(agent);
     if (last?.node === node && last.end === "lost" && since <= (last.until ?? 0)) {
@@ -193,9 +196,11 @@ class Book {
     return instance;
   }
 
-  /** The life that goes on there; one that began unseen if none is known. A program that ends before it
-   * runs has no start among the facts: its life began when it was placed. None if it is over already:
-   * the program of an agent that was removed, moved or lost ends later. */
+  /**
+   * Returns the running instance, or creates one whose start was not recorded. A program that exits
+   * before it runs has no start event, so its instance begins at its placement. Returns undefined
+   * if the instance has ended: the program of a removed, moved or lost agent exits later.
+   */
   #held(node: string, agent: string): Instance | undefined {
     const key = `${node} ${agent}`;
     const [instance, placed] = [this.#open.get(key), this.#placed.get(key)];
@@ -242,16 +247,16 @@ class Book {
 
 export type Lane = {
   node: string;
-  /** Lives by their row in the lane. */
+  /** Instances with their rows in the lane. */
   bars: { instance: Instance; row: number }[];
   rows: number;
-  /** Lives that found no row. */
+  /** Instances that did not fit. */
   hidden: number;
 };
 
 /**
- * Lives of one node in as few rows as do not overlap, `most` at most; where these are too few, lives
- * in which something happened come before those that only went on.
+ * Packs the instances of one node into at most `most` rows without overlap. If not all fit,
+ * instances with events take precedence.
  */
 export function packed(
   node: string,

@@ -1,4 +1,4 @@
-// A life in words, for a hover and for screen readers.
+// Descriptions of an instance, for tooltips and screen readers.
 
 import { counted } from "$lib/format/number";
 import { formatTime } from "$lib/format/time";
@@ -13,7 +13,7 @@ const ENDS = {
   moved: "moved",
 } as const satisfies Record<End, string>;
 
-/** Sentence about a life; times of `today` have no date. */
+/** Describes an instance. Times of `today` have no date. */
 export function describeInstance(
   instance: Instance,
   today: number,
@@ -31,7 +31,7 @@ export function describeInstance(
   return `${instance.agent} on ${nodeName(instance.node)} ${begun} ${over}${again}.${arrival(instance, nodeName)}`;
 }
 
-/** Name of a bar: the sentence, and the end in a word. */
+/** Returns the accessible name of a bar: the description and the outcome. */
 export const instanceLabel = (
   instance: Instance,
   today: number,

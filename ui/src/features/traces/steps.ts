@@ -1,12 +1,12 @@
-// Places of the steps of a trace: how deep in the tree, and where on the time axis.
+// Layout of the spans of a trace: depth in the tree, and position on the time axis.
 
 import type { TraceSpan } from "$lib/ipc/bindings";
 
 export type Step = {
   span: TraceSpan;
-  /** Number of steps above. */
+  /** Number of ancestors. */
   depth: number;
-  /** Begin and length of the bar, in percent of the whole trace. */
+  /** Start and length of the bar, in percent of the whole trace. */
   left: number;
   width: number;
 };

@@ -1,5 +1,8 @@
-<!-- @component Steps of a workflow as a graph from left to right, each with its state and progress. The
-     table below says the same in words. -->
+<!--
+  @component
+  Steps of a workflow as a graph from left to right, with state and progress. The table below has
+  the same content as text.
+-->
 <script lang="ts">
   import { counted } from "$lib/format/number";
   import { stepMark } from "$lib/format/workflow";

@@ -1,4 +1,4 @@
-// Agents in words: what runs them, where they are reached, how they are, how they ended.
+// Formatting of agents: runtime, address, status and exit.
 
 import type {
   AgentView,
@@ -14,7 +14,10 @@ import { span } from "./time";
 
 export type Tone = "ok" | "active" | "warn" | "bad" | "moving" | "idle";
 
-/** What a person wants to know first of an agent; `phase` alone does not say that it is not wanted. */
+/**
+ * Status shown for an agent. Extends `phase`, which does not show that the agent was stopped on
+ * purpose.
+ */
 export type AgentStatus = AgentPhase | "stopped" | "unplaced";
 
 export function statusOf(agent: Pick<AgentView, "phase" | "should_run">): AgentStatus {
@@ -22,7 +25,7 @@ export function statusOf(agent: Pick<AgentView, "phase" | "should_run">): AgentS
   return agent.should_run ? "unplaced" : "stopped";
 }
 
-/** True for an agent that does not run until a person starts it again. */
+/** Returns `true` for an agent that does not run until the user starts it again. */
 export function isIdle(agent: Pick<AgentView, "phase" | "should_run">): boolean {
   return ["stopped", "finished", "failed"].includes(statusOf(agent));
 }
@@ -62,7 +65,10 @@ export function kindOf({ runtime, ports }: Pick<AgentView, "runtime" | "ports">)
   return ports.some(({ speaks }) => speaks !== "tcp") ? "web" : "tcp";
 }
 
-/** `python3 agent.py` → `agent.py`, `sh -c 'exec x'` → `exec x`: what tells two programs apart. */
+/**
+ * Returns the distinctive part of a command: `python3 agent.py` → `agent.py`, `sh -c 'exec x'` →
+ * `exec x`.
+ */
 function programName(command: readonly string[]): string {
   const [, option, text] = command;
   if (option === "-c" && text !== undefined) return text;
@@ -70,13 +76,13 @@ function programName(command: readonly string[]): string {
   return (script ?? command[0] ?? "program").split("/").at(-1) ?? "program";
 }
 
-/** True for agents that answer calls; the output of other programs is their log. */
+/** Returns `true` for agents that answer calls. The output of other programs is their log. */
 export function acceptsMessages(runtime: Runtime): boolean {
   if (runtime.kind === "endpoint") return false;
   return runtime.kind === "builtin" || runtime.stdio === "json_rpc";
 }
 
-/** True for servers of the Model Context Protocol: their methods are tools. */
+/** Returns `true` for servers of the Model Context Protocol, whose methods are tools. */
 export function servesMcp({ runtime, ports }: Pick<AgentView, "runtime" | "ports">): boolean {
   const isServer = runtime.kind === "program" && runtime.stdio === "mcp";
   return isServer || ports.some(({ speaks }) => speaks === "mcp");
@@ -85,7 +91,7 @@ export function servesMcp({ runtime, ports }: Pick<AgentView, "runtime" | "ports
 export type AgentAddress = { host: string; url: string };
 
 declare global {
-  /** Port of the panel, set by the desktop window: its page has none. */
+  /** Port of the panel. The desktop window sets it, because the URL of its page has none. */
   var coveyPort: number | undefined;
 }
 
@@ -94,7 +100,7 @@ export function hostOf(name: string, port = String(globalThis.coveyPort ?? locat
   return `${name}.localhost${port === "" ? "" : `:${port}`}`;
 }
 
-/** Address of an agent's web service, or else of its first TCP port; copies share it. */
+/** Address of an agent's web service, or else of its first TCP port. Replicas share the address. */
 export function addressOf(
   { id, replica_of, ports }: Pick<AgentView, "id" | "replica_of" | "ports">,
   port?: string,
@@ -122,7 +128,7 @@ export function lanAddressOf({
   return { host, url: `http://${host}` };
 }
 
-/** Effect of a preferred computer, named `node`; null: none is chosen. */
+/** Describes the effect of preferring the computer `node`; null: no preference. */
 export function pinSentence(node: string | null, strategy?: PlacementStrategy): string {
   if (node === null) return "Covey picks a computer, and another if that one is lost.";
   const preferred = `Runs on ${node} while ${node} is online`;
@@ -132,10 +138,10 @@ export function pinSentence(node: string | null, strategy?: PlacementStrategy): 
     : `${preferred}, and continues elsewhere if it is lost.`;
 }
 
-/** Consequence of a stop, which a person confirms. */
+/** Describes the effect of a stop, for its confirmation. */
 export const stopEffect = (what: string): string => `Stops ${what}. Calls fail until it resumes.`;
 
-/** Consequence of a restart. */
+/** Describes the effect of a restart. */
 export const restartEffect = (what: string): string =>
   `Restarts ${what}. State in memory is lost, and waiting messages are rejected.`;
 

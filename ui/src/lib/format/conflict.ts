@@ -1,10 +1,10 @@
-// Two claims on one name, as a person settles what became of them.
+// Formatting of a conflict between two claims on one name.
 
 import type { EventKind, Precedence } from "$lib/ipc/bindings";
 
 export type ClaimLost = Extract<EventKind, { kind: "claim_lost" }>;
 
-/** Why one claim stands before another. */
+/** Reasons why one claim wins over another. */
 export const PRECEDENCES = {
   epoch: "newer instance",
   earlier: "claimed first",
@@ -13,7 +13,7 @@ export const PRECEDENCES = {
 
 type ClaimFields = Record<string, string | string[]>;
 
-/** What each claim told of the name, a line for each field that either told. */
+/** Compares two claims: a line for each field that either has. */
 export function compared(
   kept: ClaimFields,
   dropped: ClaimFields,

@@ -1,4 +1,4 @@
-// The group that agrees, in words and tones.
+// Labels and tones for the Raft group, locks and barriers.
 
 import type {
   BarrierView,
@@ -23,7 +23,7 @@ export const RAFT_ROLES = {
   outside: { label: "Not a member", tone: "warn" },
 } as const satisfies Record<RaftRole, { label: string; tone: Tone }>;
 
-/** Whether the group can agree on anything, as this node sees it. */
+/** Returns the status of the Raft group as this node sees it. */
 export function groupStatus(group: GroupView): { label: string; tone: Tone } {
   if (group.stopped !== null) return { label: "Stopped on this node", tone: "bad" };
   if (group.voters_needed === 0) return { label: "Joining", tone: "moving" };
@@ -48,11 +48,13 @@ export function groupSentence(group: GroupView): string {
   return `Quorum: ${count(group.voters_needed)} of ${counted(voters.length, "voter")}`;
 }
 
-/** What a person may take away: exclusive agents and leases on names are for nodes to take and give
- *  back. */
+/**
+ * Kinds of lease that a user may revoke. Only nodes acquire and release the leases of exclusive
+ * agents and names.
+ */
 export type Held = Exclude<LockKind, "agent" | "names">;
 
-/** What the kinds of locks are called, and what taking one away is. */
+/** Texts for each kind of lock. */
 export const PLACES = {
   lock: {
     title: "Lock",
@@ -80,7 +82,7 @@ export const PLACES = {
   },
 } as const satisfies Record<Held, Record<string, string>>;
 
-/** Who holds or waits, and where. */
+/** Formats a holder or waiter with its node. */
 export function formatHolder(
   { session, node }: LeaseHolder,
   nodeName: (id: string) => string,
@@ -88,7 +90,7 @@ export function formatHolder(
   return `${session} on ${nodeName(node)}`;
 }
 
-/** Row of a lease; the first row of a lock has the length of its queue. */
+/** Returns the row of a lease. The first row of a lock shows the length of its queue. */
 export function holdRow(
   { lock, permits, queue }: LockView,
   { holder, token }: LeaseView,
@@ -103,7 +105,7 @@ export function holdRow(
   ];
 }
 
-/** What taking a lock from its holder does. */
+/** Describes the effect of revoking a lease. */
 export function revokeSentence(
   { lock, queue }: LockView,
   { holder, token }: LeaseView,
@@ -120,7 +122,7 @@ export function revokeSentence(
   return `${loses} It learns this with its next request; unfenced work continues. ${follows}`;
 }
 
-/** Which node may run an exclusive agent, and how long without a word. */
+/** Returns the rows of an exclusive agent's lease: its node and the remaining time. */
 export function agentRows(view: LockView, nodeName: (id: string) => string): string[][] {
   return view.leases.map(({ holder, token, lease_ms }) => [
     view.lock.name,
@@ -130,7 +132,7 @@ export function agentRows(view: LockView, nodeName: (id: string) => string): str
   ]);
 }
 
-/** Which node holds a name that consensus keeps, and how long without a word. */
+/** Returns the row of a name lease: its node and the remaining time. */
 export function nameRow(
   { name, node, holder, token }: NameLeaseView,
   locks: LockView[],
@@ -146,7 +148,7 @@ export function nameRow(
   ];
 }
 
-/** Who is at a barrier, and how it ended the last time. */
+/** Returns the row of a barrier: participants that arrived, and the last outcome. */
 export function barrierRow(view: BarrierView, nodeName: (id: string) => string): string[] {
   const there = `${count(view.arrived.length)} of ${count(view.parties)}`;
   return [view.name, there, lastTime(view, nodeName)];
@@ -160,7 +162,7 @@ function lastTime({ last }: BarrierView, nodeName: (id: string) => string): stri
   return cause === "timed_out" ? `Timed out: ${who}` : `Broken by ${who}`;
 }
 
-/** What a recovery by force keeps and loses. */
+/** Lists what a forced recovery keeps and loses. */
 export function recoveryEffects(
   { lost, revision, unconfirmed }: RecoveryPreview,
   nodeName: (id: string) => string,

@@ -1,4 +1,4 @@
-// Words for the snapshots of data folders.
+// Formatting of the snapshots of data folders.
 
 import type { PathChange, SnapshotStanding, SnapshotView } from "$lib/ipc/bindings";
 

@@ -1,4 +1,4 @@
-// What the doctor says, in words and tones.
+// Labels and tones for the doctor's report.
 
 import type { SourceKind, SourceReport, SourceState, Verdict } from "$lib/ipc/bindings";
 
@@ -35,12 +35,12 @@ export const SOURCE_STATES = {
   off: { label: "Off", tone: "idle" },
 } as const satisfies Record<SourceState, { label: string; tone: Tone }>;
 
-/** Whether a quoted text can be run as it stands, without a name or an address to fill in. */
+/** Returns `true` if a quoted text is a command without placeholders. */
 export function isCommand(text: string): boolean {
   return /^(?:sudo|covey) [^A-Z]+$/.test(text);
 }
 
-/** What a way of finding nodes has come to, in a few words. */
+/** Summarizes the result of a discovery method. */
 export function sourceNote(source: SourceReport): string {
   const found = source.found > 0 ? counted(source.found, "node") : "";
   const tried = source.tried_ms_ago === null ? "" : `tried ${span(source.tried_ms_ago)} ago`;

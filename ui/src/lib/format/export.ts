@@ -4,12 +4,12 @@ import type { EventRecord } from "$lib/ipc/bindings";
 
 const HEAD = ["origin", "seq", "time", "kind", "type", "correlation", "parent", "fact"];
 
-/** An event a line, as JSON. */
+/** Serializes events as JSON, one on each line. */
 export function toNdjson(events: readonly EventRecord[]): string {
   return events.map((event) => `${JSON.stringify(event)}\n`).join("");
 }
 
-/** A row an event. */
+/** Serializes events as CSV, one in each row. */
 export function toCsv(events: readonly EventRecord[]): string {
   const row = ({ origin, seq, stamp, fact }: EventRecord) => {
     const report = fact.kind === "reported" ? fact : undefined;
@@ -27,19 +27,22 @@ export function toCsv(events: readonly EventRecord[]): string {
   return csvOf([HEAD, ...events.map(row)]);
 }
 
-/** Rows of cells, as RFC 4180 has them. */
+/** Serializes rows as specified by RFC 4180. */
 export function csvOf(rows: readonly (readonly string[])[]): string {
   return rows.map((cells) => `${cells.map(quoted).join(",")}\r\n`).join("");
 }
 
-/** Rows of cells as objects, whose fields have the titles in the first row. */
+/** Serializes rows as JSON objects, keyed by the titles in the first row. */
 export function jsonOf([titles = [], ...rows]: readonly (readonly string[])[]): string {
   const object = (row: readonly string[]) =>
     Object.fromEntries(titles.map((title, at) => [title, row[at] ?? ""]));
   return JSON.stringify(rows.map(object), null, 2);
 }
 
-/** A cell, in quotes if it holds what ends one; one that a spreadsheet would run is marked as text. */
+/**
+ * Quotes a cell that contains a separator, and marks as text a cell that a spreadsheet would run as
+ * a formula.
+ */
 function quoted(cell: string): string {
   const runs = /^[=+\-@]/.test(cell) && !/^[+-][\d., ]+$/.test(cell);
   const text = runs ? `'${cell}` : cell;

@@ -1,4 +1,4 @@
-// What events have in common, how often, and when.
+// Facets and histogram of a list of events.
 
 import type { EventRecord } from "$lib/ipc/bindings";
 
@@ -7,7 +7,7 @@ import { factKey, mentions } from "./fact";
 
 export const EVENT_SEVERITIES = { error: "Error", warning: "Warning", info: "Info" } as const;
 
-/** Severity of an event or of several that are one line. */
+/** Returns the severity of an event or a group of events. */
 export function severityOf(tone: Tone): keyof typeof EVENT_SEVERITIES {
   if (tone === "bad") return "error";
   return tone === "warn" ? "warning" : "info";
@@ -15,12 +15,12 @@ export function severityOf(tone: Tone): keyof typeof EVENT_SEVERITIES {
 
 export type Facet = { key: string; label: string; count: number };
 
-/** Kinds and types with how many events are of each, the most frequent first. */
+/** Counts the events of each kind and type, the most frequent first. */
 export function kindFacets(events: readonly EventRecord[]): Facet[] {
   return counted(events.map((event) => factKey(event.fact)));
 }
 
-/** Nodes with how many events speak of each. */
+/** Counts the events that mention each node. */
 export function nodeCounts(events: readonly EventRecord[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const event of events)
@@ -39,7 +39,7 @@ function counted(keys: readonly string[]): Facet[] {
 
 export type Bar = { from: number; until: number; count: number };
 
-/** How many events there were in each of `bars` equal spans, from the first event to the last. */
+/** Counts the events in each of `bars` equal intervals, from the first event to the last. */
 export function histogram(events: readonly EventRecord[], bars: number): Bar[] {
   const walls = events.map((event) => event.stamp.wall);
   if (walls.length === 0) return [];

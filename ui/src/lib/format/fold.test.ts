@@ -30,7 +30,7 @@ const text = (fold: Fold): string =>
 const told = (events: EventRecord[]) =>
   foldEvents(events.toSorted((a, b) => b.stamp.wall - a.stamp.wall)).map(text);
 
-/** What three nodes tell when the cable of `c` is out for half a minute. */
+/** Returns the events that three nodes record when `c` is unplugged for half a minute. */
 function outage(many: number): { before: EventRecord[]; after: EventRecord[] } {
   const pairs = [
     ["a", "c"],

@@ -1,4 +1,4 @@
-// What happened, in few lines: events of one cause become one line with a count.
+// Folding of events: events with one cause become one line with a count.
 
 import type { EventRecord, Subject } from "$lib/ipc/bindings";
 
@@ -11,29 +11,31 @@ import { grouped, listed } from "./words";
 
 /** One event, or several of one cause. */
 export type Fold = {
-  /** Stays the same while events join. */
+  /** Stays the same as events are added. */
   key: string;
   /** Newest first; never empty. */
   events: readonly [EventRecord, ...EventRecord[]];
 };
 
-/** A fold as a person reads it. */
+/** Display form of a fold. */
 export type Line = { tone: Tone; label: string; parts: Part[] };
 
-/** Events of one cause follow each other within a minute: a node is given up after some seconds, and
- * what ran twice is found as soon as it is back. */
+/**
+ * Maximum gap between events of one cause. A node is declared down within seconds, and duplicates
+ * are found as soon as it returns.
+ */
 const PAUSE_MS = 60_000;
-/** What a person starts at once follows each other faster than what is started one by one. */
+/** Maximum gap between agents that count as started together. */
 const BREATH_MS = 5_000;
 
-/** An event by itself. */
+/** Wraps a single event. */
 export const foldOf = (event: EventRecord): Fold => ({ key: eventKey(event), events: [event] });
 
-/** Folds `events`, newest first, into `most` lines at most. */
+/** Folds `events`, newest first, into at most `most` lines. */
 export function foldEvents(events: Iterable<EventRecord>, most = Infinity): Fold[] {
   const bursts: Burst[] = [];
   const open = new Map<string, Burst>();
-  /** Bursts with a failure, by the agents that failed: the events before belong to the failure. */
+  /** Bursts with a failure, by the agent that failed. Earlier events belong to the failure. */
   const failures = new Map<string | null, Burst>();
   for (const event of events) {
     const topic = topicOf(event);
@@ -71,8 +73,9 @@ const agentOf = ({ fact }: EventRecord): string | null =>
 /** Maximum number of agents with a line each, and of computers named in one line. */
 const FEW = 3;
 
-/** Splits a burst where its events are told apart: what an outage did to agents, or led to their
- * failure, is one thing, what else happened to others another. */
+/**
+ * Splits a burst into the events of an outage or failure, and the unrelated events of other agents.
+ */
 function apart(burst: Burst): Fold[] {
   if (!isAboutAgents(burst[0])) return [folded(burst)];
   const agents = byAgent(burst);
@@ -100,7 +103,7 @@ function apart(burst: Burst): Fold[] {
   });
 }
 
-/** True for what an outage does to an agent, and for its failure. */
+/** Returns `true` for the effect of an outage on an agent, and for a failure. */
 const isBlow = ({ fact }: EventRecord): boolean =>
   fact.kind === "claim_lost" ||
   (fact.kind === "agent_placed" && fact.reason === "node_down") ||
@@ -108,18 +111,18 @@ const isBlow = ({ fact }: EventRecord): boolean =>
 
 function folded(events: Burst): Fold {
   if (events.length === 1) return foldOf(events[0]);
-  // The oldest is the one that stays.
+  // The oldest event gives the key, because it does not change.
   return { key: `fold-${eventKey(events.at(-1) ?? events[0])}`, events };
 }
 
-/** Events of each agent; none without a name is about agents. */
+/** Groups events by agent. Every event about an agent has a name. */
 const byAgent = (events: readonly EventRecord[]): Burst[] => [
   ...grouped(events.flatMap(eachAgent), ({ fact }) => ("name" in fact ? fact.name : null)).values(),
 ];
 
 const isAboutAgents = (event: EventRecord) => ["agents", "failed"].includes(topicOf(event));
 
-/** What events have in common that are told together. */
+/** Returns the key by which events are folded. */
 function topicOf({ origin, fact }: EventRecord): string {
   switch (fact.kind) {
     case "member_up":
@@ -146,7 +149,7 @@ function topicOf({ origin, fact }: EventRecord): string {
   }
 }
 
-/** What a fold says. */
+/** Returns the line for a fold. */
 export function lineOf({ events }: Fold): Line {
   const [newest] = events;
   const { fact } = newest;
@@ -183,7 +186,7 @@ function subjectsOf(events: readonly EventRecord[]): Subject[] {
   return [...grouped(all, subjectKey).values()].map(([subject]) => subject);
 }
 
-/** How often it happened for which `events` stand. */
+/** Counts the occurrences that `events` stand for. */
 const timesOf = (events: readonly EventRecord[]) =>
   events.reduce((times, { fact }) => times + (fact.times ?? 1), 0);
 
@@ -219,8 +222,10 @@ function crowd(failed: boolean, agents: readonly Burst[]): Line {
   return { tone, label: "Changed", parts: [`${all}: ${text}`] };
 }
 
-/** One line for all reports of an outage, with the node that they have in common, if any. It
- * tells what happened, and not how it is: repeats are recorded minutes later. */
+/**
+ * Returns one line for all reports of an outage, naming their common node, if any. The line states
+ * the past, and not the current state: repeats are recorded minutes later.
+ */
 function connection(newest: EventRecord, events: readonly EventRecord[]): Line {
   const reports: { by: string; of: string }[] = [];
   const up = new Set<string>();
@@ -230,7 +235,7 @@ function connection(newest: EventRecord, events: readonly EventRecord[]): Line {
   let until: number | undefined;
   for (const { origin, fact, stamp } of events) {
     if (fact.kind === "member_up") {
-      // Newest first: one that fell again later is not up.
+      // Events are newest first: a node that went down again later does not count as up.
       if (!reports.some(({ by, of }) => by === origin && of === fact.node)) up.add(fact.node);
       until ??= stamp.wall;
     } else if (fact.kind === "member_down" || fact.kind === "member_suspected") {

@@ -1,4 +1,4 @@
-// Guards around calls, in words and tones.
+// Labels and tones for circuit breakers, bulkheads and rate limits.
 
 import type { BreakerPhase, GateView, RateView } from "$lib/ipc/bindings";
 
@@ -6,7 +6,7 @@ import type { Tone } from "./agent";
 import { count } from "./number";
 import { span } from "./time";
 
-/** Whether calls of an agent pass. */
+/** Returns the status of a circuit breaker. */
 export function breakerStatus(breaker: BreakerPhase): { label: string; tone: Tone } {
   switch (breaker.phase) {
     case "closed":
@@ -18,7 +18,7 @@ export function breakerStatus(breaker: BreakerPhase): { label: string; tone: Ton
   }
 }
 
-/** Who stopped calls, and what comes next. */
+/** Describes who opened a breaker, and what happens next. */
 export function describeBreaker(breaker: BreakerPhase, nodeName: (id: string) => string): string {
   switch (breaker.phase) {
     case "closed":
@@ -30,13 +30,13 @@ export function describeBreaker(breaker: BreakerPhase, nodeName: (id: string) =>
   }
 }
 
-/** How full the bulkhead of an agent is. */
+/** Formats the usage of an agent's bulkhead. */
 export function formatUsage({ running, queued }: GateView, atOnce: number): string {
   const wait = queued > 0 ? `, ${count(queued)} queued` : "";
   return `${count(running)} of ${count(atOnce)}${wait}`;
 }
 
-/** What is left of a rate, and of which. */
+/** Formats the remaining calls of a rate limit. */
 export function formatRemaining(rate: RateView): string {
   const here = `${count(rate.remaining)} of ${count(rate.burst)}`;
   if (rate.scope === "node") return here;
@@ -45,12 +45,12 @@ export function formatRemaining(rate: RateView): string {
   return `${all} of ${count(rate.burst)}, ${count(rate.remaining)} reserved here`;
 }
 
-/** When all of a rate is there again if nobody asks. */
+/** Formats the time until an unused rate limit is full again. */
 export function describeRefill({ full_ms }: RateView): string {
   return full_ms === 0 ? "Full" : span(full_ms);
 }
 
-/** Where a rate is counted. */
+/** Formats the scope of a rate limit. */
 export function formatScope({ scope }: RateView): string {
   if (scope === "node") return "This node";
   return scope.cluster === "open" ? "Cluster or local share" : "Cluster";

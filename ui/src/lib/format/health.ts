@@ -5,7 +5,7 @@ import type { AgentView, ProblemView, StatusView } from "$lib/ipc/bindings";
 import { statusOf, type AgentStatus } from "./agent";
 import { count } from "./number";
 
-/** Standings of agents that should run and do not. */
+/** Statuses of agents that should run and do not. */
 const UNHEALTHY: readonly AgentStatus[] = ["failed", "backing_off", "unplaced"];
 
 export function healthSentence(
@@ -14,7 +14,7 @@ export function healthSentence(
   },
   agents: readonly Pick<AgentView, "phase" | "should_run">[],
 ): string {
-  // A computer that is cut off knows nothing of the others.
+  // A computer that is cut off has no current data about the others.
   if (status.problems.some(({ kind }) => kind === "cut_off")) {
     return "Only this computer is reachable";
   }

@@ -1,11 +1,11 @@
-// Identities as people read them.
+// Formatting and ordering of ids and names.
 
 /** The first eight digits, as Covey's logs show them. */
 export function shortId(id: string): string {
   return id.slice(0, 8);
 }
 
-/** All of a key in groups of four, to be compared by eye. */
+/** Formats a whole key in groups of four, for comparison by eye. */
 export function fingerprint(id: string): string {
   return id.match(/.{1,4}/g)?.join(" ") ?? id;
 }
@@ -17,7 +17,7 @@ export function codeDigits(digits: string): string {
 
 const NAME = /^(?:[a-z0-9][a-z0-9._-]*\/)?[a-z0-9][a-z0-9._-]*$/;
 
-/** Why `text` is no name for an agent, or nothing if it is one. */
+/** Validates the name of an agent. Returns the error, or undefined. */
 export function nameFault(text: string): string | undefined {
   if (text === "") return "Enter a name.";
   if (text.length > 64) return "At most 64 characters.";
@@ -29,7 +29,9 @@ const keys = new Map<string, string>();
 /** Maximum cached names; beyond it the cache is cleared. */
 const MAX_KEYS = 50_000;
 
-/** Orders names as people count: `echo-2` before `echo-10`. A collator takes fifty times as long. */
+/**
+ * Compares names in natural order: `echo-2` before `echo-10`. A collator takes fifty times as long.
+ */
 export function byName(a: string, b: string): number {
   const x = sortKey(a);
   const y = sortKey(b);

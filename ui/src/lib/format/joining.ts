@@ -1,10 +1,10 @@
-// What comes along to another cluster, and what stays, in words.
+// Formatting of join plans and archives.
 
 import type { Archive, JoinPlan, Listed, Replayed } from "$lib/ipc/bindings";
 
 import { count, counted } from "./number";
 
-/** The addresses that an invite link leads to. */
+/** Returns the addresses in an invite link. */
 export function inviteAddresses(link: string): string[] {
   return new URLSearchParams(link.split("?")[1] ?? "").getAll("at");
 }
@@ -25,7 +25,7 @@ const LINES = [
   ["decisions", "Decisions", "are archived"],
 ] as const;
 
-/** The lines of a plan that are about something. */
+/** Returns the non-empty lines of a plan. */
 export function planLines(plan: JoinPlan): PlanLine[] {
   return LINES.flatMap(([key, what, fate]) => {
     const listed: Listed = plan[key];
@@ -41,15 +41,15 @@ export function planLines(plan: JoinPlan): PlanLine[] {
   });
 }
 
-/** Whether a person should look at it before this computer joins. */
+/** Returns `true` if the user should review the plan before joining. */
 export function matters(plan: JoinPlan): boolean {
   return plan.others > 0 || planLines(plan).length > 0;
 }
 
-/** Something that an archive holds. */
+/** One item of an archive. */
 export type ArchiveLine = { kind: string; name: string; value: string };
 
-/** What an archive holds that can be replayed. */
+/** Lists the items of an archive that can be replayed. */
 export function archiveLines({ group, state }: Archive): ArchiveLine[] {
   const settings = group?.settings ?? [];
   const counters = [...(group?.counters ?? []), ...state.counters];
@@ -67,12 +67,12 @@ export function archiveLines({ group, state }: Archive): ArchiveLine[] {
   ];
 }
 
-/** What came of a replay. */
+/** Summarizes the result of a replay. */
 export function describeReplay({ restored, existing, conflicts }: Replayed): string {
   return `${count(restored.length)} restored, ${count(existing.length)} already present, ${counted(conflicts.length, "conflict")}`;
 }
 
-/** What an archive holds otherwise than the cluster, and why it was not made. */
+/** Describes an archived item that differs from the cluster, and why it was not restored. */
 export function describeConflict({
   archived,
   existing,

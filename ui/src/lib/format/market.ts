@@ -1,4 +1,4 @@
-// Credits and auctions, in words and tones.
+// Labels and tones for credits and auctions.
 
 import type {
   Account,
@@ -46,7 +46,7 @@ export const CAUSES = {
   forfeit: "Forfeited deposit",
 } as const;
 
-/** Whose account it is. */
+/** Returns the name of an account's owner. */
 export function formatAccount(account: Account, nodeName: (id: string) => string): string {
   const [sort, ...rest] = account.split("/");
   if (sort === "owner") return nodeName(rest.join("/"));
@@ -54,7 +54,7 @@ export function formatAccount(account: Account, nodeName: (id: string) => string
   return { issue: "Issued credits", fees: "Fees", escrow: "Escrow" }[account] ?? account;
 }
 
-/** The account that a person names: as it is written, or by the name of a node or an agent. */
+/** Finds an account by its id, or by the name of a node or an agent. */
 export function accountNamed(
   text: string,
   nodes: readonly { id: string; name: string }[],
@@ -72,7 +72,7 @@ export function formatCredits(amount: number): string {
   return counted(amount, "credit");
 }
 
-/** What an account may bid: what is held for its bids comes back when it bids more. */
+/** Returns the credits that an account may bid, including holds, which a higher bid releases. */
 export function creditsOf(account: Account, accounts: readonly AccountView[]): number {
   const found = accounts.find((one) => one.account === account);
   return found === undefined ? 0 : found.balance + found.held;
@@ -85,7 +85,7 @@ export type Bidder = {
   credits: number;
 };
 
-/** The user of the node `me`, and the user's agents there that have credits. */
+/** Returns the user of the node `me`, and the user's agents there that have credits. */
 export function biddersOf(
   me: string,
   agents: readonly Pick<AgentView, "id" | "node" | "owner">[],
@@ -98,7 +98,7 @@ export function biddersOf(
   return [{ agent: null, credits: creditsOf(`owner/${me}`, accounts) }, ...rich];
 }
 
-/** Whether anyone but the seller has credits. */
+/** Returns `true` if an account other than the seller has credits. */
 export function anyCanBid(seller: Account, accounts: readonly AccountView[]): boolean {
   return accounts.some(
     ({ account }) =>
@@ -106,7 +106,7 @@ export function anyCanBid(seller: Account, accounts: readonly AccountView[]): bo
   );
 }
 
-/** What an early end of the bidding leads to. */
+/** Describes the effect of closing the bidding early. */
 export function closeEffect({ bidding }: AuctionView, nodeName: (id: string) => string): string {
   if (bidding?.kind === "sealed") {
     return `Bidding ends, and ${counted(bidding.rows.length, "bid")} will be revealed.`;
@@ -120,7 +120,7 @@ export function closeEffect({ bidding }: AuctionView, nodeName: (id: string) => 
     : `${formatAccount(best.bidder, nodeName)} wins for ${formatCredits(amount)}.`;
 }
 
-/** What the end without a sale gives back. */
+/** Describes the refunds of a cancellation. */
 export function cancelEffect({ bidding }: AuctionView, nodeName: (id: string) => string): string {
   const best = bidding?.kind === "ascending" ? bidding.rows[0] : undefined;
   if (best !== undefined) {
@@ -159,7 +159,7 @@ export function lastsMs(
   return loss <= 0 ? null : (span * balance) / loss;
 }
 
-/** How much longer it takes bids, or how it ended. */
+/** Returns the remaining bidding time, or the outcome. */
 export function describeAuction(auction: AuctionView, nodeName: (id: string) => string): string {
   const sale = auction.outcome?.sale;
   if (sale) return `${formatAccount(sale.winner, nodeName)} for ${count(sale.price)}`;
@@ -171,7 +171,7 @@ export function describeAuction(auction: AuctionView, nodeName: (id: string) => 
   return auction.reason === null || auction.reason === "" ? "Not sold" : auction.reason;
 }
 
-/** The outcome worked out, as a sentence. */
+/** Explains the outcome in a sentence. */
 export function describeOutcome(auction: AuctionView, nodeName: (id: string) => string): string {
   const sale = auction.outcome?.sale;
   if (!sale) {
@@ -189,7 +189,7 @@ export function describeTaken(taken: OfferTaken): string {
   return `Sealed bid sent. ${formatCredits(taken.committed.deposit)} held until it is revealed`;
 }
 
-/** What a line of a statement is for. */
+/** Describes the purpose of a statement line. */
 export function describeEntry(line: StatementLine): string {
   const reason =
     typeof line.reason === "string" ? line.reason : (Object.keys(line.reason)[0] ?? "");
@@ -199,7 +199,7 @@ export function describeEntry(line: StatementLine): string {
   return line.auction === null ? label : `${label}, auction ${line.auction}`;
 }
 
-/** The number that a person typed for an option; null if it is none within its bounds. */
+/** Parses the number typed for an option; null if it is invalid or out of bounds. */
 export function optionValue(option: AuctionOptionView, text: string): number | null {
   const value = Number(text);
   const whole = text.trim() !== "" && Number.isSafeInteger(value);

@@ -1,4 +1,4 @@
-// Measures in words: names, units, and values that fit a column.
+// Names, units and compact values of metrics.
 
 import type { Metric, MetricUnit } from "$lib/ipc/bindings";
 
@@ -36,7 +36,7 @@ export const METRICS = {
   agent_latency_p99: { label: "Latency p99", unit: "milliseconds" },
 } as const satisfies Record<Exclude<Metric, object>, Display>;
 
-/** Agents name the metrics that they report themselves. */
+/** Returns the label and unit of a metric. Agents name their custom metrics. */
 export function metricDisplay(metric: Metric): Display {
   return typeof metric === "string" ? METRICS[metric] : { label: metric.own, unit: "count" };
 }
@@ -55,7 +55,7 @@ export const HEAT = [
 
 const twoDigits = new Intl.NumberFormat(LANGUAGE, { maximumSignificantDigits: 2 });
 
-/** Two digits, and whole numbers from a hundred on, are as much as a look takes in. */
+/** Rounds to two significant digits, and to whole numbers from 100 on. */
 function short(value: number): string {
   return value >= 100 || Number.isInteger(value) ? count(value) : twoDigits.format(value);
 }
@@ -86,7 +86,7 @@ export function difference(unit: MetricUnit, change: number | null | undefined):
   return `${sign}${measure(unit, Math.abs(change))}`;
 }
 
-/** The value at which a scale ends: a hundred of a hundred, or a round one above all. */
+/** Returns the top of a scale: 100 for percentages, or a round number above all values. */
 export function ceiling(unit: MetricUnit, values: readonly (number | null)[]): number {
   const most = Math.max(0, ...values.filter((value) => value !== null));
   if (unit === "percent") return Math.max(100, most);

@@ -1,4 +1,4 @@
-// Models in words, and the address of all.
+// Status and address of models.
 
 import type { ModelRow } from "$lib/ipc/bindings";
 

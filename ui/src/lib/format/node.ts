@@ -1,4 +1,4 @@
-// Nodes and members in words.
+// Formatting of nodes and members.
 
 import type {
   OwnRequestPhase,
@@ -17,7 +17,7 @@ import { byName } from "./id";
 export const NODE_STATES = {
   alive: { label: "Up", tone: "ok" },
   suspect: { label: "Slow", tone: "warn" },
-  // True also where it is this computer that is cut off.
+  // The label also holds if this computer is the one that is cut off.
   down: { label: "Unreachable", tone: "bad" },
   left: { label: "Shut down", tone: "idle" },
   sleeping: { label: "Sleeping", tone: "idle" },
@@ -25,7 +25,7 @@ export const NODE_STATES = {
   unseen: { label: "Unknown", tone: "idle" },
 } as const satisfies Record<NodeState, { label: string; tone: Tone }>;
 
-/** How the disk of a node is: in a word, as a sentence, and what to do. */
+/** Label, description and remedy for each state of a disk. */
 export const DISK_STATES = {
   healthy: { label: "Healthy", tone: "ok", now: "" },
   filling: {
@@ -55,7 +55,7 @@ export const DISK_STATES = {
   },
 } as const satisfies Record<DiskState, { label: string; tone: Tone; now: string }>;
 
-/** Whether a node takes agents, for one that does not; a drain comes before what it stems from. */
+/** Returns the status of a node that accepts no agents. A drain takes precedence over its cause. */
 export function schedulingStatus({ leaving, drain }: SchedulingView): {
   label: string;
   tone: Tone;
@@ -68,8 +68,7 @@ export function schedulingStatus({ leaving, drain }: SchedulingView): {
   return leaving ? { label: "Leaving", tone: "moving" } : { label: "Cordoned", tone: "idle" };
 }
 
-/** What a person wants to know first of a node: that it is not up, or else what is wrong with its disk,
- * or that it takes no agents. */
+/** Returns the most important status of a node: liveness, then disk, then scheduling. */
 export function nodeStatus(node: Pick<NodeView, "state" | "disk" | "scheduling" | "away">): {
   label: string;
   tone: Tone;
@@ -84,7 +83,9 @@ export function nodeStatus(node: Pick<NodeView, "state" | "disk" | "scheduling" 
     : NODE_STATES[node.state];
 }
 
-/** Whether a node has the same picture as the one that reports; nothing to say of one not connected. */
+/**
+ * Shows whether a node is in sync with the reporting node. Disconnected nodes have no such status.
+ */
 export function replicationStatus(
   node: Pick<NodeView, "this" | "link">,
 ): { label: string; tone: Tone } | null {
@@ -94,25 +95,28 @@ export function replicationStatus(
     : { label: "Syncing", tone: "moving" };
 }
 
-/** Whether what a node says of itself is current. */
+/** Returns `true` if the node's own reports are current. */
 export function isReachable(state: NodeState): boolean {
   return state === "alive" || state === "suspect" || state === "resuming";
 }
 
-/** Whether a node may wake up by a signal; one that left was shut down on purpose. */
+/** Returns `true` if a wake-up signal makes sense. A node that left was shut down on purpose. */
 export const canWake = (state: NodeState): boolean => state === "down" || state === "sleeping";
 
-/** Age of what a node says of itself each second: `aging` once it is late, `none` once it is gone. */
+/**
+ * Returns the freshness of a node's metrics: `aging` once they are late, `none` once the node is
+ * gone.
+ */
 export function freshness(state: NodeState): "fresh" | "aging" | "none" {
   if (!isReachable(state)) return "none";
   return state === "suspect" ? "aging" : "fresh";
 }
 
-/** Consequence of a cordon or of its end, which a person confirms. */
+/** Describes the effect of a cordon or an uncordon, for its confirmation. */
 export const cordonEffect = (name: string, on: boolean): string =>
   on ? `${name} accepts no new agents. Running agents stay.` : `${name} accepts agents again.`;
 
-/** When a node was heard last; null: not since this node started. */
+/** Returns the time of the last contact; null if there was none since this node started. */
 export function lastSeenAt(
   node: Pick<NodeView, "this" | "state" | "since" | "link">,
   now: number,
@@ -194,7 +198,7 @@ export function osLabel(os: string): string {
   return OS_LABELS[os] ?? os;
 }
 
-/** How often a role may do what `needs` may. */
+/** Returns `true` if `role` has at least the rights of `needs`. */
 export function mayDo(role: Role | undefined, needs: Role): boolean {
   if (role === undefined) return false;
   return ROLE_ORDER.indexOf(role) <= ROLE_ORDER.indexOf(needs);

@@ -1,6 +1,6 @@
 // Numbers with units, in the reader's language.
 
-/** The reader's language; WebKitGTK names one that does not exist under LANG=C.UTF-8. */
+/** Language of the user. WebKitGTK reports an invalid one under LANG=C.UTF-8. */
 export const LANGUAGE: string | undefined = (() => {
   try {
     new Intl.NumberFormat(navigator.language);
@@ -38,7 +38,7 @@ export function bytes(size: number): string {
   return size < 1_048_576 ? `${tenths.format(size / 1_024)} KiB` : memory(size / 1_048_576);
 }
 
-/** A short time that was measured: `340 µs`, `1.2 ms`, `3.4 s`. */
+/** Formats a short measured duration: `340 µs`, `1.2 ms`, `3.4 s`. */
 export function took(us: number): string {
   if (us < 1_000) return `${whole.format(us)} µs`;
   if (us < 1_000_000) return `${tenths.format(us / 1_000)} ms`;

@@ -1,4 +1,4 @@
-// Planned moves in words and numbers.
+// Status and formatting of rebalance plans.
 
 import type { MoveState, PlanView } from "$lib/ipc/bindings";
 
@@ -13,7 +13,10 @@ export const MOVE_STATES = {
   superseded: { label: "Skipped", tone: "warn" },
 } as const satisfies Record<MoveState, { label: string; tone: Tone }>;
 
-/** How a plan stands. The node knows no end but an abort: a plan is over once none of its moves is open. */
+/**
+ * Status of a plan. The node records only an abort, so a plan counts as finished once no move is
+ * open.
+ */
 export type PlanStatus = "running" | "paused" | "finished" | "ended";
 
 export const PLAN_STATUSES = {
@@ -37,20 +40,25 @@ export function planStatus(plan: Pick<PlanView, "phase" | "moves">): PlanStatus 
   return waiting + moving === 0 ? "finished" : plan.phase;
 }
 
-/** Whether a person can still pause, resume or end it. */
+/** Returns `true` if the plan can still be paused, resumed or ended. */
 export function isOpen(plan: Pick<PlanView, "phase" | "moves"> | null | undefined): boolean {
   if (plan === null || plan === undefined) return false;
   const status = planStatus(plan);
   return status === "running" || status === "paused";
 }
 
-/** Whether it changes by itself: what is on its way arrives, also after a pause or an end. */
+/**
+ * Returns `true` if the plan can still change. Moves in progress complete even after a pause or an
+ * end.
+ */
 export function isGoing(plan: Pick<PlanView, "phase" | "moves"> | null | undefined): boolean {
   if (plan === null || plan === undefined) return false;
   return planStatus(plan) === "running" || tally(plan).moving > 0;
 }
 
-/** When the next move and the last one are due; nothing once all are, or while none is begun. */
+/**
+ * Returns the due times of the next and the last move, while the plan runs and moves are pending.
+ */
 export function dues(
   { phase, started, interval_ms, moves }: PlanView,
   now: number,
@@ -61,7 +69,7 @@ export function dues(
   return { next: started + begun * interval_ms, last };
 }
 
-/** How fast moves may follow each other. */
+/** Choices for the interval between moves. */
 export const RATES = [
   { interval_ms: 500, label: "2 per second" },
   { interval_ms: 2_000, label: "30 per minute" },

@@ -1,4 +1,4 @@
-// Questions to people, in words, and the fields of their forms.
+// Formatting of questions to people, and the fields of their forms.
 
 import type { EventKind, QuestionView } from "$lib/ipc/bindings";
 
@@ -26,7 +26,7 @@ export function fieldsOf(schema: string): QuestionField[] {
     label: property.title ?? titled(name),
     hint: property.description ?? "",
     kind: property.type === "string" ? "text" : property.type === "boolean" ? "boolean" : "number",
-    // A number and its text are different values for a schema, and one option for a person.
+    // A schema distinguishes a number from its text, but the user sees one option.
     options:
       property.type === "boolean"
         ? ["true", "false"]
@@ -52,7 +52,7 @@ export function formAnswer(
   return Object.fromEntries(given);
 }
 
-/** An answer in words. */
+/** Formats an answer. */
 export function formatAnswer(answer: unknown): string {
   if (typeof answer === "string") return answer;
   if (typeof answer === "boolean") return answer ? "approved" : "rejected";
@@ -64,7 +64,7 @@ export function askerOf({ agent, by }: QuestionView, nodeName: (id: string) => s
   return agent ?? `A program on ${nodeName(by)}`;
 }
 
-/** Consequence of a deadline without an answer. */
+/** Describes what happens at the deadline without an answer. */
 export function describeDefault({ default: answer }: QuestionView): string {
   return answer === null ? "no answer" : formatAnswer(answer);
 }

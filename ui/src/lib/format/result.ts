@@ -1,4 +1,4 @@
-// What came of an action, by the events that followed it.
+// Finds the result of an action among the events that followed.
 
 import type { EventKind, EventRecord } from "$lib/ipc/bindings";
 

@@ -1,4 +1,4 @@
-// Schedules and their runs, in words.
+// Formatting of schedules and their runs.
 
 import type { EventKind, RunState, ScheduledRun } from "$lib/ipc/bindings";
 
@@ -15,7 +15,7 @@ const RUNS = {
   skipped: { tone: "idle", label: "Skipped" },
 } as const satisfies Record<RunState, { tone: Tone; label: string }>;
 
-/** Mark of a run, and its word with the number of planned times that it stands for. */
+/** Returns the tone and label of a run, with the number of planned times that it covers. */
 export function runMark({ state, count: times }: ScheduledRun): { tone: Tone; label: string } {
   const { tone, label } = RUNS[state];
   return { tone, label: times === 1 ? label : `${label} (${count(times)})` };

@@ -1,4 +1,4 @@
-// Sessions, in words and tones.
+// Labels and tones for sessions.
 
 import type {
   AgentView,
@@ -31,7 +31,7 @@ export const STATES = {
   cancelled: { label: "Cancelled", tone: "idle" },
 } as const satisfies Record<SessionState, Mark>;
 
-/** State of a session; while it runs, the phase that it is in. */
+/** Returns the state of a session, or its phase while it runs. */
 export function stateMark({ state, phase }: Pick<SessionRow, "state" | "phase">): Mark {
   return state === "running" ? { ...STATES.running, label: titled(phase) } : STATES[state];
 }
@@ -51,12 +51,12 @@ export const NOTES = {
   ended: "Ended",
 } as const satisfies Record<SessionNoteKind, string>;
 
-/** What a protocol says of itself, for people: what is code there is quoted here. */
+/** Formats the documentation of a protocol, with code spans in quotes. */
 export function formatDoc(doc: string): string {
   return doc.replaceAll(/`([^`]+)`/gu, "“$1”");
 }
 
-/** What an agent answered, without the marks of JSON; as it came, if it is no object. */
+/** Formats an agent's reply without JSON punctuation. Other texts than objects stay unchanged. */
 export function formatReply(text: string): string {
   try {
     const answer: unknown = JSON.parse(text);
@@ -72,14 +72,19 @@ export function formatReply(text: string): string {
   }
 }
 
-/** Whether an agent may answer questions of a session: of the builtin ones, only the delegate does. */
+/**
+ * Returns `true` if an agent can take part in a session. Of the built-in agents, only the delegate
+ * can.
+ */
 export function canTakePart({ node, runtime }: Pick<AgentView, "node" | "runtime">): boolean {
   if (node === null || !acceptsMessages(runtime)) return false;
   return runtime.kind !== "builtin" || runtime.agent === "delegate";
 }
 
-/** How a participant stands, in a word. Who spoke in another round has answered; who was awaited when
- * the session ended is awaited no longer. */
+/**
+ * Returns the status label of a participant. A reply in any round counts as answered, and an ended
+ * session awaits no participant.
+ */
 export function participantLabel(
   participantState: ParticipantState,
   hasAnswered: boolean,
@@ -92,7 +97,7 @@ export function participantLabel(
   ].label;
 }
 
-/** A line of the journal: who did what. */
+/** Describes an entry of the journal. */
 export function describeNote(note: NoteView, relay: string | null): string {
   const who = note.agent ?? note.participants.join(", ");
   if (note.kind === "asked") return `Round ${note.round}, asked: ${who}`;
@@ -100,7 +105,7 @@ export function describeNote(note: NoteView, relay: string | null): string {
   return relay === null ? what : `${what}, relayed by ${relay}`;
 }
 
-/** How far a session is, or what came out. */
+/** Describes the progress or the outcome of a session. */
 export function describeSession(row: SessionRow): string {
   if (row.state !== "running") return row.summary;
   const needed = row.quorum === 0 ? "" : `, ${count(row.quorum)} needed`;
@@ -111,7 +116,7 @@ export function describeSession(row: SessionRow): string {
 export const sessionTitle = ({ id, subject }: Pick<SessionRow, "id" | "subject">): string =>
   subject === "" ? `Session ${id}` : subject;
 
-/** Choices for a new session; what is missing is for a person to choose. */
+/** Initial values for a new session. The user chooses the missing values. */
 export type SessionModel = {
   protocol: string;
   subject?: string;
@@ -119,7 +124,7 @@ export type SessionModel = {
   participants?: readonly string[];
 };
 
-/** Choices that repeat a session. */
+/** Returns the values that repeat a session. */
 export const modelOf = ({ row, options, participants }: SessionView): SessionModel => ({
   protocol: row.protocol,
   subject: row.subject,
@@ -127,7 +132,7 @@ export const modelOf = ({ row, options, participants }: SessionView): SessionMod
   participants: participants.map(({ agent }) => agent),
 });
 
-/** Reads a session that was exported; undefined: the text is none. */
+/** Parses an exported session; undefined if the text is invalid. */
 export function readSession(text: string): SessionView | undefined {
   try {
     const view = JSON.parse(text) as Partial<SessionView> | null;
@@ -139,7 +144,7 @@ export function readSession(text: string): SessionView | undefined {
   }
 }
 
-/** A part in percent; a dash if there is no whole. */
+/** Formats a percentage; a dash if `whole` is zero. */
 export const formatShare = (part: number, whole: number): string =>
   whole === 0 ? "–" : percent((100 * part) / whole);
 
@@ -149,15 +154,15 @@ export function ratingOf({ feedback }: Pick<ParticipantRecordView, "feedback">):
   return feedback.length === 0 ? null : sum / feedback.length;
 }
 
-/** How large a part an amount is, in percent, for a bar. */
+/** Returns a percentage for a bar. */
 export function share(amount: number, of: number): number {
   return of === 0 ? 0 : Math.min(100, (100 * amount) / of);
 }
 
-/** A line of the journal at which a participant spoke or failed. */
+/** Entry of the journal in which a participant replied or failed. */
 export type Utterance = { note: NoteView; agent: string; asked: NoteView | undefined };
 
-/** What each participant did, with the question that it answers. */
+/** Returns the reply or failure of each participant, with the request that it belongs to. */
 export function utterancesOf(journal: readonly NoteView[]): Utterance[] {
   return journal.flatMap((note) => {
     if (note.agent === null || (note.kind !== "answered" && note.kind !== "failed")) return [];
@@ -166,7 +171,7 @@ export function utterancesOf(journal: readonly NoteView[]): Utterance[] {
   });
 }
 
-/** Participants that accepted a proposal, for each round that asked several whether they do. */
+/** Counts the participants that accepted a proposal, for each round that asked several. */
 export function acceptances(
   journal: readonly NoteView[],
 ): { round: number; accepted: number; asked: number }[] {
@@ -181,7 +186,7 @@ export function acceptances(
   });
 }
 
-/** Whether an answer accepts; undefined for an answer to another question. */
+/** Returns `true` if a reply accepts; undefined for a reply to another question. */
 function verdictOf(text: string): boolean | undefined {
   try {
     const answer = JSON.parse(text) as { accept?: unknown } | null;

@@ -1,4 +1,4 @@
-// Settings, where their values come from, and what their versions changed, in words.
+// Formatting of settings, their sources and their edits.
 
 import type {
   SettingChange,
@@ -17,7 +17,7 @@ export const LAYERS = {
   runtime: "This node, until restart",
 } as const satisfies Record<SettingLayer, string>;
 
-/** Where a change is to count. */
+/** Scope of a change. */
 export type Target = "cluster" | "here" | { node: string };
 
 /** Describes the valid values of a setting. */
@@ -53,12 +53,12 @@ export function describeChangeKind(how: SettingsHow): string {
   return how === "reset" ? "Reset" : `Rolled back to ${how.rolled_back.to}`;
 }
 
-/** `30s → 1m`; what is not set is said so. */
+/** Formats an edit, such as `30s → 1m`, and marks unset values. */
 export function describeEdit({ old, new: fresh }: Pick<SettingEdit, "old" | "new">): string {
   return `${old ?? "not set"} → ${fresh ?? "not set"}`;
 }
 
-/** The change that sets or unsets `key` for those whom `target` means. */
+/** Returns the change that sets or unsets `key` in the scope `target`. */
 export function changeFor(key: string, target: Exclude<Target, "here">, value: string | null) {
   return { key, target, value } satisfies SettingChange;
 }

@@ -1,4 +1,4 @@
-// Tasks and how they are spread, in words.
+// Labels and tones for tasks and jobs.
 
 import type { JobExit, JobView, Stuck, TaskPhase, TaskView } from "$lib/ipc/bindings";
 
@@ -20,16 +20,19 @@ export const STUCK_LABELS = {
   too_expensive: "All agents with these capabilities cost more than the budget.",
 } as const satisfies Record<Stuck, string>;
 
-/** What is agreed on or was paid, of what is paid at most; empty for a task that pays nothing. */
+/** Formats the price of a task with its maximum; empty for an unpaid task. */
 export function formatPay({ pay, price }: Pick<TaskView, "pay" | "price">): string {
   if (pay === undefined) return "";
   return price === undefined ? `≤ ${pay}` : `${price} of ${pay}`;
 }
 
-/** Whether the tasks of a queue are jobs, which computers run themselves. */
+/** Returns `true` for a queue of jobs, which nodes run themselves. */
 export const isJobQueue = (queue: string): boolean => queue.split("+").includes("covey-run");
 
-/** State of a job: one that ended with an error has failed, although its task is done. */
+/**
+ * Returns the status of a job. A job that exits with an error has failed, although its task is
+ * done.
+ */
 export function jobStatus({ state, result }: Pick<JobView, "state" | "result">) {
   const failed = result !== undefined && exitLabel(result.exit) !== "0";
   return TASK_STATUSES[failed ? "failed" : state];

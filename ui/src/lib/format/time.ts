@@ -1,4 +1,4 @@
-// Times: how long ago, for how long, and when exactly.
+// Formatting of times and durations.
 
 import { count, LANGUAGE, took } from "./number";
 
@@ -17,7 +17,10 @@ const UNITS = [
   ["s", 1_000],
 ] as const;
 
-/** The greatest unit alone, or two below an hour: `45 s`, `3 min 20 s`, `5 h`. */
+/**
+ * Formats a duration with its largest unit, or two units below an hour: `45 s`, `3 min 20 s`, `5
+ * h`.
+ */
 export function span(ms: number): string {
   const whole = Math.max(0, ms);
   if (whole >= 60_000 && whole < 600_000) {
@@ -29,25 +32,28 @@ export function span(ms: number): string {
   return about(whole);
 }
 
-/** The greatest unit alone, for a column of them: `45 s`, `3 min`, `5 h`. */
+/** Formats a duration with its largest unit only: `45 s`, `3 min`, `5 h`. */
 export function about(ms: number): string {
   const whole = Math.max(0, ms);
   const [unit, size] = UNITS.find(([, size]) => whole >= size) ?? ["s", 1_000];
   return `${Math.floor(whole / size)} ${unit}`;
 }
 
-/** A span that is set, and may be short: `500 ms`, `2.5 s`, `45 s`, `3 min 20 s`. */
+/** Formats a configured duration, which may be short: `500 ms`, `2.5 s`, `45 s`, `3 min 20 s`. */
 export function period(ms: number): string {
   if (ms >= 1_000 && (ms >= 10_000 || ms % 1_000 === 0)) return span(ms);
   return ms < 1_000 ? `${count(ms)} ms` : took(ms * 1_000);
 }
 
-/** `just now`, `12 s ago`, `3 min ago`: the greatest unit alone fits every column. A clock that runs ahead of ours is no reason to speak of the future. */
+/**
+ * Formats an age: `just now`, `12 s ago`, `3 min ago`. A future time, caused by clock skew, is
+ * `just now`.
+ */
 export function ago(then: number, now: number): string {
   return now - then < 1_500 ? "just now" : `${about(now - then)} ago`;
 }
 
-/** What is left, as a countdown: `1:05`. */
+/** Formats the remaining time as a countdown: `1:05`. */
 export function countdown(until: number, now: number): string {
   const seconds = Math.max(0, Math.ceil((until - now) / 1_000));
   const tail = String(seconds % 60).padStart(2, "0");
@@ -85,7 +91,7 @@ export function formatTime(at: number, now: number): string {
   return same ? timeOfDay(at) : `${dayOfYear(at)} ${minuteOfDay(at)}`;
 }
 
-/** The whole date with its zone, for a hover. */
+/** Formats the full date with its time zone, for a tooltip. */
 export function moment(at: number): string {
   return exact.format(at);
 }

@@ -1,4 +1,4 @@
-// Counters and variables, what they may hold and who has them, in words.
+// Formatting of counters and variables: scopes, merge strategies and rules.
 
 import type { CommandFault } from "$lib/ipc/backend";
 import type {
@@ -35,7 +35,7 @@ export function variableRow(view: VariableRow, nodeName: (id: string) => string)
   return [view.name, keeping(view), nodeName(view.by), count(view.version)];
 }
 
-/** The scope, what becomes of writes made apart, and how many it is made of if that is so. */
+/** Describes the scope and merge strategy of a variable, and the number of concurrent writes. */
 function keeping({ scope, strategy, writes }: VariableRow): string {
   if (scope !== "global" || strategy === null) return SCOPES[scope];
   const merged = `${SCOPES[scope]}: ${STRATEGIES[strategy]}`;
@@ -72,7 +72,7 @@ export const RULES = {
 
 export type RuleName = keyof typeof RULES;
 
-/** The rule as chosen; null: its bounds do not say one. */
+/** Returns the chosen rule; null if its bounds are invalid. */
 export function ruleOf(label: RuleName, bounds: string): ValueRule | null {
   switch (label) {
     case "integer": {
@@ -93,7 +93,7 @@ export function ruleOf(label: RuleName, bounds: string): ValueRule | null {
   }
 }
 
-/** What a variable may hold, and who may write it. */
+/** Describes the valid values and the permitted writers of a variable. */
 export function ruleHint(
   { rule, writers }: VariableTerms,
   nodeName: (id: string) => string,
@@ -110,7 +110,7 @@ function ruleWords(rule: ValueRule): string {
   return `One of ${rule.one_of.values.join(", ")}`;
 }
 
-/** Whether a write was refused as another came before it. */
+/** Returns `true` if a write was rejected because another write came first. */
 export function writtenElsewhere({ code, fields }: CommandFault): boolean {
   const { reason } = fields;
   return (

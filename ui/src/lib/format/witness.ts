@@ -1,4 +1,4 @@
-// The witness of a node in words.
+// Labels for the witness of a node.
 
 import type { Witness } from "$lib/ipc/bindings";
 

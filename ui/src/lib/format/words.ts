@@ -1,10 +1,10 @@
-// Names of kinds, protocols and options as words for people, and lists of names.
+// Formatting of identifiers and lists of names.
 
 import { counted } from "./number";
 
-/** Most names that stand in a sentence. */
+/** Maximum number of names in a sentence. */
 const MOST_NAMES = 3;
-/** Most characters of a text that stands in a sentence. */
+/** Maximum length of a text quoted in a sentence. */
 const MOST_CHARACTERS = 160;
 
 /** `contract_net` as `contract net`. */
@@ -18,7 +18,7 @@ export function titled(name: string): string {
   return words.charAt(0).toUpperCase() + words.slice(1);
 }
 
-/** Text for a sentence: a long one is cut. */
+/** Truncates a text for use in a sentence. */
 export function shortened(text: string): string {
   return text.length > MOST_CHARACTERS ? `${text.slice(0, MOST_CHARACTERS)}…` : text;
 }
@@ -36,7 +36,7 @@ export function several<T>(items: readonly T[], noun: string): (T | string)[] {
   return items.length > MOST_NAMES ? [counted(items.length, noun)] : listed(items);
 }
 
-/** Groups `items` by a key, in the order of their first. */
+/** Groups `items` by a key, in order of first appearance. */
 export function grouped<K, T>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {
   const groups = new Map<K, [T, ...T[]]>();
   for (const item of items) {

@@ -1,4 +1,4 @@
-// Workflows and their steps, in words.
+// Labels and tones for workflows and their steps.
 
 import type { EventKind, StepState, StepView, WorkflowPhase, WorkflowRow } from "$lib/ipc/bindings";
 

@@ -1,33 +1,36 @@
-// What the panel asks of whatever carries its commands: a web server's door, or the desktop shell.
+// Interface between the panel and its transport: HTTP or the IPC of the desktop shell.
 
 import type { Args, CommandName, Commands, Frame, TopicName, Topics } from "./protocol";
 
-/** How the panel stands with its node. */
+/** State of the link to the node. */
 export type LinkState =
   | { kind: "connecting" }
   | { kind: "live" }
   | { kind: "lost"; retry_at: number; attempt: number }
   | { kind: "refused" };
 
-/** Time without a frame after which a link counts as lost: a node sends one every five seconds. */
+/**
+ * Time without a frame after which the link counts as lost. A node sends a frame every five
+ * seconds.
+ */
 export const SILENCE_MS = 15_000;
 
-/** A subscription that lasts. */
+/** An open subscription. */
 export type Subscription = {
-  /** Ends it. */
+  /** Ends the subscription. */
   end(): void;
   /**
-   * Sets the visible rows by their ids; null: all. Number changes of other rows arrive up to five
-   * seconds later.
+   * Sets the visible rows by their ids; null: all. Metrics of other rows arrive up to five seconds
+   * late.
    */
   see(rows: readonly string[] | null): void;
 };
 
 export interface Backend {
-  /** Carries out one command, or throws a {@link CommandFault}. */
+  /** Executes one command, or throws a {@link CommandFault}. */
   call<Name extends CommandName>(name: Name, args: Args<Name>): Promise<Commands[Name]["reply"]>;
 
-  /** Pushes frames until the subscription is ended; after a lost link, a snapshot comes first. */
+  /** Pushes frames until the subscription ends. After a lost link, a snapshot comes first. */
   subscribe<Name extends TopicName>(
     topic: Name,
     params: Topics[Name]["params"],
@@ -35,14 +38,14 @@ export interface Backend {
     onFault?: (fault: CommandFault) => void,
   ): Subscription;
 
-  /** Tells each change of the link, and first how it stands. */
+  /** Calls `listener` with the current state of the link, and on each change. */
   onLink(listener: (state: LinkState) => void): void;
 
-  /** Tries a lost link at once. */
+  /** Reconnects at once. */
   retry(): void;
 }
 
-/** A command that was refused, or could not be carried to the node. */
+/** Error of a command that was rejected or did not reach the node. */
 export class CommandFault extends Error {
   readonly code: string;
   readonly fields: Readonly<Record<string, unknown>>;
@@ -54,7 +57,7 @@ export class CommandFault extends Error {
     this.fields = fields;
   }
 
-  /** Reads `{ code, message, … }`, wherever it came from. */
+  /** Converts an error of the form `{ code, message, … }` from any transport. */
   static from(value: unknown): CommandFault {
     if (value instanceof CommandFault) return value;
     const inner = isRecord(value) && isRecord(value["error"]) ? value["error"] : value;

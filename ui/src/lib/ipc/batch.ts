@@ -1,11 +1,11 @@
-// What a node tells within one moment, taken in one go: the page is then drawn once for all of it.
+// Batches frames that arrive close together, so that the page is drawn once for all of them.
 
-/** A node tells its topics one after the other within so many milliseconds; nobody sees the wait. */
+/** A node pushes all its topics within this time, and the delay is imperceptible. */
 const MOMENT_MS = 50;
 
 let waiting: (() => void)[] = [];
 
-/** Runs `take` a moment later, with everything else that came meanwhile, in the order it came. */
+/** Queues `take` for the next batch. Callbacks run in order of arrival. */
 export function batch(take: () => void): void {
   waiting.push(take);
   if (waiting.length === 1) setTimeout(takeAll, MOMENT_MS);
@@ -18,7 +18,7 @@ function takeAll(): void {
     try {
       take();
     } catch (fault) {
-      // One that cannot be read is no reason to lose the others.
+      // A frame that fails must not drop the rest of the batch.
       reportError(fault);
     }
   }

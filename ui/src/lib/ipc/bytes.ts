@@ -1,4 +1,4 @@
-// Bytes as texts, and back.
+// Conversion between bytes and text.
 
 export const text = (content: string) => new TextEncoder().encode(content);
 

@@ -1,4 +1,4 @@
-// The one back end of this panel.
+// The back end in use.
 
 import type { Backend } from "./backend";
 import { insideDesktop, tauriBackend } from "./tauri";
@@ -11,7 +11,7 @@ export function backend(): Backend {
   return chosen;
 }
 
-/** Puts a prepared back end in place of the real one; for tests. */
+/** Replaces the back end, for tests. */
 export function useBackend(other: Backend): void {
   chosen = other;
 }

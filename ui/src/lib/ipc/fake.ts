@@ -1,4 +1,4 @@
-// A back end for tests: it answers as told, and pushes the frames that a test makes.
+// Back end for unit tests, with scripted replies and frames.
 
 import { type Backend, CommandFault, type LinkState, type Subscription } from "./backend";
 import type { Frame } from "./protocol";
@@ -10,11 +10,11 @@ type Reader = {
 };
 
 export class FakeBackend implements Backend {
-  /** The subscriptions made so far; one that ended is false. */
+  /** Subscriptions so far; `false` for those that ended. */
   readonly readers: (Reader | false)[] = [];
   /** Visible rows as set, in order. */
   readonly seen: (readonly string[] | null)[] = [];
-  /** The commands carried out, in order. */
+  /** Executed commands, in order. */
   readonly called: { name: string; args: unknown }[] = [];
   answer: (name: string, args: unknown) => unknown = () => null;
 
@@ -53,7 +53,7 @@ export class FakeBackend implements Backend {
     this.#setState({ kind: "live" });
   }
 
-  /** Pushes to the newest subscription that lasts. */
+  /** Pushes a frame to the newest open subscription. */
   push(frame: Frame): void {
     const reader = this.readers.findLast((reader) => reader !== false);
     if (reader) reader.onFrame(frame as Frame<never>);

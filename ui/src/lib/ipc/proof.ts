@@ -1,18 +1,17 @@
-// Recognises the node at this address: while a node is down, another program may take its port.
+// Authenticates the node at this address. While a node is down, another program may take its port.
 
 import { hex, text, unhex } from "./bytes";
 
-/** Source of the answer at this address. */
+/** Kind of program that responds at this address. */
 export type Answerer = "node" | "stranger" | "nobody";
 
-/** Time for a proof: a busy computer takes seconds. */
+/** Timeout of a proof. A busy computer takes seconds. */
 const PATIENCE_MS = 10_000;
 
 /**
- * Returns a check that the program at this address knows `token`, without showing the token.
- *
- * The proof names the port of the node. A program that took the port of a stopped node could pass
- * the question on to the same node, which has another port by then.
+ * Returns a check that the program at this address knows `token`, without revealing the token. The
+ * proof covers the node's port. Otherwise a program that took the old port could relay the
+ * challenge to the restarted node.
  */
 export function nodeCheck(token: string): () => Promise<Answerer> {
   let known: string | undefined;

@@ -1,4 +1,4 @@
-// Names for parts of the generated interface, and a frame that knows its rows.
+// Aliases for the generated interface, and a frame with typed rows.
 
 import type { Commands, Topics } from "./bindings";
 
@@ -6,7 +6,10 @@ export type { Commands, EventQuery, SpecDraft, Topics } from "./bindings";
 
 export type CommandName = keyof Commands;
 
-/** The arguments of a command; these two may leave out what the node can do without. */
+/**
+ * Arguments of a command. The commands named here accept a draft, whose missing fields the node
+ * fills in.
+ */
 export type Args<Name extends CommandName> = Name extends "agent.start"
   ? Pick<Commands["agent.start"]["args"], "spec"> & Partial<Commands["agent.start"]["args"]>
   : Name extends "event.query"
@@ -15,7 +18,7 @@ export type Args<Name extends CommandName> = Name extends "agent.start"
 
 export type TopicName = keyof Topics;
 
-/** One push of a subscription: everything, or what changed since the push before it. */
+/** One push of a subscription: a snapshot, or the changes since the previous frame. */
 export type Frame<Row = unknown> = {
   seq: number;
   at: number;

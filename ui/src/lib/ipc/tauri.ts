@@ -1,4 +1,4 @@
-// The back end behind the desktop shell: the same commands and frames over its IPC.
+// Back end of the desktop app: commands and frames over the IPC of the shell.
 
 import { Channel, invoke } from "@tauri-apps/api/core";
 
@@ -25,7 +25,7 @@ export function tauriBackend(): Backend {
   let silence: ReturnType<typeof setTimeout> | undefined;
   let live = true;
 
-  /** Notes a sign of the node, which counts as lost after a silence. */
+  /** Records a sign of life. After a silence, the link counts as lost. */
   const onHeartbeat = (): void => {
     clearTimeout(silence);
     silence = setTimeout(() => {

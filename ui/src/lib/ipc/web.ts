@@ -1,4 +1,4 @@
-// The back end behind a web server on loopback: commands by POST, pushes over one WebSocket.
+// Back end of a browser: commands by POST, frames over one WebSocket.
 
 import { type Backend, CommandFault, isRecord, type LinkState, SILENCE_MS } from "./backend";
 import { nodeCheck } from "./proof";
@@ -15,7 +15,7 @@ type Reader = {
 
 /** Name of the token in the storage of a tab, and of the channel between tabs. */
 const TOKEN = "covey.token";
-/** The wait before the first new attempt; it doubles up to {@link LONGEST_WAIT_MS}. */
+/** Initial reconnect delay, which doubles up to {@link LONGEST_WAIT_MS}. */
 const FIRST_WAIT_MS = 500;
 const LONGEST_WAIT_MS = 10_000;
 /** Interval of the checks for silence. */
@@ -25,8 +25,8 @@ const ANSWER_MS = 15_000;
 /** Timeout of a command that waits: the longest wait that the node permits, plus the margin. */
 const LONGEST_MS = 3_600_000 + ANSWER_MS;
 /**
- * Commands that wait for an agent, a model, a person or an event, or that take many steps: without its
- * request, the node ends a command half done.
+ * Commands that wait for an agent, a model, a person or an event, or that take many steps. The node
+ * aborts a command whose request is dropped.
  */
 const WAITING: readonly CommandName[] = [
   "agent.broadcast",
@@ -58,7 +58,7 @@ const WAITING: readonly CommandName[] = [
   "workflow.get",
 ];
 
-/** Returns the time to wait for the reply to a command, in milliseconds. */
+/** Returns the timeout of a command, in milliseconds. */
 export const timeoutOf = (name: CommandName): number =>
   WAITING.includes(name) ? LONGEST_MS : ANSWER_MS;
 
@@ -71,7 +71,7 @@ export function webBackend(token: string): Backend {
   let nextId = 1;
   let timer: ReturnType<typeof setTimeout> | undefined;
   let lastFrameAt = 0;
-  /** Whether the page is being closed, and sends its last requests. */
+  /** True while the page closes and sends its last requests. */
   let closes = false;
   const answerer = nodeCheck(token);
 
@@ -209,8 +209,8 @@ export function webBackend(token: string): Backend {
 }
 
 /**
- * Gives the token to further tabs and windows of this address, which a link opens without one, while
- * the page comes from the node.
+ * Shares the token with other tabs of this origin, which links open without a token, but only while
+ * the link to the node is up.
  */
 function shareToken(token: string, isLinked: () => boolean): void {
   const others = new BroadcastChannel(TOKEN);
@@ -224,7 +224,7 @@ function shareToken(token: string, isLinked: () => boolean): void {
   if (token === "") others.postMessage(null);
 }
 
-/** Takes the token out of the address bar, so that it is not copied or kept in the history with it. */
+/** Removes the token from the address bar, so that it is neither copied nor kept in the history. */
 export function takeToken(): string {
   const fragment = new URLSearchParams(location.hash.replace(/^#/, ""));
   const given = fragment.get("token");

@@ -22,9 +22,9 @@ const SOURCES = import.meta.glob<string>(["./*.ts", "!./*.test.ts", "!./offers.t
   import: "default",
   eager: true,
 });
-/** Commands that change nothing are named so. */
+/** Titles of read-only commands begin with these verbs. */
 const READS = /^(Show|List|Read|Preview|Search|Trace|Explain|Compare) /;
-/** Commands with actions of other names. */
+/** Commands whose actions have other ids. */
 const STEPS = ["rebalance.start", "rebalance.steer"];
 
 test("palette reaches every command that the panel sends, and tells its command line", () => {

@@ -1,4 +1,4 @@
-// Every action there is: the palette, the shortcuts and the sheet of keys show no other.
+// All actions of the palette, the shortcuts and the shortcut sheet.
 
 import { COMMANDS, type RebalanceStep, type Role } from "$lib/ipc/bindings";
 import { mayDo, ROLES } from "$lib/format/node";
@@ -21,9 +21,9 @@ export type Action = {
   title: string;
   group: Group;
   keys?: string;
-  /** Other words people look for it by. */
+  /** Additional search terms. */
   keywords?: string;
-  /** Why it cannot be done now. */
+  /** Returns the reason why the action is disabled, or null. */
   reason?: () => string | null;
   run: () => void;
 };
@@ -37,27 +37,27 @@ const place = (page: Page, title: string, keys: string, keywords = ""): Action =
   run: () => go({ page }),
 });
 
-/** Why this node's role does not allow what takes `needs`. */
+/** Returns the reason why this node lacks the role `needs`, or null. */
 function roleReason(needs: Role): string | null {
   if (appearance().observing && needs !== "observer") return "This panel only observes.";
   if (mayDo(cluster.status?.role, needs)) return null;
   return `Requires the role ${ROLES[needs].label}.`;
 }
 
-/** Why this node may not take part in what programs do. */
+/** Returns the reason why this node may not act as a worker, or null. */
 export const workerReason = (): string | null => roleReason("worker");
 
-/** Why this node may not start and stop things. */
+/** Returns the reason why this node may not start and stop agents, or null. */
 export const operatorReason = (): string | null => roleReason("operator");
 
-/** Why this computer cannot join a cluster. */
+/** Returns the reason why this computer cannot join a cluster, or null. */
 const joinReason = (): string | null =>
   cluster.alone ? null : "This computer is in a cluster. Leave it first.";
 
-/** Why this node may not admit and revoke members. */
+/** Returns the reason why this node may not admit and revoke members, or null. */
 export const adminReason = (): string | null => roleReason("admin");
 
-/** An action that ends in one command: its title, words and role come from the list of commands. */
+/** Builds the action of one command. Title, keywords and role come from the table of commands. */
 function command(
   name: (typeof COMMANDS)[number]["name"],
   rest: Pick<Action, "group" | "run" | "keys" | "reason">,
@@ -72,12 +72,12 @@ function command(
   };
 }
 
-/** Opens the part of the page Computers that `wish` names. */
+/** Opens the part of the page Computers that `intent` names. */
 const membership = (intent: string) => () => {
   go({ page: "computers", query: { view: "membership", do: intent } });
 };
 
-/** Pauses, resumes or ends the planned moves, while that means something. */
+/** Builds the action that pauses, resumes or ends the planned moves. */
 const steer = (step: RebalanceStep, title: string, keywords: string): Action => ({
   id: `rebalance.${step}`,
   title,
@@ -87,7 +87,7 @@ const steer = (step: RebalanceStep, title: string, keywords: string): Action => 
   run: () => void steerRebalance(step),
 });
 
-/** Query that shows more of the map or of the time on a timeline, or less; null: that is all. */
+/** Returns the query for the next zoom level of the map or the timeline; null at the limit. */
 function zoomed(step: 1 | -1): Record<string, string> | null {
   const { page, query } = route();
   if (page === "computers") {
@@ -98,7 +98,7 @@ function zoomed(step: 1 | -1): Record<string, string> | null {
   return next === timeRangeOf(query["reach"]) ? null : { reach: next.value };
 }
 
-/** Looks closer at the map or the timeline, or less so. */
+/** Builds the action that zooms the map or the timeline. */
 function zoom(id: string, [title, keys]: [string, string], step: 1 | -1): Action {
   return {
     id,
@@ -116,7 +116,7 @@ function zoom(id: string, [title, keys]: [string, string], step: 1 | -1): Action
   };
 }
 
-/** Query that turns the chart of the page into a table or back; null: the page has no chart. */
+/** Returns the query that switches between chart and table; null if the page has no chart. */
 function otherForm(): Record<string, string | null> | null {
   const { page, query } = route();
   const view = computersView();
@@ -330,7 +330,7 @@ export const ACTIONS: readonly Action[] = [
   },
 ];
 
-/** Actions with a shortcut: the one that a person chose, or else the default. */
+/** Returns the actions that have a shortcut, with the user's bindings applied. */
 export function keyedActions(): readonly (Binding & Pick<Action, "title" | "group">)[] {
   const chosen = appearance().keys;
   return ACTIONS.flatMap(({ id, title, group, keys: fallback }) => {

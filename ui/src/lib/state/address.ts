@@ -1,4 +1,4 @@
-// Where the reader is, as the fragment of the address: `#/agents/NAME?state=failed`.
+// Route of the panel, encoded in the URL fragment: `#/agents/NAME?state=failed`.
 
 export const PAGES = [
   "home",

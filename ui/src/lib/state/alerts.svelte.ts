@@ -1,4 +1,4 @@
-// Alerts of the cluster as they come, and the rules while they are shown.
+// Live alerts of the cluster, and the rules while a page shows them.
 
 import type { AlertRuleRow, AlertView, Subject } from "$lib/ipc/bindings";
 
@@ -11,19 +11,19 @@ const topic = new Topic("alerts", {});
 class Alerts {
   rules = $state.raw<AlertRuleRow[]>([]);
 
-  /** The latest first. */
+  /** Active alerts, the latest first. */
   readonly active = $derived(
     topic.rows
       .filter(({ state }) => state !== "cleared")
       .toSorted((one, other) => other.raised - one.raised),
   );
-  /** Those that are over, the latest first. */
+  /** Cleared alerts, the latest first. */
   readonly over = $derived(
     topic.rows
       .filter(({ state }) => state === "cleared")
       .toSorted((one, other) => other.raised - one.raised),
   );
-  /** Those that people are told of. */
+  /** Active alerts that call for attention. */
   readonly raised = $derived(
     this.active.filter(({ state, muted }) => state === "active" && muted === null),
   );
@@ -31,25 +31,26 @@ class Alerts {
   get loaded(): boolean {
     return topic.loaded;
   }
-  /** Why none come, if the node said so. */
+  /** Error of the subscription. */
   get fault(): string | undefined {
     return topic.fault;
   }
 
-  /** Follows them until the function it gives is called. */
+  /** Subscribes to the alerts. Returns a function that unsubscribes. */
   start(): () => void {
     return topic.start();
   }
 
-  /** Reads what is watched for. */
+  /** Loads the rules. */
   async look(): Promise<void> {
     const rules = await ask("alert.rules", {});
     if (rules.ok) this.rules = rules.value;
   }
 
-  /** Changes the rules that people wrote, unless a setting changes meanwhile. */
+  /** Edits the user-defined rules. Fails if a setting changes concurrently. */
   async change(edit: RulesEdit): Promise<Result<unknown>> {
-    // The version comes first: later rules make the change fail, and earlier ones would be lost.
+    // Reads the version before the rules, so that a concurrent edit fails this change instead of
+    // being lost.
     const known = await ask("setting.list", {});
     if (!known.ok) return known;
     const { version } = known.value;
@@ -79,7 +80,7 @@ class Alerts {
 }
 
 type Of = { rule: AlertView["rule"]; subject: Subject };
-/** Makes new rules of the rules that there are. */
+/** Maps the current rules to the new rules. */
 export type RulesEdit = (own: readonly string[]) => readonly string[];
 
 export const alerts = new Alerts();

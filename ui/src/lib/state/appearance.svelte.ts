@@ -1,4 +1,4 @@
-// How the panel looks on this screen; kept in the browser, not in the cluster.
+// Appearance of the panel. Stored in the browser, not in the cluster.
 
 export const THEMES = ["system", "light", "dark"] as const;
 export const CONTRASTS = ["system", "more"] as const;
@@ -10,11 +10,11 @@ export type Appearance = {
   contrast: (typeof CONTRASTS)[number];
   density: (typeof DENSITIES)[number];
   motion: (typeof MOTIONS)[number];
-  /** Whether keys without Ctrl or ⌘ do anything (WCAG 2.1.4). */
+  /** Enables shortcuts without Ctrl or ⌘ (WCAG 2.1.4). */
   singleKeys: boolean;
-  /** Whether this panel carries out no command that changes anything. */
+  /** Makes this panel read-only. */
   observing: boolean;
-  /** Shortcuts that a person chose, by the id of their action. */
+  /** Shortcuts that the user chose, by the id of their action. */
   keys: Readonly<Record<string, string>>;
 };
 
@@ -42,7 +42,7 @@ export function setAppearance(change: Partial<Appearance>): void {
   apply();
 }
 
-/** Writes the choices where the style sheets look for them. */
+/** Writes the choices to the document, where the style sheets read them. */
 export function apply(): void {
   const { dataset } = document.documentElement;
   if (current.theme === "system") delete dataset["theme"];
@@ -52,7 +52,7 @@ export function apply(): void {
   dataset["motion"] = current.motion;
 }
 
-/** The theme after the one that is seen now. */
+/** Switches to the opposite of the visible theme. */
 export function toggleTheme(): void {
   const dark =
     current.theme === "dark" ||
@@ -60,10 +60,10 @@ export function toggleTheme(): void {
   setAppearance({ theme: dark ? "light" : "dark" });
 }
 
-/** Whether pictures may move. */
+/** Returns `true` if animations are enabled. */
 export function moving(): boolean {
   if (current.motion !== "system") return current.motion === "full";
-  // Asked once a frame: the query is kept, its answer is live.
+  // Called for each frame, so the media query is cached. Its result stays live.
   reduced ??= matchMedia("(prefers-reduced-motion: reduce)");
   return !reduced.matches;
 }

@@ -1,4 +1,4 @@
-// What this computer left behind when it entered another cluster.
+// Archives of the clusters that this computer left.
 
 import type { ArchiveRow } from "$lib/ipc/bindings";
 
@@ -7,7 +7,7 @@ import { ask } from "./commands";
 class Archives {
   rows = $state.raw<readonly ArchiveRow[]>([]);
 
-  /** Reads the list; one that cannot be read stays as it was. */
+  /** Loads the list, and keeps the old list on failure. */
   async load(): Promise<void> {
     const list = await ask("archive.list", {});
     if (list.ok) this.rows = list.value;

@@ -1,4 +1,4 @@
-// Changes of agents that this computer left at home: a person confirms each.
+// Confirmation of changes to agents while this computer is away from its home network.
 
 import type { CommandName } from "$lib/ipc/protocol";
 
@@ -27,12 +27,12 @@ function isUnseen(name: string): boolean {
 }
 
 class AwayQuestion {
-  /** Agent whose change waits for a person. */
+  /** Agent whose change awaits confirmation. */
   agent = $state<string>();
 
   #answer: ((confirmed: boolean) => void) | undefined;
 
-  /** Returns the answer of a person; undefined if the command needs none. */
+  /** Returns the user's answer; undefined if the command needs no confirmation. */
   ask(command: CommandName, args: unknown): Promise<boolean> | undefined {
     if (!CHANGES.includes(command)) return undefined;
     const { name, spec } = args as { name?: string; spec?: { name: string } };

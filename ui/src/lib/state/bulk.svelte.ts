@@ -1,4 +1,4 @@
-// One command for several agents, one after the other: each succeeds or fails by itself.
+// Runs one command for several agents in sequence. Each succeeds or fails independently.
 
 import { counted } from "$lib/format/number";
 
@@ -21,7 +21,7 @@ const resume: Act = (name) => ask("agent.resume", { name });
 class Bulk {
   verb = $state<BulkVerb>("Stop");
   #names = $state.raw<readonly string[]>([]);
-  /** Fault of each agent that had its turn; empty if it has none. */
+  /** Error of each agent handled so far; empty on success. */
   #faults = $state.raw<readonly string[]>([]);
 
   readonly running = $derived(this.#faults.length < this.#names.length);
@@ -62,7 +62,7 @@ class Bulk {
     this.#faults = [];
   }
 
-  /** Carries out `act` for each agent; `inverse` reverts it for those that it succeeded for. */
+  /** Runs `act` for each agent. `inverse` undoes the successful commands. */
   async #run(
     verb: BulkVerb,
     names: readonly string[],

@@ -1,8 +1,10 @@
-// The time of day, once a second, for everything that shows an age.
+// Reactive clock that ticks about once a second, for all displayed ages.
 
-/** Longer than a second, so that what a node tells each second comes first: see {@link told}. */
+/**
+ * Longer than a second, so that the node's frames usually drive the tick: see {@link refreshClock}.
+ */
 const LONGEST_MS = 1_100;
-/** The least time between two renewals. */
+/** Minimum time between two ticks. */
 const LEAST_MS = 700;
 
 let current = $state(Date.now());
@@ -14,12 +16,15 @@ function renew(): void {
   current = Date.now();
 }
 
-/** Now, in milliseconds since the Unix epoch; reading it in a component renews the component. */
+/**
+ * Returns the time in milliseconds since the Unix epoch. A component that reads it is redrawn on
+ * each tick.
+ */
 export function now(): number {
   return current;
 }
 
-/** The node told something: the page is drawn anyway, and ages with it if a second is about over. */
+/** Ticks early if a tick is nearly due. Called for each frame, when the page is redrawn anyway. */
 export function refreshClock(): void {
   if (Date.now() - current >= LEAST_MS) renew();
 }

@@ -1,4 +1,4 @@
-// The cluster as this node sees it: one live topic for each kind of row, and what follows from them.
+// The cluster as this node sees it: one live topic for each kind of row, and derived values.
 
 import type { AgentView, EventRecord, NodeView, PairingView, StatusView } from "$lib/ipc/bindings";
 
@@ -6,9 +6,9 @@ import { byName } from "$lib/format/id";
 
 import { Topic } from "./topic.svelte";
 
-/** Events kept in the panel; older ones are asked for. */
+/** Events kept in the panel. Older events are requested. */
 const EVENTS_KEPT = 5_000;
-/** Events of a page that has opened: those that gather later would take longer than a frame to read. */
+/** Number of recent events. Scanning all kept events would take longer than a frame. */
 const EVENTS_RECENT = 500;
 
 const statusTopic = new Topic("status", {});
@@ -24,7 +24,7 @@ const agentsTopic = new Topic(
 const pairingTopic = new Topic("pairing", {});
 const trafficTopic = new Topic("traffic", {});
 const eventsTopic = new Topic("events", {}, { keep: EVENTS_KEPT });
-/** What every page needs. */
+/** Topics that every page needs. */
 const TOPICS = [statusTopic, nodesTopic, agentsTopic, pairingTopic, eventsTopic];
 
 const NO_PAIRING: PairingView = { nearby: [], requests: [], own_request: null, invites: [] };
@@ -33,22 +33,22 @@ class Cluster {
   status = $derived<StatusView | undefined>(statusTopic.rows[0]);
   nodes = $derived(nodesTopic.rows.toSorted(byStatus));
   /**
-   * To be counted, filtered and sorted. An agent stays the same object while it changes, so what
-   * draws one takes it from {@link Cluster.agent} or {@link agentsOf}, which give copies.
+   * Agents for counting, filtering and sorting. Rows change in place, so components must draw the
+   * copies from {@link Cluster.agent} or {@link agentsOf}.
    */
   agents = $derived(agentsTopic.rows);
   pairing = $derived(pairingTopic.rows[0] ?? NO_PAIRING);
   traffic = $derived(trafficTopic.rows);
-  /** In the order they reached this node, which costs less than the order of their time. */
+  /** Events in order of arrival, which needs no sorting. */
   arrived = $derived(eventsTopic.rows);
   /** Newest last. */
   events = $derived(eventsTopic.rows.toSorted(byStamp));
-  /** Newest first, for what is drawn again with each event. */
+  /** Recent events, newest first, for views that are redrawn with each event. */
   recent = $derived(this.events.slice(-EVENTS_RECENT).toReversed());
 
   self = $derived(this.nodes.find((node) => node.this));
   nearby = $derived(this.pairing.nearby);
-  /** Whether this computer reaches no other member. */
+  /** True if this computer reaches no other member. */
   cutOff = $derived(this.status?.problems.some(({ kind }) => kind === "cut_off") ?? false);
   alone = $derived(nodesTopic.loaded && this.nodes.length <= 1);
 
@@ -80,7 +80,7 @@ class Cluster {
     return this.nodeById.get(id)?.name ?? id.slice(0, 8);
   }
 
-  /** Sets the visible agents by name; null: all. Numbers of other agents may be older. */
+  /** Sets the visible agents by name; null: all. Metrics of other agents may be stale. */
   seeAgents(names: readonly string[] | null): void {
     agentsTopic.see(names);
   }
@@ -90,7 +90,7 @@ class Cluster {
     nodesTopic.see(ids);
   }
 
-  /** Follows the traffic until the function it gives is called. */
+  /** Subscribes to the traffic. Returns a function that unsubscribes. */
   watchTraffic(): () => void {
     return trafficTopic.start();
   }
@@ -111,7 +111,7 @@ export function agentsOf(agents: readonly AgentView[], node: string): AgentView[
   return agents.filter((agent) => agent.node === node).map((agent) => ({ ...agent }));
 }
 
-/** Copies of the name `name`. */
+/** Returns the replicas of the service `name`. */
 export function copiesOf(agents: readonly AgentView[], name: string): AgentView[] {
   return agents.filter((agent) => agent.replica_of === name).map((agent) => ({ ...agent }));
 }

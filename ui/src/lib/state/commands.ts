@@ -1,4 +1,4 @@
-// What a click asks of the node. Each deed ends in a notice, good or bad.
+// Commands that the panel sends to the node. Each action ends in a notice of success or failure.
 
 import { CommandFault } from "$lib/ipc/backend";
 import {
@@ -26,7 +26,7 @@ import { go } from "./route.svelte";
 
 export type Result<T> = { ok: true; value: T } | { ok: false; fault: CommandFault; text: string };
 
-/** Commands that the least role may carry out, and that change something. */
+/** Commands that change state although the lowest role may run them. */
 const OPEN_CHANGES: readonly CommandName[] = [
   "pairing.request",
   "pairing.withdraw",
@@ -41,7 +41,7 @@ const OPEN_CHANGES: readonly CommandName[] = [
   "node.home",
   "setting.override",
 ];
-/** Commands that need a higher role, and change nothing. */
+/** Read-only commands that need a higher role. */
 const GUARDED_READS: readonly CommandName[] = [
   "agent.state",
   "node.log",
@@ -56,11 +56,11 @@ function isChange(name: CommandName): boolean {
   if (GUARDED_READS.includes(name)) return false;
   return entry?.role !== "observer" || OPEN_CHANGES.includes(name);
 }
-/** Name of the node whose id begins so: a refusal may have only the first digits. */
+/** Returns the name of the node with this id prefix. An error may carry only the first digits. */
 const nodeNamed = (id: string): string =>
   cluster.nodes.find((node) => node.id.startsWith(id))?.name ?? id.slice(0, 8);
 
-/** Carries out a command and gives its refusal as a value. */
+/** Executes a command, and returns its error as a value. */
 export async function ask<Name extends CommandName>(
   name: Name,
   args: Args<Name>,
@@ -80,7 +80,7 @@ export async function ask<Name extends CommandName>(
   }
 }
 
-/** Carries out a command, and tells in a notice what came of it; `undo` reverts it from there. */
+/** Executes a command, and shows the result in a notice, which offers `undo`. */
 export async function runCommand<Name extends CommandName>(
   done: string,
   name: Name,
@@ -98,12 +98,12 @@ export async function runCommand<Name extends CommandName>(
   return result.ok;
 }
 
-/** Shows a refusal in a notice. */
+/** Shows an error in a notice. */
 export function notifyError({ text, fault }: { text: string; fault: CommandFault }): void {
   notify("bad", text, undefined, fault.code);
 }
 
-/** Takes the remedy of a problem: opens its place, or sends its command. */
+/** Applies the remedy of a problem: opens its page, or sends its command. */
 export async function takeRemedy(label: string, action: RemedyAction): Promise<void> {
   if (action.command === "open") go(parseRoute(action.arguments.place));
   else await runCommand(`${label}: requested`, action.command, action.arguments);
@@ -129,7 +129,7 @@ export async function removeAgent(name: string): Promise<boolean> {
   );
 }
 
-/** Preferred computer of an agent, or of all copies of a name; undefined: theirs differ. */
+/** Returns the preferred computer of an agent or of all its replicas; undefined if they differ. */
 export function pinOf(name: string): string | null | undefined {
   const agent = cluster.agent(name);
   const pins = new Set((agent ? [agent] : copiesOf(cluster.agents, name)).map(({ pin }) => pin));
@@ -143,7 +143,7 @@ export function moveAgent(name: string, to: string | null): Promise<boolean> {
   return runCommand(`${name} can run on ${where}`, "agent.move", { name, to }, undo);
 }
 
-/** Metrics that tell how an agent does. */
+/** Metrics that show the health of an agent. */
 const AGENT_METRICS = [
   "agent_messages",
   "agent_mailbox",
@@ -194,7 +194,7 @@ export const traceEvents = (correlation: string) => ask("event.trace", { correla
 export const readEventStatistics = () => ask("event.statistics", {});
 export const queryEvents = (filter: Args<"event.query">) => ask("event.query", filter);
 
-/** Offers a lone computer the membership; it requests it after a click there. */
+/** Offers membership to a lone computer, whose user confirms with a click. */
 export const addNearby = (node: string, name: string) =>
   runCommand(`${name} shows the offer to join`, "pairing.request", { node });
 export const askToJoin = (node: string, name: string) =>

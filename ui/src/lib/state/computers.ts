@@ -5,7 +5,7 @@ import { route } from "./route.svelte";
 
 export type ComputersView = "list" | "map" | "membership";
 
-/** From so many computers on, a map shows more than a list. */
+/** Number of computers from which the map is the default view. */
 const MAP_FROM = 4;
 
 export function computersView(): ComputersView {

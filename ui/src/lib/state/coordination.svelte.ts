@@ -1,4 +1,4 @@
-// What the cluster agrees on, read once a second while a page shows it.
+// Coordination state of the cluster, polled once a second while a page shows it.
 
 import { untrack } from "svelte";
 
@@ -21,15 +21,15 @@ import { notify } from "./notices.svelte";
 const AGAIN_MS = 1_000;
 
 class Coordination {
-  /** As this node has it; undefined: not read yet. */
+  /** Local replica of the state; undefined until loaded. */
   view = $state.raw<CoordinationView>();
-  /** Why it was not read the last time. */
+  /** Error of the last poll. */
   fault = $state<string | null>(null);
 
   readonly #live = $derived(link().kind === "live");
   #asking = false;
 
-  /** Reads on until the function it gives is called. */
+  /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     const end = $effect.root(() => {
       $effect(() => {
@@ -44,7 +44,7 @@ class Coordination {
     return end;
   }
 
-  /** What a sheet does with a variable; the sheet shows a refusal itself. */
+  /** Actions of the variable sheet, which shows errors itself. */
   readonly variables = {
     read: ({ name, scope }: VariableRow) => readVariable(name, scope),
     write: ({ name: variable, scope }: VariableRow, value: string, expected: number) =>
@@ -53,12 +53,12 @@ class Coordination {
       this.#notifyResult(removeVariable({ variable, scope, expected }), `${variable} removed`),
   };
 
-  /** Makes a variable. */
+  /** Creates a variable. */
   make(draft: Args<"variable.register">) {
     return this.#notifyResult(makeVariable(draft), `${draft.variable} created`);
   }
 
-  /** Adds to a counter, and tells what it is at. */
+  /** Adds to a counter, and shows the new value in a notice. */
   async add({ name, scope }: CounterView, by: number): Promise<void> {
     const result = await addToCounter(name, scope, by);
     if (result.ok) notify("ok", `${name} is now ${result.value.value}`);
@@ -66,7 +66,7 @@ class Coordination {
     void this.#read();
   }
 
-  /** Tells that a deed is done, and reads again. */
+  /** Shows a notice on success, and polls again. */
   async #notifyResult<T>(request: Promise<Result<T>>, done: string): Promise<Result<T>> {
     const result = await request;
     if (result.ok) {

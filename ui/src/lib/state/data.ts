@@ -1,4 +1,4 @@
-// Snapshots of the data folders of agents: reading them, and the deeds that change them.
+// Queries and actions for the snapshots of agents' data folders.
 
 import type { DataHistory } from "$lib/ipc/bindings";
 import { counted } from "$lib/format/number";
@@ -7,14 +7,14 @@ import { ask, runCommand, type Result } from "./commands";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
-/** Interval between two readings: each asks every member, and snapshots are ten seconds apart. */
+/** Polling interval. Each poll asks every member, and snapshots are ten seconds apart. */
 const AGAIN_MS = 3_000;
 
-/** Reads the history of an agent until the function that it returns is called. */
+/** Polls the history of an agent. Returns a function that stops polling. */
 export const followHistory = (name: string, take: (read: Result<DataHistory>) => void) =>
   repeat(AGAIN_MS, () => ask("data.history", { name }), take);
 
-/** Reads the names with data until the function that it returns is called. */
+/** Polls the agents that have data. Returns a function that stops polling. */
 export const followData = (take: (read: Result<DataHistory[]>) => void) =>
   repeat(AGAIN_MS, () => ask("data.list", {}), take);
 
@@ -23,7 +23,7 @@ export const readFiles = (name: string, snapshot: string, path: string) =>
 export const readChanges = (name: string, from: string, to: string) =>
   ask("data.diff", { name, from, to });
 
-/** Restores a snapshot, or one path of it; `when` is its time in words. */
+/** Restores a snapshot, or one path of it. `when` is its formatted time. */
 export function restore(name: string, snapshot: string, when: string, path?: string) {
   const what = path ?? name;
   notify("ok", `Restoring ${what}…`);
@@ -34,7 +34,7 @@ export function restore(name: string, snapshot: string, when: string, path?: str
 export const discard = (name: string, id: string) =>
   runCommand("Snapshot discarded", "data.discard", { name, id });
 
-/** Lets the agent continue with the other side of a conflict, which is then decided. */
+/** Resolves a conflict by continuing with the other side. */
 export async function useConflict(name: string, id: string, when: string): Promise<boolean> {
   return (
     (await restore(name, id, when)) && runCommand("Conflict decided", "data.discard", { name, id })
@@ -44,7 +44,7 @@ export async function useConflict(name: string, id: string, when: string): Promi
 export const acceptLoss = (name: string) =>
   runCommand(`Starting ${name}…`, "data.accept_loss", { name });
 
-/** Confirms a deed of a dialog by a notice; returns the refusal, which the dialog shows. */
+/** Shows a notice on success. Returns the error message, which the dialog shows. */
 function confirmed<T>(result: Result<T>, format: (value: T) => string): string | null {
   if (!result.ok) return result.text;
   notify("ok", format(result.value));

@@ -4,7 +4,7 @@ import { type AppSwitch, insideDesktop, readSwitches, setSwitch } from "$lib/ipc
 
 export type { AppSwitch };
 
-/** Under this key, the panel keeps that a person answered the question about the start at login. */
+/** Storage key that records that the user answered the question about the start at login. */
 const ANSWERED = "covey.autostart";
 
 let switches = $state.raw<readonly AppSwitch[]>([]);
@@ -13,7 +13,7 @@ let answered = $state(insideDesktop() && localStorage.getItem(ANSWERED) !== null
 /** The start at login, then the notifications. */
 export const appSwitches = (): readonly AppSwitch[] => switches;
 
-/** True while the app does not start at login, and nobody was asked about it. */
+/** Returns `true` if the app does not start at login, and the user has not been asked. */
 export const asksAutostart = (): boolean => !answered && switches[0]?.on === false;
 
 export async function loadSwitches(): Promise<void> {
@@ -24,7 +24,7 @@ export async function flip({ caption, on }: AppSwitch): Promise<void> {
   switches = await setSwitch(caption, !on);
 }
 
-/** Takes the answer to the question about the start at login, which does not come again. */
+/** Applies the answer about the start at login. The question is not asked again. */
 export async function answerAutostart(starts: boolean): Promise<void> {
   localStorage.setItem(ANSWERED, "yes");
   const [autostart] = switches;

@@ -1,4 +1,4 @@
-// What the doctor last said; it is asked when a person looks, and again when they wish.
+// Latest report of the doctor, requested when a page shows it and on demand.
 
 import type { DoctorReport } from "$lib/ipc/bindings";
 
@@ -6,14 +6,14 @@ import { ask } from "./commands";
 
 type Doctor = {
   report: DoctorReport | null;
-  /** When it was said, on this computer's clock. */
+  /** Time of the report, by this computer's clock. */
   at: number | null;
   running: boolean;
-  /** Why it said nothing the last time. */
+  /** Error of the last request. */
   fault: string | null;
 };
 
-/** Age from which a report is renewed for a visitor: a check takes seconds of every interface. */
+/** Age from which a report is renewed. A check takes seconds on every interface. */
 const RECENT_MS = 60_000;
 
 let current = $state.raw<Doctor>({ report: null, at: null, running: false, fault: null });
@@ -27,7 +27,7 @@ export async function renewDoctor(): Promise<void> {
   if (current.at === null || Date.now() - current.at > RECENT_MS) await runDoctor();
 }
 
-/** Looks once; what was said before stays until the answer comes. */
+/** Runs the check. The previous report stays until the new one arrives. */
 export async function runDoctor(): Promise<void> {
   if (current.running) return;
   current = { ...current, running: true, fault: null };

@@ -15,9 +15,9 @@ export type FailoverTest = {
 
 /** Long enough to open the address of a service and to read its page. */
 const STAY_MS = 10_000;
-/** A web service has a minute to start. */
+/** Timeout of a move. A web service has a minute to start. */
 const PATIENCE_MS = 75_000;
-/** Time after which an agent that runs elsewhere does not move any more. */
+/** Time after which an agent that runs on another node counts as not moving. */
 const SETTLED_MS = 5_000;
 const LOOK_MS = 250;
 
@@ -26,7 +26,7 @@ let current = $state.raw<FailoverTest>();
 /** Test that is in progress; one at a time. */
 export const failoverTest = (): FailoverTest | undefined => current;
 
-/** Place of an agent during its move to `to`. */
+/** Returns the progress of an agent's move to `to`. */
 export function progressOf(
   agent: Pick<AgentView, "node" | "phase" | "moving_to"> | undefined,
   to: string,
@@ -41,7 +41,7 @@ export async function testFailover(agent: string, to: string): Promise<void> {
   if (current !== undefined || home === null || pin === undefined) return;
   const [there, here] = [cluster.nodeName(to), cluster.nodeName(home)];
   current = { agent, to, phase: "leaving" };
-  // Without the page, nobody would move the agent back.
+  // Closing the page would leave the agent on the other computer.
   const warn = (event: Event): void => event.preventDefault();
   // The agent stays where it runs, and moves on if that computer is lost.
   const release = (): void => void ask("agent.move", { name: agent, to: pin });
@@ -55,7 +55,7 @@ export async function testFailover(agent: string, to: string): Promise<void> {
     }
     current = { agent, to: home, phase: "returning" };
     const isBack = (await move(agent, home)) && (await arrives(agent, home));
-    // The agent stays where it runs, whatever it prefers.
+    // Restores the preference. The agent stays where it runs.
     await move(agent, pin);
     if (!ran) notify("bad", `${agent} did not run on ${there}. Its activity has the reason.`);
     else if (isBack) notify("ok", `${agent} ran on ${there}, and is back on ${here}`);

@@ -20,7 +20,7 @@ test("agent has arrived once it runs there and no longer moves", () => {
   // A service starts there while the old instance still serves.
   expect(progressOf({ ...agent, moving_to: "studio" }, "studio")).toBe("moving");
   expect(progressOf({ ...agent, phase: "starting" }, "attic")).toBe("moving");
-  // Neither a computer that refused it, nor another one that took it, is the right one.
+  // The move failed if the target refused the agent, or another computer took it.
   expect(progressOf(agent, "studio")).toBe("elsewhere");
   expect(progressOf(undefined, "attic")).toBe("moving");
 });

@@ -1,4 +1,4 @@
-// Commands that the node refused because they would lose data: a person may force each.
+// Commands that the node rejected because they would lose data. The user may force them.
 
 import type { CommandFault } from "$lib/ipc/backend";
 
@@ -14,7 +14,7 @@ let open = $state.raw<Forcing>();
 
 export const forcing = (): Forcing | undefined => open;
 
-/** Returns `true` if a person forces the command after this refusal. */
+/** Returns `true` if the user forces the rejected command. */
 export function askToForce(title: string, { fields }: CommandFault): Promise<boolean> {
   open?.answer(false);
   const risks = Array.isArray(fields["risks"]) ? fields["risks"].map(String) : [];

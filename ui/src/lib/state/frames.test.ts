@@ -7,7 +7,7 @@ import { emptyTable, step, type Table } from "./frames";
 
 type Row = { id: string; value: number; stays: string };
 
-/** The frames a node sends while `writes` happen, and what is true after them. */
+/** Returns the frames that a node sends for `writes`, and the final rows. */
 function history(writes: [string, number | null][]): {
   frames: Frame<Row>[];
   truth: Map<string, Row>;
@@ -46,7 +46,7 @@ test("frames lost, doubled or out of order still end in what is true", () => {
         const take = (frame: Frame<Row>): void => {
           const next = step(table, frame);
           if (next.kind === "applied") table = next.table;
-          // A gap is mended by a new subscription, which begins with a snapshot.
+          // After a gap, a new subscription begins with a snapshot.
           if (next.kind === "gap") take(last);
         };
 

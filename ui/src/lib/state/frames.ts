@@ -1,9 +1,9 @@
-// How frames become rows: a snapshot replaces all, a patch changes some fields of some, a gap calls
-// for a snapshot.
+// Applies frames to rows. A snapshot replaces all rows, a patch changes some fields, and a gap
+// requires a new snapshot.
 
 import type { Frame } from "$lib/ipc/protocol";
 
-/** The rows by their ids, as of a frame: a table that is stepped on from is used up. */
+/** Rows by their ids, as of the frame `seq`. `step` consumes the table that it is given. */
 export type Table<Row> = { seq: number; rows: Map<string, Row> };
 
 export type Step<Row> =
@@ -14,8 +14,8 @@ export function emptyTable<Row>(): Table<Row> {
 }
 
 /**
- * One step. Of a row that is there already a patch tells only what changed: it becomes another
- * object, or, in a table of `lasting` rows, the same one changes.
+ * Applies one frame. A patch holds only the changed fields of an existing row. The row becomes a
+ * new object, or changes in place if the table is `lasting`.
  */
 export function step<Row extends { id: string }>(
   table: Table<Row>,

@@ -1,4 +1,4 @@
-// The guards around calls from this node, read once a second while a page shows them.
+// Guards of the calls from this node, polled once a second while a page shows them.
 
 import { untrack } from "svelte";
 
@@ -11,15 +11,15 @@ import { notify } from "./notices.svelte";
 const AGAIN_MS = 1_000;
 
 class Guard {
-  /** As they are; undefined: not read yet. */
+  /** Undefined until loaded. */
   view = $state.raw<GuardView>();
-  /** Why they were not read the last time. */
+  /** Error of the last poll. */
   fault = $state<string | null>(null);
 
   readonly #live = $derived(link().kind === "live");
   #asking = false;
 
-  /** Reads on until the function it gives is called. */
+  /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return $effect.root(() => {
       $effect(() => {
@@ -33,7 +33,7 @@ class Guard {
     });
   }
 
-  /** Lets calls of an agent through again, on every node. */
+  /** Closes the circuit breaker of an agent, on every node. */
   async reset(name: string): Promise<void> {
     const result = await ask("guard.reset", { name });
     if (result.ok) notify("ok", `Breaker of ${name} reset`);

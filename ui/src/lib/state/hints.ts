@@ -1,6 +1,6 @@
-// Shortcuts beside their buttons, while a person holds Alt.
+// Shows shortcuts beside their buttons while the user holds Alt.
 
-/** Longer than a chord with Alt takes. */
+/** Delay before the hints appear, longer than a chord with Alt takes. */
 const HELD_MS = 400;
 
 /** Marks the document while Alt is held; the style sheet shows `data-keys` then. */

@@ -1,4 +1,4 @@
-// The events on the page Activity: the live ones, those read back, and a stop for reading in peace.
+// Events on the page Activity: live events, older pages, and a pause for reading.
 
 import type { EventRecord } from "$lib/ipc/bindings";
 import {
@@ -16,7 +16,7 @@ import { span } from "$lib/format/time";
 import { byStamp } from "./cluster.svelte";
 import { queryEvents, readEventStatistics, traceEvents } from "./commands";
 
-/** Events of one step back. */
+/** Number of events in one page. */
 const PAGE = 500;
 const RELATED = 12;
 /** Fewer events do not fill a screen. */
@@ -61,16 +61,16 @@ export class EventHistory {
   reading = $state(false);
   more = $state(true);
   fault = $state<string>();
-  /** How long events are kept, in a sentence; read with the oldest. */
+  /** Description of the retention, loaded with the oldest page. */
   kept = $state("");
 
   #filled = false;
   #older = $state.raw<readonly EventRecord[]>([]);
   #held = $state.raw<readonly EventRecord[]>();
   #next: string | undefined;
-  /** What belongs to the correlation that is looked at, as the store has it. */
+  /** Stored events of the selected correlation. */
   #traced = $state.raw<readonly EventRecord[]>([]);
-  /** That correlation. */
+  /** Selected correlation. */
   #tracing = "";
 
   get paused(): boolean {
@@ -85,27 +85,27 @@ export class EventHistory {
     this.#held = undefined;
   }
 
-  /** How many came while paused. */
+  /** Counts the events that arrived during the pause. */
   missed(live: readonly EventRecord[]): number {
     if (this.#held === undefined) return 0;
     const seen = new Set(this.#held.map(eventKey));
     return live.filter((event) => !seen.has(eventKey(event))).length;
   }
 
-  /** All that is known, oldest first. */
+  /** Returns all known events, oldest first. */
   with(live: readonly EventRecord[]): readonly EventRecord[] {
     const fresh = this.#held ?? live;
     if (this.#older.length === 0) return fresh;
     return [...without(this.#older, fresh), ...fresh];
   }
 
-  /** What is known and what belongs to the correlation that is looked at, oldest first. */
+  /** Returns `known` with the events of the selected correlation, oldest first. */
   withTraced(known: readonly EventRecord[]): readonly EventRecord[] {
     const more = without(this.#traced, known);
     return more.length === 0 ? known : [...more, ...known].toSorted(byStamp);
   }
 
-  /** Reads everything that belongs together. */
+  /** Loads all events of a correlation. */
   async trace(correlation: string): Promise<void> {
     this.#tracing = correlation;
     this.#traced = [];
@@ -116,14 +116,14 @@ export class EventHistory {
     if (result.ok) this.#traced = result.value.events;
   }
 
-  /** Reads the first page by itself if few are `known`: a node that started has few in memory. */
+  /** Loads the first page if few events are `known`, as after a start of the node. */
   async fill(known: readonly EventRecord[]): Promise<void> {
     if (this.#filled) return;
     this.#filled = true;
     if (known.length < FEW) await this.readOn(known);
   }
 
-  /** Reads one page further back than what is `known`. */
+  /** Loads the page before the `known` events. */
   async readOn(known: readonly EventRecord[]): Promise<void> {
     this.reading = true;
     const oldest = known[0]?.stamp.wall;
@@ -149,7 +149,7 @@ export class EventHistory {
     this.kept = `Events are kept for ${span(max_age_ms)}, at most ${bytes(max_bytes)}.`;
   }
 
-  /** The events nearest to `event` that speak of the same agent, or else of the same nodes. */
+  /** Returns the events nearest to `event` that mention the same agent, or else the same nodes. */
   related(event: EventRecord, known: readonly EventRecord[]): EventRecord[] {
     const { nodes, agents } = mentions(event);
     const about = known.filter((other) => {

@@ -1,4 +1,4 @@
-// Joining another cluster: the plan is shown first, if there is anything to lose.
+// Joining another cluster. The plan is shown first if anything would be lost.
 
 import type { JoinPlan } from "$lib/ipc/bindings";
 import { matters } from "$lib/format/joining";
@@ -6,12 +6,12 @@ import { matters } from "$lib/format/joining";
 import { ask, notifyError } from "./commands";
 
 class Joining {
-  /** What a person has to agree to; undefined: nothing waits. */
+  /** Plan that awaits confirmation, if any. */
   plan = $state.raw<JoinPlan>();
 
   #answer: ((confirmed: boolean) => void) | undefined;
 
-  /** Does `go`, after a person saw what comes along and what stays. */
+  /** Runs `go` once the user has confirmed the plan. */
   async begin(go: () => Promise<boolean>): Promise<boolean> {
     const read = await ask("cluster.plan", {});
     if (!read.ok) {
@@ -22,7 +22,7 @@ class Joining {
     return await go();
   }
 
-  /** A person said yes or no. */
+  /** Passes on the user's answer. */
   answer(confirmed: boolean): void {
     this.plan = undefined;
     this.#answer?.(confirmed);

@@ -2,10 +2,10 @@
 
 export type Binding = { id: string; keys: string };
 
-/** A sequence ends this long after its last key. */
+/** Timeout between the keys of a sequence. */
 const PAUSE_MS = 900;
 
-/** A press as it is written in a binding; `mod` is ⌘ on a Mac and Ctrl elsewhere. */
+/** Formats a key press as in a binding. `mod` is ⌘ on a Mac and Ctrl elsewhere. */
 export function pressed(event: {
   key: string;
   ctrlKey: boolean;
@@ -19,17 +19,19 @@ export function pressed(event: {
   return event.altKey ? `alt+${key}` : key;
 }
 
-/** Whether `keys` works without a modifier, and so must not fire where one types. */
+/** Returns `true` if `keys` has no modifier, and so must not fire in a text field. */
 export function isPlain(keys: string): boolean {
   return !keys.startsWith("mod+") && !keys.startsWith("alt+");
 }
 
-/** Follows presses and names the binding that they complete. */
+/** Matches key presses against bindings. */
 export class KeyReader {
   #typed: string[] = [];
   #at = 0;
 
-  /** The binding that `press` completes, `"more"` if one begins so, or nothing. */
+  /**
+   * Returns the binding that `press` completes, `"more"` for a prefix of a binding, or undefined.
+   */
   read(press: string, at: number, bindings: readonly Binding[]): Binding | "more" | undefined {
     if (at - this.#at > PAUSE_MS) this.#typed = [];
     this.#at = at;
@@ -49,7 +51,7 @@ export class KeyReader {
   }
 }
 
-/** Pairs of bindings of which one hides the other. */
+/** Returns the pairs of bindings in which one shadows the other. */
 export function conflicts(bindings: readonly Binding[]): [Binding, Binding][] {
   return bindings.flatMap((a, i) =>
     bindings

@@ -1,4 +1,4 @@
-// How the panel stands with its node.
+// State of the link to the node.
 
 import type { LinkState } from "$lib/ipc/backend";
 import { backend } from "$lib/ipc/client";

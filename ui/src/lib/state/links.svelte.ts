@@ -5,17 +5,17 @@ import type { NodeLinks } from "$lib/ipc/bindings";
 import { ask } from "./commands";
 import { repeat } from "./repeat";
 
-/** A round trip is the median of a minute, and changes slowly. */
+/** Polling interval. A round trip is the median of a minute, and changes slowly. */
 const AGAIN_MS = 5_000;
 
 let reports = $state.raw<ReadonlyMap<string, NodeLinks>>(new Map());
 
-/** Links of the member `node`; undefined: not read yet, or it did not answer. */
+/** Returns the links of the member `node`; undefined until loaded, or if it did not respond. */
 export function linksOf(node: string): NodeLinks | undefined {
   return reports.get(node);
 }
 
-/** Reads them until the function it gives is called. */
+/** Starts polling. Returns a function that stops it. */
 export function followLinks(): () => void {
   return repeat(
     AGAIN_MS,

@@ -1,4 +1,4 @@
-// What nodes measured: one metric of all, and the series of the node or agent that is looked at.
+// Metrics: one metric of all nodes, and the series of the selected node or agent.
 
 import { untrack } from "svelte";
 
@@ -8,14 +8,14 @@ import { ask } from "./commands";
 import { link } from "./link.svelte";
 import { repeat } from "./repeat";
 
-/** Seconds back that can be chosen. */
+/** Selectable spans, in seconds. */
 export const SPANS = { "15m": 900, "1h": 3_600, "24h": 86_400 } as const;
 export type Span = keyof typeof SPANS;
 
-/** A picture of a quarter of an hour has a step of five seconds. */
+/** Polling interval: one step of a chart of a quarter of an hour. */
 const AGAIN_MS = 5_000;
 
-/** Seconds over which busy agents are compared; null: the last one alone. */
+/** Averaging windows for the busiest agents, in seconds; null: the latest sample. */
 export const AVERAGES = { now: null, "10s": 10, "1m": 60, "5m": 300 } as const;
 export type Average = keyof typeof AVERAGES;
 
@@ -28,15 +28,18 @@ type Shown = { metric: Metric; span: Span; subject: Subject | null; average: Ave
 class Load {
   heat = $state.raw<HeatView>();
   series = $state.raw<Series>();
-  /** Undefined: not read yet. */
+  /** Undefined until loaded. */
   now = $state.raw<MetricsNow[]>();
-  /** Why they were not read the last time. */
+  /** Error of the last poll. */
   fault = $state<string | null>(null);
 
   readonly #live = $derived(link().kind === "live");
   #turn = 0;
 
-  /** Reads what `shown` says until the function it gives is called; again at once when that changes. */
+  /**
+   * Polls the metrics that `shown` selects, and at once when the selection changes. Returns a
+   * function that stops polling.
+   */
   start(shown: () => Shown): () => void {
     return $effect.root(() => {
       $effect(() => {
@@ -57,7 +60,7 @@ class Load {
       ask("metrics.now", average_s === null ? {} : { average_s }),
       subject === null ? null : ask("metrics.get", { subject, span_s }),
     ]);
-    // Something else is looked at by now.
+    // The selection changed during the request.
     if (turn !== this.#turn) return;
     if (heat.ok) this.heat = heat.value;
     if (now.ok) this.now = now.value;

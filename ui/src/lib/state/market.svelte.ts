@@ -1,4 +1,4 @@
-// Credits and auctions, read while a page shows them.
+// Credits and auctions, polled while a page shows them.
 
 import { untrack } from "svelte";
 
@@ -19,30 +19,30 @@ import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 import { seal } from "./sealing";
 
-/** A ladder and a falling price are looked at as they change; what is over changes no more. */
+/** Polling interval, short enough to follow bids and a falling price. */
 const AGAIN_MS = 500;
 /** Costs are sums over an hour and more. */
 const COSTS_MS = 5_000;
 
 class Market {
-  /** Open ones first; undefined: not read yet. */
+  /** Open auctions first; undefined until loaded. */
   auctions = $state.raw<readonly AuctionView[]>();
   accounts = $state.raw<readonly AccountView[]>([]);
   kinds = $state.raw<readonly AuctionKindView[]>([]);
-  /** The one that is looked at. */
+  /** Selected auction. */
   shown = $state.raw<AuctionView>();
-  /** One that could not be read, and why. */
+  /** Auction that failed to load, with the error. */
   missing = $state.raw<{ auction: number; why: string }>();
   statement = $state.raw<Statement>();
   /** Payments within the time that is followed. */
   costs = $state.raw<readonly CostView[]>([]);
-  /** Why they were not read the last time. */
+  /** Error of the last poll. */
   fault = $state<string | null>(null);
 
   readonly #live = $derived(link().kind === "live");
   #asking = false;
 
-  /** Reads on, also one auction or one account, until the function it gives is called. */
+  /** Starts polling, with the selected auction or account. Returns a function that stops it. */
   start(watched: () => { auction: number | null; account: string | null }): () => void {
     return $effect.root(() => {
       $effect(() => {
@@ -57,7 +57,7 @@ class Market {
     });
   }
 
-  /** Reads the costs of the last `span_s` seconds until the function it gives is called. */
+  /** Polls the costs of the last `span_s` seconds. Returns a function that stops polling. */
   followCosts(span_s: number): () => void {
     return repeat(
       COSTS_MS,
@@ -68,7 +68,7 @@ class Market {
     );
   }
 
-  /** Opens an auction; its number. */
+  /** Opens an auction, and returns its number. */
   async create(terms: Args<"auction.create">): Promise<Result<{ auction: number }>> {
     const result = await ask("auction.create", terms);
     if (result.ok) notify("ok", `Auction ${result.value.auction} started`);
@@ -93,7 +93,7 @@ class Market {
   cancel = ({ auction }: AuctionView) =>
     runCommand(`Auction ${auction} cancelled`, "auction.cancel", { auction });
 
-  /** Gives credits of this node's user, or new ones. */
+  /** Transfers credits of this node's user, or issues new credits. */
   pay(command: "ledger.issue" | "ledger.transfer", to: Account, amount: number, who: string) {
     const done = command === "ledger.issue" ? "issued" : "transferred";
     return runCommand(`${formatCredits(amount)} ${done} to ${who}`, command, { to, amount });

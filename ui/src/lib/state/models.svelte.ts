@@ -1,4 +1,4 @@
-// Models: read every two seconds while a page shows them.
+// Models, polled every two seconds while a page shows them.
 
 import type { ChatMessage, ModelCatalog, ModelOffer } from "$lib/ipc/bindings";
 
@@ -9,10 +9,10 @@ const AGAIN_MS = 2_000;
 
 class Models {
   catalog = $state.raw<ModelCatalog>();
-  /** Why they were not read the last time. */
+  /** Error of the last poll. */
   fault = $state<string | null>(null);
 
-  /** Reads on until the function it gives is called. */
+  /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return repeat(
       AGAIN_MS,

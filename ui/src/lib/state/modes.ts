@@ -1,4 +1,4 @@
-// What is held still on purpose: the placement of agents, and this panel.
+// Modes that block changes: frozen placement, and the read-only panel.
 
 import { moment } from "$lib/format/time";
 
@@ -7,7 +7,7 @@ import { cluster } from "./cluster.svelte";
 import { runCommand } from "./commands";
 import { go } from "./route.svelte";
 
-/** A mode that stays on until a person ends it. */
+/** Mode that stays on until the user ends it. */
 export type Mode = { label: string; hint: string; end: () => unknown };
 
 /** Returns `true` if running agents stay on their computers. */

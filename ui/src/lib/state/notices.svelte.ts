@@ -1,23 +1,23 @@
-// Short notices of what a command came to. What it changed is in the events as well.
+// Short notices with the results of commands.
 
 export type Notice = {
   id: number;
   tone: "ok" | "bad";
   text: string;
-  /** Reverts the deed, if it can be reverted. */
+  /** Reverts the action, if possible. */
   undo: (() => unknown) | undefined;
-  /** Code of the refusal, for a search or a report. */
+  /** Error code, for a search or a report. */
   code: string | undefined;
   at: number;
 };
 
 /** Long enough to read two lines. */
 const OK_MS = 4_000;
-/** Long enough to see that the deed was a mistake. */
+/** Long enough to notice a mistake and undo it. */
 const UNDO_MS = 10_000;
 const BAD_MS = 12_000;
 
-/** More than a person scrolls back. */
+/** Maximum number of past notices. */
 const PAST = 50;
 
 let current = $state.raw<readonly Notice[]>([]);

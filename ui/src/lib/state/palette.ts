@@ -1,4 +1,4 @@
-// Everything the palette can find now: actions first, then what can be done with what there is.
+// Entries of the palette: actions first, then objects.
 
 import { statusOf, STATUSES } from "$lib/format/agent";
 import { nodeStatus } from "$lib/format/node";
@@ -20,11 +20,11 @@ export type PaletteEntry = {
   keywords: string;
   keys?: string;
   reason?: string | null;
-  /** Command line that does the same. */
+  /** Equivalent command line. */
   line?: string;
-  /** Consequence, which a person confirms. */
+  /** Effect, which the user confirms. */
   effect?: string;
-  /** Text to continue with, which names no object yet. */
+  /** Query to continue with, which names no object yet. */
   next?: string;
   /** Id of the node or agent. */
   object?: string;
@@ -100,7 +100,7 @@ export function paletteEntries(): PaletteEntry[] {
   return [...actions, ...openVerbs, ...pinned, ...nodes, ...agents];
 }
 
-/** Reads what the panel does not follow all the time: settings, sessions and auctions. */
+/** Loads the entries that have no live topic: settings, sessions and auctions. */
 export async function readEntries(): Promise<PaletteEntry[]> {
   if (link().kind !== "live") return [];
   const [settings, sessions, auctions] = await Promise.all([

@@ -1,4 +1,4 @@
-// Facts of some kinds or about an agent: the newest as they come, and older ones asked for once.
+// Events of some kinds or about an agent: live events, and older events that are loaded once.
 
 import { eventKey } from "$lib/format/fact";
 import type { EventRecord, EventKind, EventQuery } from "$lib/ipc/bindings";
@@ -9,16 +9,16 @@ import { queryEvents } from "./commands";
 const PAGE = 1_000;
 
 export class Past {
-  /** Why older ones are not there, if the node said so. */
+  /** Error of the request for older events. */
   fault = $state<string>();
-  /** Whether there may be older ones than were asked for. */
+  /** True if events older than the loaded pages may exist. */
   cut = $state(false);
   #older = $state.raw<readonly EventRecord[]>([]);
   #reading = 0;
   readonly #kinds: ReadonlySet<EventKind["kind"]> | null;
   readonly #about: Pick<EventQuery, "name" | "text">;
 
-  /** With `kinds`: null for all; `about` narrows only the older ones. */
+  /** A null `kinds` selects all kinds. `about` filters only the older events. */
   constructor(
     kinds: readonly EventKind["kind"][] | null,
     about: Pick<EventQuery, "name" | "text"> = {},
@@ -27,7 +27,7 @@ export class Past {
     this.#about = about;
   }
 
-  /** All there is, oldest first. */
+  /** All known events, oldest first. */
   events = $derived.by(() => {
     const all = new Map(this.#older.map((event) => [eventKey(event), event]));
     for (const event of cluster.events) {
@@ -37,8 +37,8 @@ export class Past {
   });
 
   /**
-   * Asks for older ones, back to `since` and a page further, `pages` pages at most. Of two that are
-   * asked for at a time the later counts.
+   * Loads older events back to one page before `since`, at most `pages` pages. Of concurrent loads,
+   * the later wins.
    */
   async load(since: number, pages: number): Promise<void> {
     const reading = (this.#reading += 1);

@@ -16,7 +16,7 @@ const event = (seq: number): EventRecord => ({
 
 const placeIn = (args: unknown) => (args as { before?: string }).before;
 
-/** A node with events 1 to 5, two a page. */
+/** Replies as a node with events 1 to 5, in pages of two. */
 function answer(_: string, args: unknown): unknown {
   const before = placeIn(args);
   const last = before === undefined ? 5 : Number(before.split("/")[1]) - 1;

@@ -1,4 +1,4 @@
-// Pages that a person pinned, with their filters; kept on this device.
+// Pages that the user pinned, with their filters. Stored on this device.
 
 import { formatRoute, type Route } from "./address";
 import { cluster } from "./cluster.svelte";
@@ -12,7 +12,7 @@ let current = $state.raw<readonly Pin[]>(load());
 
 export const pins = (): readonly Pin[] => current;
 
-/** Address of the page with its filters, without what it does once. */
+/** Returns the address of the page with its filters, without one-time intents. */
 export function pageHash(): string {
   const { query, ...place } = route();
   const lasting = Object.entries(query).filter(([key]) => key !== "do");

@@ -1,5 +1,5 @@
-// Open questions to people with their forms. The status names the questions alone: it is sent with each
-// change, and a form takes some KB.
+// Open questions to people with their forms. The status lists only the questions, because it is
+// sent with each change and a form takes some KB.
 
 import type { OpenQuestionView, QuestionView } from "$lib/ipc/bindings";
 
@@ -15,7 +15,7 @@ class Questions {
     return this.#found.get(keyOf(asked));
   }
 
-  /** Reads those of the shown questions that are new, and forgets all others. */
+  /** Loads the shown questions that are new, and drops all others. */
   async read(shown: readonly OpenQuestionView[]): Promise<void> {
     const keys = new Set(shown.map(keyOf));
     for (const key of this.#begun) if (!keys.has(key)) this.#begun.delete(key);
@@ -29,7 +29,7 @@ class Questions {
     const answer = await ask("person.questions", { question: asked.id });
     const question = answer.ok ? answer.value[0] : undefined;
     if (question === undefined) {
-      // The next status reads it again.
+      // The next status retries the request.
       this.#begun.delete(key);
       return;
     }
@@ -38,7 +38,7 @@ class Questions {
   }
 }
 
-/** Numbers begin again in another cluster. */
+/** The time is part of the key, because ids restart in another cluster. */
 const keyOf = ({ id, at }: OpenQuestionView): string => `${id}/${at}`;
 
 export const questions = new Questions();

@@ -1,4 +1,4 @@
-// How far back the timeline looks.
+// Time ranges of the timeline.
 
 export const TIME_RANGES = [
   { value: "5m", label: "5 min", hint: "The last 5 minutes", ms: 300_000 },
@@ -9,12 +9,12 @@ export const TIME_RANGES = [
 
 export type TimeRange = (typeof TIME_RANGES)[number];
 
-/** What an address says; a quarter of an hour if it says nothing that is known. */
+/** Parses the query parameter. Defaults to a quarter of an hour. */
 export function timeRangeOf(param: string | undefined): TimeRange {
   return TIME_RANGES.find(({ value }) => value === param) ?? TIME_RANGES[1];
 }
 
-/** The reach beside `reach`, farther or nearer; itself where there is none. */
+/** Returns the next wider or narrower range, or the same range at the limit. */
 export function steppedTimeRange(reach: TimeRange, step: 1 | -1): TimeRange {
   return TIME_RANGES[TIME_RANGES.indexOf(reach) + step] ?? reach;
 }

@@ -27,7 +27,7 @@ test("other words find what the title does not say", () => {
 test("ten thousand names are ranked within thirty milliseconds", () => {
   const names = Array.from({ length: 10_000 }, (_, i) => `planner-${i}`);
 
-  // The best of a few: what the code takes, not what else the machine does.
+  // The best of several runs excludes the load of the machine.
   const times = Array.from({ length: 5 }, () => {
     const start = performance.now();
     order("planner-99", names);

@@ -1,6 +1,6 @@
-// How well a text answers what was typed: all of it, its start, the starts of words, or its letters.
+// Ranks a text against a query: exact match, prefix, word prefixes, or scattered letters.
 
-/** Higher is better; nothing if `text` does not answer `query`. */
+/** Returns a score, higher for a better match; undefined if `text` does not match. */
 export function rank(query: string, text: string): number | undefined {
   const wanted = query.trim().toLowerCase();
   if (wanted === "") return 0;
@@ -16,7 +16,7 @@ export function rank(query: string, text: string): number | undefined {
   return scattered === undefined ? undefined : Math.max(1, 300 - scattered);
 }
 
-/** The items that answer `query`, best first; equals stay in the order they came in. */
+/** Returns the items that match `query`, best first. The sort is stable. */
 export function ranked<Item>(
   query: string,
   items: readonly Item[],
@@ -32,7 +32,7 @@ export function ranked<Item>(
     .map(({ item }) => item);
 }
 
-/** How far apart the letters of `wanted` lie in `given`, in order. */
+/** Measures the gaps between the letters of `wanted` in `given`, in order. */
 function spread(wanted: string, given: string): number | undefined {
   let at = -1;
   let gaps = 0;
@@ -42,6 +42,6 @@ function spread(wanted: string, given: string): number | undefined {
     if (at >= 0) gaps += next - at - 1;
     at = next;
   }
-  // Letters strewn over a long text are an accident, not an answer.
+  // Letters scattered over a long text match by accident.
   return gaps > 3 * wanted.length ? undefined : gaps;
 }

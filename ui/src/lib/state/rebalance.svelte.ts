@@ -1,5 +1,5 @@
-// The planned moves of the cluster, for every window alike: read when someone changes them, and once
-// a second while agents are on their way.
+// Rebalance plan of the cluster. Loaded after each change, and once a second while moves are in
+// progress.
 
 import { untrack } from "svelte";
 
@@ -12,18 +12,18 @@ import { runCommand, ask } from "./commands";
 import { link } from "./link.svelte";
 import { counted } from "$lib/format/number";
 
-/** As often as clocks on the page change. */
+/** Polling interval, equal to the tick of the clock. */
 const AGAIN_MS = 1_000;
 /**
- * How long it is read again after word of a change: the word and the plan travel apart, and the plan
- * may come later by as long as two nodes take to compare notes.
+ * Time to keep polling after an event about the plan. Event and plan replicate separately, so the
+ * plan may arrive one anti-entropy round later.
  */
 const SETTLE_MS = 10_000;
 
 class Rebalance {
-  /** The moves that were planned last; null: none ever were; undefined: not read yet. */
+  /** Latest plan; null if none was ever made, undefined until loaded. */
   plan = $state.raw<PlanView | null>();
-  /** Why they are not known, if the node said so. */
+  /** Error of the last request. */
   fault = $state<string>();
 
   readonly #live = $derived(link().kind === "live");
@@ -37,12 +37,12 @@ class Rebalance {
   #again = false;
   #settled = 0;
 
-  /** Whether there are moves that can be paused, resumed or ended. */
+  /** True if the plan can be paused, resumed or ended. */
   get open(): boolean {
     return isOpen(this.plan);
   }
 
-  /** Follows the plan until the function it gives is called. */
+  /** Follows the plan. Returns a function that stops following. */
   start(): () => void {
     const end = $effect.root(() => {
       $effect(() => {
@@ -56,13 +56,13 @@ class Rebalance {
     };
   }
 
-  /** Reads what someone has changed, and reads on until the change must have come. */
+  /** Loads the plan, and keeps polling until a recent change must have arrived. */
   expect(): Promise<void> {
     this.#settled = Date.now() + SETTLE_MS;
     return this.read();
   }
 
-  /** Reads it once; what comes while an answer is awaited is read after that. */
+  /** Loads the plan. A call during a request causes one more request afterwards. */
   async read(): Promise<void> {
     clearTimeout(this.#timer);
     if (this.#asking) {
@@ -85,7 +85,7 @@ class Rebalance {
 
 export const rebalance = new Rebalance();
 
-/** Why the planned moves cannot be paused, resumed or ended now. */
+/** Returns the reason why `step` is not possible now, or null. */
 export function steerReason(step: RebalanceStep): string | null {
   const { plan } = rebalance;
   if (plan === null || plan === undefined || !isOpen(plan)) return "No rebalance is in progress.";

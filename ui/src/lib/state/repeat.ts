@@ -1,8 +1,8 @@
-// Repeated reading of values that the node does not push.
+// Polling of values that the node does not push.
 
 /**
- * Reads now and every `ms` milliseconds, until the function that it returns is called. A slow answer
- * is awaited, so that it never replaces a newer one.
+ * Polls now and every `ms` milliseconds, and returns a function that stops polling. Requests never
+ * overlap, so a slow response cannot replace a newer one.
  */
 export function repeat<T>(
   ms: number,

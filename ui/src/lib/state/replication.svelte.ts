@@ -1,4 +1,4 @@
-// How much each member lacks of what is replicated: entries of the Raft log, and events of this node.
+// Replication lag of each member: entries of the Raft log, and events of this node.
 
 import { ask, readEventStatistics } from "./commands";
 import { repeat } from "./repeat";
@@ -6,7 +6,7 @@ import { repeat } from "./repeat";
 /** Missing entries and events; null: not known to this node. */
 export type Lag = { entries: number | null; events: number | null };
 
-/** A member that lags catches up within seconds. */
+/** Polling interval. A member that lags catches up within seconds. */
 const AGAIN_MS = 2_000;
 
 let entries = $state.raw<ReadonlyMap<string, number | null>>(new Map());
@@ -16,7 +16,7 @@ export function lagOf(node: string): Lag {
   return { entries: entries.get(node) ?? null, events: events.get(node) ?? null };
 }
 
-/** Reads them until the function it gives is called. */
+/** Starts polling. Returns a function that stops it. */
 export function followLags(): () => void {
   const read = () => Promise.all([ask("coordination.get", {}), readEventStatistics()]);
   return repeat(AGAIN_MS, read, ([group, stored]) => {

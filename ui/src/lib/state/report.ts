@@ -1,4 +1,4 @@
-// Report for a bug: what this node knows, without what may be private.
+// Bug report with the state of this node, without private data.
 
 import { isRecord } from "$lib/ipc/backend";
 import type { EventRecord } from "$lib/ipc/bindings";
@@ -7,13 +7,16 @@ import { cluster } from "./cluster.svelte";
 import { ask, queryEvents, readNodeLog, readSettings, type Result } from "./commands";
 
 const EVENTS = 500;
-/** Lines of the log: about 100 KiB, which a mail takes. */
+/** Number of log lines: about 100 KiB, which fits into a mail. */
 const LINES = 1_000;
 /** Fields of agents that may hold passwords or the data of programs. */
 const PRIVATE = new Set(["command", "env", "files", "tail"]);
-/** A URL, with its host: a password may precede the host, and the rest is one in a webhook. */
+/**
+ * Matches a URL and captures its host. Credentials may precede the host, and the path of a webhook
+ * is a secret.
+ */
 const URLS = /(https?:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)\S*/gu;
-/** Fields of events that hold neither. */
+/** Fields of events that hold no private data. */
 const PUBLIC = ["kind", "name", "node", "cause", "reason", "next", "rule", "severity", "times"];
 
 /** Parts of a report by name. */

@@ -1,4 +1,4 @@
-// Requests to join that a person put off; they stay on the page Computers.
+// Join requests that the user postponed. They stay on the page Computers.
 
 import type { RequestView } from "$lib/ipc/bindings";
 
@@ -15,7 +15,7 @@ export function later(request: RequestView): void {
   notify("ok", `The request of ${request.name} waits under Computers`, () => (putOff = before));
 }
 
-/** The requests that nobody put off. */
+/** Returns the requests that were not postponed. */
 export function waiting(requests: readonly RequestView[]): RequestView[] {
   return requests.filter((request) => !putOff.has(keyOf(request)));
 }

@@ -1,4 +1,4 @@
-// Where the reader is. One object, one address.
+// Current route. Each object has one address.
 
 import { formatRoute, type Page, parseRoute, type Route } from "./address";
 
@@ -17,13 +17,13 @@ export function route(): Route {
   return current;
 }
 
-/** Goes to an address, without waiting for the browser to report it: a filter may change next. */
+/** Navigates without waiting for the browser's event, because a filter may change next. */
 export function go(to: Partial<Route> & { page: Page }): void {
   location.hash = formatRoute(to);
   current = parseRoute(formatRoute(to));
 }
 
-/** Changes the query without a step in the history: a filter is not a place. */
+/** Changes the query without adding a history entry. */
 export function setQuery(change: Record<string, string | null>): void {
   const merged = Object.entries({ ...current.query, ...change });
   const query = Object.fromEntries(
@@ -33,14 +33,17 @@ export function setQuery(change: Record<string, string | null>): void {
   history.replaceState(null, "", formatRoute(current));
 }
 
-/** Takes the wish `do` out of the address if it is `wish`: an action leads there, and is done once. */
+/**
+ * Removes the parameter `do` if it equals `intent`, so that the intent runs once. Returns `true` in
+ * that case.
+ */
 export function takeIntent(intent: string): boolean {
   if (current.query["do"] !== intent) return false;
   setQuery({ do: null });
   return true;
 }
 
-/** Opens an object or, with null, closes it; the filters of the page stay, and the tab does not. */
+/** Opens an object, or closes it with null. Keeps the filters of the page, and resets the tab. */
 export function inspect(id: string | null): void {
   const query = Object.fromEntries(Object.entries(current.query).filter(([key]) => key !== "tab"));
   go({ ...current, id, query });
@@ -51,13 +54,13 @@ export const agentHref = (name: string, query: Record<string, string> = {}): str
 export const nodeHref = (id: string): string => formatRoute({ page: "computers", id });
 export const correlationHref = (correlation: string): string =>
   formatRoute({ page: "activity", query: { correlation } });
-/** The page of an event that another names as `origin/number`. */
+/** Returns the address of the event `origin/number`. */
 export const eventHref = (event: string): string =>
   formatRoute({ page: "activity", id: event.replace("/", "-") });
 export const pageHref = (page: Page, query: Record<string, string> = {}): string =>
   formatRoute({ page, query });
 
-/** Shows another object in the open inspector, without a step in the history. */
+/** Shows another object in the open inspector, without adding a history entry. */
 export function follow(id: string): void {
   current = { ...current, id };
   history.replaceState(null, "", formatRoute(current));

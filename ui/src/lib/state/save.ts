@@ -1,6 +1,6 @@
-// Files that a page gives to its reader.
+// Downloads of generated files.
 
-/** Has the browser save `content` as a file. */
+/** Makes the browser save `content` as a file. */
 export function saveFile(name: string, content: string | Blob, type: string): void {
   const url = URL.createObjectURL(new Blob([content], { type }));
   const link = document.createElement("a");

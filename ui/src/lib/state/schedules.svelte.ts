@@ -1,4 +1,4 @@
-// Schedules: read every two seconds while a page shows them.
+// Schedules, polled every two seconds while a page shows them.
 
 import type { ScheduleView } from "$lib/ipc/bindings";
 
@@ -8,12 +8,12 @@ import { repeat } from "./repeat";
 const AGAIN_MS = 2_000;
 
 class Schedules {
-  /** Undefined: not read yet. */
+  /** Undefined until loaded. */
   list = $state.raw<ScheduleView[]>();
-  /** Why they were not read the last time. */
+  /** Error of the last poll. */
   fault = $state<string | null>(null);
 
-  /** Reads on until the function it gives is called. */
+  /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return repeat(
       AGAIN_MS,

@@ -1,4 +1,4 @@
-// Sessions, read while a page shows them.
+// Sessions, polled while a page shows them.
 
 import { untrack } from "svelte";
 
@@ -15,28 +15,28 @@ import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
-/** A session that runs is looked at as it changes; what is over changes no more. */
+/** Polling interval, short enough to follow a running session. */
 const AGAIN_MS = 500;
 /** A record changes with the end of a session. */
 const RECORDS_MS = 5_000;
 
 class Sessions {
-  /** Those that run first; undefined: not read yet. */
+  /** Running sessions first; undefined until loaded. */
   rows = $state.raw<readonly SessionRow[]>();
   protocols = $state.raw<readonly ProtocolView[]>([]);
-  /** The one that is looked at. */
+  /** Selected session. */
   shown = $state.raw<SessionView>();
-  /** One that could not be read, and why. */
+  /** Session that failed to load, with the error. */
   missing = $state.raw<{ session: number; why: string }>();
-  /** Records of the participants; undefined: not read yet. */
+  /** Records of the participants; undefined until loaded. */
   records = $state.raw<readonly ParticipantRecordView[]>();
-  /** Why they were not read the last time. */
+  /** Error of the last poll. */
   fault = $state<string | null>(null);
 
   readonly #live = $derived(link().kind === "live");
   #asking = false;
 
-  /** Reads on, also one session closely, until the function it gives is called. */
+  /** Starts polling, with the selected session. Returns a function that stops it. */
   start(watched: () => number | null): () => void {
     return $effect.root(() => {
       $effect(() => {
@@ -51,7 +51,7 @@ class Sessions {
     });
   }
 
-  /** Reads the records of the participants until the function it gives is called. */
+  /** Polls the records of the participants. Returns a function that stops polling. */
   followRecords(): () => void {
     return repeat(
       RECORDS_MS,
@@ -62,7 +62,7 @@ class Sessions {
     );
   }
 
-  /** Begins a session; its number. */
+  /** Starts a session, and returns its number. */
   async begin(plan: Args<"session.start">): Promise<Result<{ session: number }>> {
     const result = await ask("session.start", plan);
     if (result.ok) notify("ok", `Session ${result.value.session} started`);
@@ -76,7 +76,7 @@ class Sessions {
   assess = (session: number, agent: string, accuracy: number, efficiency: number) =>
     runCommand(`${agent} rated`, "session.assess", { session, agent, accuracy, efficiency });
 
-  /** Reads the list, and one session closely. */
+  /** Loads the list and the selected session. */
   async read(session: number | null): Promise<void> {
     if (this.#asking) return;
     this.#asking = true;

@@ -1,4 +1,4 @@
-// The settings of the cluster as this node has them, read once a second while a page shows them.
+// Settings of the cluster, polled once a second while a page shows them.
 
 import { untrack } from "svelte";
 
@@ -12,18 +12,18 @@ import { notify } from "./notices.svelte";
 const AGAIN_MS = 1_000;
 
 class Settings {
-  /** As this node has them; undefined: not read yet. */
+  /** Local replica of the settings; undefined until loaded. */
   view = $state.raw<SettingsView>();
-  /** The versions that are remembered, the newest first. */
+  /** Retained versions, newest first. */
   versions = $state.raw<readonly SettingsVersionView[]>([]);
-  /** Why they were not read the last time. */
+  /** Error of the last poll. */
   fault = $state<string | null>(null);
 
   readonly #live = $derived(link().kind === "live");
   #asking = false;
   #read = -1;
 
-  /** Reads on until the function it gives is called. */
+  /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return $effect.root(() => {
       $effect(() => {
@@ -39,8 +39,8 @@ class Settings {
   }
 
   /**
-   * Sets a value, or unsets it, for those whom `target` means; `queue`: waits for a majority. With
-   * `expected`, the node refuses the change if the settings have another version.
+   * Sets or unsets a value in the scope `target`. With `queue`, the change waits for a majority.
+   * With `expected`, the node rejects the change if the settings have another version.
    */
   async set(
     key: string,
@@ -61,7 +61,7 @@ class Settings {
     const still = expected === undefined ? {} : { expected };
     const result = await ask("setting.change", { changes, queue, ...still });
     const version = result.ok && result.value.outcome === "committed" && result.value.version;
-    // Only while nobody else has changed anything since.
+    // The undo fails if the settings have changed since.
     const undo = version && before !== undefined ? () => this.rollBack(before, version) : undefined;
     return this.#notifyResult(key, value, result, undo);
   }

@@ -1,4 +1,4 @@
-// Tasks, and how they are spread over agents: read once a second while a page shows them.
+// Tasks and their distribution over agents, polled once a second while a page shows them.
 
 import { untrack } from "svelte";
 
@@ -16,27 +16,27 @@ import { ask, runCommand } from "./commands";
 import { link } from "./link.svelte";
 
 const AGAIN_MS = 1_000;
-/** Tasks that are shown. */
+/** Maximum number of tasks shown. */
 const SHOWN = 100;
 
 class Tasks {
-  /** The newest; undefined: not read yet. */
+  /** Newest tasks; undefined until loaded. */
   page = $state.raw<TaskPage>();
-  /** How they are spread; undefined: not read yet. */
+  /** Distribution of the tasks; undefined until loaded. */
   balance = $state.raw<BalancerView>();
   /** The newest jobs. */
   jobs = $state.raw<JobView[]>([]);
   /** Job whose output is read. */
   shown = $state<number | null>(null);
-  /** End of that output; undefined: not read yet. */
+  /** Tail of that output; undefined until loaded. */
   output = $state.raw<JobOutputView>();
-  /** Why they were not read the last time. */
+  /** Error of the last poll. */
   fault = $state<string | null>(null);
 
   readonly #live = $derived(link().kind === "live");
   #asking = false;
 
-  /** Reads on until the function it gives is called. */
+  /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return $effect.root(() => {
       $effect(() => {
@@ -70,7 +70,7 @@ class Tasks {
     void this.#read();
   }
 
-  /** Chooses how agents are chosen, for one queue or for all that have no strategy of their own. */
+  /** Sets the balancing strategy of one queue, or the default of all queues. */
   async choose(queue: string | null, strategy: StrategyKind, label: string): Promise<void> {
     const whose = queue ?? "all queues";
     const args = { strategy, ...(queue === null ? {} : { queue }) };
@@ -78,7 +78,7 @@ class Tasks {
     void this.#read();
   }
 
-  /** How a burst would spread, by the strategy that is and by another. */
+  /** Previews how the current strategy and `strategy` would spread a burst. */
   preview(queue: string, strategy: StrategyKind, burst: number) {
     return ask("balancer.preview", { capabilities: queue.split("+"), strategy, burst });
   }

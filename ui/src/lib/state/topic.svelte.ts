@@ -11,23 +11,23 @@ import { emptyTable, step, type Table } from "./frames";
 type Row<Name extends TopicName> = Topics[Name]["row"];
 type Order<Row> = (a: Row, b: Row) => number;
 type Options<Row> = {
-  /** Of a topic that only grows, so many of the newest rows stay. */
+  /** Number of newest rows to keep of an append-only topic. */
   keep?: number;
   /** Changes rows in place, which saves thousands of new objects a second. */
   lasting?: boolean;
-  /** That of the rows of a snapshot: what is nearly in order is sorted soon. */
+  /** Order for the rows of a snapshot. Nearly sorted rows make later sorts fast. */
   order?: Order<Row>;
 };
 
 export class Topic<Name extends TopicName> {
   #table = $state.raw<Table<Row<Name>>>(emptyTable());
-  /** The rows in the order their ids came, replaced as a whole with each frame. */
+  /** Rows in order of arrival. Each frame replaces the array. */
   readonly rows = $derived<readonly Row<Name>[]>([...this.#table.rows.values()]);
-  /** Whether a snapshot has arrived. */
+  /** True once a snapshot has arrived. */
   loaded = $state(false);
-  /** When the newest frame was made. */
+  /** Time of the newest frame. */
   at = $state(0);
-  /** Why nothing comes, if the node said so. */
+  /** Error of the subscription. */
   fault = $state<string>();
 
   readonly #name: Name;
@@ -57,7 +57,7 @@ export class Topic<Name extends TopicName> {
     return this.#table.rows;
   }
 
-  /** Subscribes until the function it gives is called. */
+  /** Subscribes. Returns a function that unsubscribes. */
   start(): () => void {
     this.#subscribe();
     return () => {
@@ -66,7 +66,7 @@ export class Topic<Name extends TopicName> {
     };
   }
 
-  /** Sets the visible rows by their ids; null: all. Numbers of other rows may be older. */
+  /** Sets the visible rows by their ids; null: all. Metrics of other rows may be stale. */
   see(rows: readonly string[] | null): void {
     this.#seen = rows;
     if (!this.#hidden) this.#subscription?.see(rows);
@@ -82,7 +82,7 @@ export class Topic<Name extends TopicName> {
   #subscribe(): void {
     this.#subscription?.end();
     const onFault = (fault: CommandFault): void => {
-      // To read changes nothing, so that nothing is in doubt; the node asks again by itself.
+      // A read that timed out leaves nothing in doubt, and the node retries.
       this.fault = fault.code === "no_answer" ? "No answer yet. Retrying…" : faultSentence(fault);
     };
     const onFrame = (frame: Frame<Row<Name>>): void => {

@@ -11,7 +11,7 @@ class Traces {
   chosen = $state.raw<string | null>(null);
   /** Steps of the chosen trace, each after the step that caused it. */
   spans = $state.raw<readonly TraceSpan[]>([]);
-  /** Nodes without an answer to the last request, whose steps are missing. */
+  /** Nodes that did not respond to the last request. Their steps are missing. */
   silent = $state.raw<readonly string[]>([]);
   /** Reason why the last request failed. */
   fault = $state.raw<string | null>(null);

@@ -7,7 +7,7 @@ import { repeat } from "./repeat";
 export type Trend = readonly (number | null)[];
 
 const SPAN_S = 900;
-/** Thirty steps are as many as a line of text shows. */
+/** Step of the trend in seconds. A sparkline has room for thirty steps. */
 const STEP_S = 30;
 
 let trends = $state.raw<ReadonlyMap<string, Trend>>(new Map());
@@ -16,7 +16,7 @@ export function trendOf(node: string): Trend | undefined {
   return trends.get(node);
 }
 
-/** Reads them until the function it gives is called. */
+/** Starts polling. Returns a function that stops it. */
 export function followTrends(): () => void {
   const read = () => ask("metrics.heat", { metric: "cpu", span_s: SPAN_S, step_s: STEP_S });
   const share = (value: number | null): number | null => (value === null ? null : value / 100);

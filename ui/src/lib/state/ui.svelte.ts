@@ -1,4 +1,4 @@
-// Which sheet lies over the page. At most one.
+// The open sheet. At most one is open.
 
 import type { AgentSpec } from "$lib/ipc/bindings";
 

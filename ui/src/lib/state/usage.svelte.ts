@@ -3,7 +3,7 @@
 import { ask } from "./commands";
 import { repeat } from "./repeat";
 
-/** As often as the charts of the page Load. */
+/** Polling interval, equal to that of the charts on the page Load. */
 const AGAIN_MS = 5_000;
 const MIB = 1_048_576;
 
@@ -14,7 +14,7 @@ export function agentMemoryOf(node: string): number | undefined {
   return usage?.node === node ? usage.mib : undefined;
 }
 
-/** Reads it until the function it gives is called. */
+/** Starts polling. Returns a function that stops it. */
 export function followUsage(node: string): () => void {
   return repeat(
     AGAIN_MS,

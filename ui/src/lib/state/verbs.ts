@@ -11,9 +11,9 @@ import { cordonNode, drainNode, restartAgent, resumeAgent, stopAgent, wakeNode }
 import { go } from "./route.svelte";
 
 export type Act = {
-  /** Consequence, which a person confirms. Without one, the action only leads to a page. */
+  /** Effect, which the user confirms. An action without an effect only opens a page. */
   effect?: string;
-  /** Why it cannot be done now. */
+  /** Reason why the action is disabled. */
   reason?: string | null;
   run: () => void;
 };
@@ -22,7 +22,7 @@ export type Verb = {
   id: Lined;
   /** First word of the title; the name of the object follows. */
   label: string;
-  /** Words that people type for it. */
+  /** Search terms. */
   keywords: readonly string[];
   on: "agent" | "node";
   act: (id: string) => Act;
@@ -30,12 +30,12 @@ export type Verb = {
 
 const DRAIN_MINUTES = 10;
 
-/** Leads to a part of the agent's page. */
+/** Opens a tab of the agent's page. */
 const toAgent =
   (tab: "overview" | "logs" | "try") =>
   (id: string): Act => ({ run: () => go({ page: "agents", id, query: { tab } }) });
 
-/** Refusal for an agent that is stopped already. */
+/** Returns the reason why a stopped agent cannot be stopped, or null. */
 function idleReason(name: string): string | null {
   const agent = cluster.agent(name);
   return agent !== undefined && isIdle(agent) ? `${name} is not running.` : null;

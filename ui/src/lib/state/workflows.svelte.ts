@@ -1,4 +1,4 @@
-// Workflows: read every two seconds while a page shows them.
+// Workflows, polled every two seconds while a page shows them.
 
 import type { WorkflowRow, WorkflowView } from "$lib/ipc/bindings";
 
@@ -8,16 +8,16 @@ import { repeat } from "./repeat";
 const AGAIN_MS = 2_000;
 
 class Workflows {
-  /** Undefined: not read yet. */
+  /** Undefined until loaded. */
   list = $state.raw<WorkflowRow[]>();
   /** Name of the workflow whose steps are shown. */
   chosen = $state<string | null>(null);
-  /** Its steps; undefined: not read yet. */
+  /** Steps of the chosen workflow; undefined until loaded. */
   view = $state.raw<WorkflowView>();
-  /** Why they were not read the last time. */
+  /** Error of the last poll. */
   fault = $state<string | null>(null);
 
-  /** Reads on until the function it gives is called. */
+  /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return repeat(
       AGAIN_MS,
