@@ -390,7 +390,7 @@ test("coordination shows who votes, and reports at once that too few are reachab
     await status.getByText("Consensus: healthy").waitFor();
     const standings = await page
       .locator("[data-status]")
-      .evaluateAll((rows) => rows.map((row) => row.dataset.standing));
+      .evaluateAll((rows) => rows.map((row) => row.dataset.status));
     assert.deepEqual(standings.toSorted(), [
       ...["leader", "learner", "learner", "learner"],
       ...["voter", "voter"],

@@ -1,7 +1,8 @@
 <!--
   @component
-  Table. Cells of the class `number` are right-aligned. As the table narrows, cells of the class
-  `roomy` are hidden first, then those of the class `spare`.
+  Table. Cells of the class `number` are right-aligned, and those of the class `wrap` wrap instead of
+  clipping. As the table narrows, cells of the class `roomy` are hidden first, then those of the
+  class `spare`.
 -->
 <script lang="ts">
   import type { Snippet } from "svelte";
@@ -10,12 +11,14 @@
     label?: string;
     /** Small rows without lines, for a card or an inspector. */
     dense?: boolean;
+    /** `auto` sizes the columns by their content. */
+    layout?: "fixed" | "auto";
     children: Snippet;
   };
-  const { label, dense = false, children }: Props = $props();
+  const { label, dense = false, layout = "fixed", children }: Props = $props();
 </script>
 
-<div class={["room", { dense }]}>
+<div class={["room", layout, { dense }]}>
   <table aria-label={label}>{@render children()}</table>
 </div>
 
@@ -28,6 +31,9 @@
   table {
     width: 100%;
     border-collapse: collapse;
+  }
+
+  .fixed table {
     table-layout: fixed;
   }
 
@@ -68,6 +74,12 @@
     height: var(--size-control);
     padding-right: var(--space-2);
     border-bottom: none;
+  }
+
+  .room table :global(:is(th, td).wrap) {
+    padding-block: var(--space-1);
+    overflow-wrap: anywhere;
+    white-space: normal;
   }
 
   @container (width < 600px) {

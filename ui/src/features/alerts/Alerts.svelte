@@ -2,6 +2,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
+  import Table from "$design/Table.svelte";
   import type { AlertRuleRow, AlertView, Subject } from "$lib/ipc/bindings";
   import {
     alertValue,
@@ -105,7 +106,7 @@
 
 {#if over.length > 0}
   <h3>Resolved</h3>
-  <table>
+  <Table dense layout="auto">
     <thead>
       <tr>
         <th scope="col">Alert</th>
@@ -116,7 +117,7 @@
     <tbody>
       {#each over.slice(0, SHOWN) as alert (`${ruleKey(alert.rule)} ${subjectKey(alert.subject)}`)}
         <tr>
-          <th scope="row">
+          <th scope="row" class="wrap">
             {ruleWords(alert.rule).name}:
             <a href={hrefOf(alert.subject)}>{nameOf(alert.subject)}</a>
             {#if alert.times > 1}<span class="quiet">{count(alert.times)} times</span>{/if}
@@ -126,7 +127,7 @@
         </tr>
       {/each}
     </tbody>
-  </table>
+  </Table>
 {/if}
 
 <details open={active.length === 0 && over.length === 0}>
@@ -191,23 +192,6 @@
   h3 {
     margin: var(--space-4) 0 var(--space-1);
     font-size: var(--text-small);
-  }
-
-  table {
-    width: 100%;
-    border-collapse: collapse;
-    font-size: var(--text-small);
-  }
-
-  th,
-  td {
-    padding: var(--space-1) var(--space-2) var(--space-1) 0;
-    text-align: left;
-    font-weight: inherit;
-  }
-
-  .number {
-    text-align: right;
   }
 
   details {

@@ -1,6 +1,7 @@
 <!-- @component Members of the Raft group, with their roles and replication progress. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
+  import Table from "$design/Table.svelte";
   import type { GroupView } from "$lib/ipc/bindings";
   import { RAFT_ROLES } from "$lib/format/coordination";
   import { count } from "$lib/format/number";
@@ -15,7 +16,7 @@
     group.last,
   )}.
 </p>
-<table>
+<Table dense>
   <thead>
     <tr>
       <th scope="col">Member</th>
@@ -35,37 +36,11 @@
       </tr>
     {/each}
   </tbody>
-</table>
+</Table>
 
 <style>
   p {
     margin-bottom: var(--space-2);
     font-size: var(--text-small);
-  }
-
-  table {
-    width: 100%;
-    border-collapse: collapse;
-    font-size: var(--text-small);
-    table-layout: fixed;
-  }
-
-  th,
-  td {
-    overflow: hidden;
-    height: var(--size-control-small);
-    padding: 0 var(--space-2) 0 0;
-    font-weight: var(--weight-normal);
-    text-align: left;
-    text-overflow: ellipsis;
-    white-space: nowrap;
-  }
-
-  .number {
-    text-align: right;
-  }
-
-  thead th {
-    color: var(--color-text-quiet);
   }
 </style>

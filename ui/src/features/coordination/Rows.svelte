@@ -2,6 +2,8 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
 
+  import Table from "$design/Table.svelte";
+
   type Props = {
     /** A wide column takes twice the room. */
     columns: readonly { title: string; number?: boolean; wide?: boolean }[];
@@ -18,7 +20,7 @@
 {#if rows.length === 0}
   <p class="quiet">{what} <code>{hint}</code></p>
 {:else}
-  <table>
+  <Table dense layout="auto">
     <thead>
       <tr>
         {#each columns as column (column.title)}
@@ -42,7 +44,7 @@
         </tr>
       {/each}
     </tbody>
-  </table>
+  </Table>
 {/if}
 
 <style>
@@ -51,52 +53,23 @@
     overflow-wrap: anywhere;
   }
 
-  table {
-    width: 100%;
-    border-collapse: collapse;
-    font-size: var(--text-small);
-  }
-
-  /* The first column and the wide one share what the others leave, and are cut if they must. */
-  th,
-  td {
-    overflow: hidden;
+  td:not(.actions, .wide) {
     max-width: var(--size-field-small);
-    height: var(--size-control-small);
-    padding: 0 var(--space-3) 0 0;
-    font-weight: var(--weight-normal);
-    text-align: left;
-    text-overflow: ellipsis;
-    white-space: nowrap;
   }
 
-  :is(th, td):first-child {
+  /* The first and the wide column share the remaining width, and clip their text. */
+  th:first-child {
     width: 35%;
     max-width: 0;
   }
 
-  .wide {
+  tr .wide {
     width: 65%;
     max-width: 0;
   }
 
-  .number {
-    font-variant-numeric: tabular-nums;
-    text-align: right;
-  }
-
-  :is(th, td):last-child {
-    padding-right: 0;
-  }
-
   .actions {
-    max-width: none;
-    padding: var(--space-half) 0;
     text-align: right;
-  }
-
-  thead th {
-    color: var(--color-text-quiet);
   }
 
   @media (width < 480px) {

@@ -6,6 +6,7 @@
 <script lang="ts">
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
+  import Table from "$design/Table.svelte";
   import { type ClaimLost, compared } from "$lib/format/conflict";
   import { lineOf } from "$lib/format/shell";
   import { operatorReason } from "$lib/state/actions";
@@ -29,7 +30,7 @@
 {#if fields.length > 0 || node}
   <Section title="Claims">
     {#if fields.length > 0}
-      <table>
+      <Table dense>
         <thead>
           <tr>
             <th scope="col"><span class="unseen">Field</span></th>
@@ -40,13 +41,13 @@
         <tbody>
           {#each fields as { field, kept, dropped } (field)}
             <tr>
-              <th scope="row">{field}</th>
-              <td>{kept}</td>
-              <td class={{ same: kept === dropped }}>{dropped}</td>
+              <th scope="row" class="wrap">{field}</th>
+              <td class="wrap">{kept}</td>
+              <td class={["wrap", { same: kept === dropped }]}>{dropped}</td>
             </tr>
           {/each}
         </tbody>
-      </table>
+      </Table>
     {/if}
     {#if node}
       <div class="place">
@@ -67,28 +68,12 @@
 {/if}
 
 <style>
-  table {
-    width: fit-content;
-    max-width: 100%;
-    border-collapse: collapse;
-    font-size: var(--text-small);
-  }
-
   .place {
     display: flex;
     flex-wrap: wrap;
     align-items: center;
     gap: var(--space-2);
     margin-top: var(--space-2);
-  }
-
-  th,
-  td {
-    padding: 0 var(--space-4) 0 0;
-    font-weight: var(--weight-normal);
-    overflow-wrap: anywhere;
-    text-align: left;
-    vertical-align: top;
   }
 
   th,

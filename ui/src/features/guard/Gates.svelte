@@ -2,6 +2,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
+  import Table from "$design/Table.svelte";
   import { breakerStatus, describeBreaker, formatUsage } from "$lib/format/guard";
   import { count } from "$lib/format/number";
   import type { GateView } from "$lib/ipc/bindings";
@@ -23,7 +24,7 @@
     a time: <code>covey setting list breakers</code>
   </p>
 {:else}
-  <table>
+  <Table dense>
     <thead>
       <tr>
         <th scope="col">Agent</th>
@@ -66,7 +67,7 @@
         </tr>
       {/each}
     </tbody>
-  </table>
+  </Table>
 {/if}
 
 <style>
@@ -75,44 +76,11 @@
     overflow-wrap: anywhere;
   }
 
-  table {
-    width: 100%;
-    border-collapse: collapse;
-    font-size: var(--text-small);
-    table-layout: fixed;
-  }
-
-  th,
-  td {
-    overflow: hidden;
-    height: var(--size-control);
-    padding: 0 var(--space-2) 0 0;
-    font-weight: var(--weight-normal);
-    text-align: left;
-    text-overflow: ellipsis;
-    white-space: nowrap;
-  }
-
-  .number {
-    font-variant-numeric: tabular-nums;
-    text-align: right;
-  }
-
   .wide {
     width: 30%;
   }
 
   .use {
     width: 18%;
-  }
-
-  thead th {
-    color: var(--color-text-quiet);
-  }
-
-  @media (width < 700px) {
-    .roomy {
-      display: none;
-    }
   }
 </style>

@@ -1,6 +1,7 @@
 <!-- @component Rate limits, and the remaining calls of each caller. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
+  import Table from "$design/Table.svelte";
   import { describeRefill, formatRemaining, formatScope } from "$lib/format/guard";
   import { count } from "$lib/format/number";
   import type { RateView } from "$lib/ipc/bindings";
@@ -21,7 +22,7 @@
     >
   </p>
 {:else}
-  <table>
+  <Table dense>
     <thead>
       <tr>
         <th scope="col" class="wide">Rule</th>
@@ -39,9 +40,11 @@
       {#each rates as rate (`${rate.operation} ${rate.actor ?? "*"}`)}
         <tr data-rate={rate.operation}>
           <th scope="row" title={rate.rule}>{rate.rule}</th>
-          <td class="roomy" title={formatScope(rate)}>{formatScope(rate)}</td>
-          <td>{rate.actor ?? (rate.share === "each" ? "No recent caller" : "All callers")}</td>
-          <td class="number" title={formatRemaining(rate)}>{formatRemaining(rate)}</td>
+          <td class="roomy wrap" title={formatScope(rate)}>{formatScope(rate)}</td>
+          <td class="wrap"
+            >{rate.actor ?? (rate.share === "each" ? "No recent caller" : "All callers")}</td
+          >
+          <td class="number wrap" title={formatRemaining(rate)}>{formatRemaining(rate)}</td>
           <td class="number roomy">{describeRefill(rate)}</td>
           <td class="number roomy">{count(rate.admitted)}, {count(rate.rejected)}</td>
           <td class="number">
@@ -59,7 +62,7 @@
         </tr>
       {/each}
     </tbody>
-  </table>
+  </Table>
 {/if}
 
 <style>
@@ -68,46 +71,7 @@
     overflow-wrap: anywhere;
   }
 
-  table {
-    width: 100%;
-    border-collapse: collapse;
-    font-size: var(--text-small);
-    table-layout: fixed;
-  }
-
-  th,
-  td {
-    overflow: hidden;
-    height: var(--size-control);
-    padding: 0 var(--space-2) 0 0;
-    font-weight: var(--weight-normal);
-    text-align: left;
-    text-overflow: ellipsis;
-    white-space: nowrap;
-  }
-
-  /* What is said of a rule may take two lines; its numbers are short. */
-  td {
-    padding-block: var(--space-1);
-    white-space: normal;
-  }
-
-  .number {
-    font-variant-numeric: tabular-nums;
-    text-align: right;
-  }
-
   .wide {
     width: 24%;
-  }
-
-  thead th {
-    color: var(--color-text-quiet);
-  }
-
-  @media (width < 700px) {
-    .roomy {
-      display: none;
-    }
   }
 </style>

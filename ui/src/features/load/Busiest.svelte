@@ -1,6 +1,7 @@
 <!-- @component Agents by load, busiest first, with their latest or averaged metrics. -->
 <script lang="ts">
   import Segments from "$design/Segments.svelte";
+  import Table from "$design/Table.svelte";
   import type { Metric, MetricsNow } from "$lib/ipc/bindings";
   import { difference, measure, METRICS } from "$lib/format/metric";
 
@@ -63,7 +64,7 @@
     <Segments label="Show" options={FORMS} value={form} onchange={(form) => (asked = form)} />
   {/if}
   <div class="wide">
-    <table>
+    <Table dense layout="auto">
       <thead>
         <tr>
           <th scope="col">Agent</th>
@@ -96,7 +97,7 @@
           </tr>
         {/each}
       </tbody>
-    </table>
+    </Table>
   </div>
   {#if agents.length > MOST}<p class="quiet">Shows {MOST} of {agents.length}.</p>{/if}
 {/if}
@@ -104,29 +105,6 @@
 <style>
   .wide {
     overflow-x: auto;
-  }
-
-  table {
-    width: 100%;
-    border-collapse: collapse;
-    font-size: var(--text-small);
-  }
-
-  th,
-  td {
-    padding: var(--space-1) var(--space-3) var(--space-1) 0;
-    border-bottom: var(--border-thin) solid var(--color-line);
-    text-align: left;
-    font-weight: inherit;
-    white-space: nowrap;
-  }
-
-  thead {
-    color: var(--color-text-quiet);
-  }
-
-  .number {
-    text-align: right;
   }
 
   .chosen {

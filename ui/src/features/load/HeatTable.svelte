@@ -1,5 +1,6 @@
 <!-- @component The heat map as a table: last, minimum, mean and maximum value of each node. -->
 <script lang="ts">
+  import Table from "$design/Table.svelte";
   import type { HeatView } from "$lib/ipc/bindings";
   import { measure, metricDisplay } from "$lib/format/metric";
 
@@ -27,8 +28,7 @@
   );
 </script>
 
-<table>
-  <caption class="unseen">{metricDisplay(heat.metric).label} by node</caption>
+<Table dense layout="auto" label="{metricDisplay(heat.metric).label} by node">
   <thead>
     <tr>
       <th scope="col">Computer</th>
@@ -42,7 +42,7 @@
   <tbody>
     {#each rows as row (row.node)}
       <tr class={{ chosen: row.node === chosen }}>
-        <th scope="row">
+        <th scope="row" class="wrap">
           <button
             class="link"
             onclick={() => {
@@ -59,27 +59,9 @@
       </tr>
     {/each}
   </tbody>
-</table>
+</Table>
 
 <style>
-  table {
-    width: 100%;
-    border-collapse: collapse;
-    font-size: var(--text-small);
-  }
-
-  th,
-  td {
-    padding: var(--space-1) var(--space-2);
-    border-bottom: var(--border-thin) solid var(--color-line);
-    text-align: left;
-    font-weight: inherit;
-  }
-
-  .number {
-    text-align: right;
-  }
-
   .chosen {
     background: var(--color-selected);
   }

@@ -1,5 +1,6 @@
 <!-- @component Number of agents on each node before and after the planned moves. -->
 <script lang="ts">
+  import Table from "$design/Table.svelte";
   import { count } from "$lib/format/number";
 
   import type { Change } from "./balance";
@@ -11,11 +12,11 @@
   const share = (of: number): string => `${((100 * of) / most).toFixed(1)}%`;
 </script>
 
-<table>
+<Table dense>
   <thead>
     <tr>
       <th scope="col">Computer</th>
-      <td>Agents</td>
+      <th scope="col">Agents</th>
       <th scope="col" class="number">Now</th>
       <th scope="col" class="number">After</th>
     </tr>
@@ -23,7 +24,7 @@
   <tbody>
     {#each changes as { node, before, after } (node)}
       <tr>
-        <th scope="row"><span class="clip">{nodeName(node)}</span></th>
+        <th scope="row">{nodeName(node)}</th>
         <td class="bars" aria-hidden="true">
           <span class="bar">
             {#if before > 0}<i class="before" style:width={share(before)}></i>{/if}
@@ -35,42 +36,11 @@
       </tr>
     {/each}
   </tbody>
-</table>
+</Table>
 
 <style>
-  table {
-    width: 100%;
-    border-collapse: collapse;
-    table-layout: fixed;
-    font-size: var(--text-small);
-  }
-
-  th,
-  td {
-    padding: var(--space-1) 0;
-    text-align: left;
-  }
-
-  thead {
-    color: var(--color-text-quiet);
-  }
-
-  thead :is(th, td) {
-    font-weight: var(--weight-medium);
-  }
-
-  tbody th {
-    font-weight: var(--weight-normal);
-  }
-
-  th .clip {
-    display: block;
-    padding-right: var(--space-2);
-  }
-
   .number {
-    width: var(--space-10);
-    text-align: right;
+    width: var(--size-scale);
   }
 
   .then {

@@ -18,7 +18,7 @@
 
   import Rate from "./Rate.svelte";
   import Replay from "./Replay.svelte";
-  import Table from "./Table.svelte";
+  import TextTable from "./TextTable.svelte";
   import TallyBars from "./TallyBars.svelte";
 
   type Props = {
@@ -101,7 +101,7 @@
   <Section title="Results"><TallyBars tally={session.tally} /></Section>
   <Section title="Timeline"><Replay {session} /></Section>
   <Section title="Participants">
-    <Table
+    <TextTable
       label="Participants"
       columns={[
         ["Agent", 19],
@@ -114,7 +114,7 @@
   </Section>
   <Section title="Event history">
     {#snippet tools()}<Button small onclick={save}>Export JSON</Button>{/snippet}
-    <Table
+    <TextTable
       label="Journal"
       columns={[
         ["After", 20],

@@ -1,5 +1,7 @@
 <!-- @component Table of texts, for the participants or the journal. -->
 <script lang="ts">
+  import Table from "$design/Table.svelte";
+
   type Props = {
     label: string;
     /** Title and width in percent of each column. */
@@ -9,7 +11,7 @@
   const { label, columns, rows }: Props = $props();
 </script>
 
-<table aria-label={label}>
+<Table dense {label}>
   <thead>
     <tr>
       {#each columns as [column, width] (column)}
@@ -20,32 +22,8 @@
   <tbody>
     {#each rows as cells, place (place)}
       <tr>
-        {#each cells as cell, column (column)}<td class="number">{cell}</td>{/each}
+        {#each cells as cell, column (column)}<td class="wrap">{cell}</td>{/each}
       </tr>
     {/each}
   </tbody>
-</table>
-
-<style>
-  table {
-    width: 100%;
-    border-collapse: collapse;
-    font-size: var(--text-small);
-    table-layout: fixed;
-  }
-
-  th,
-  td {
-    padding: var(--space-1) var(--space-2) var(--space-1) 0;
-    border-bottom: var(--border-thin) solid var(--color-line);
-    font-weight: var(--weight-normal);
-    text-align: left;
-    vertical-align: top;
-    overflow-wrap: anywhere;
-  }
-
-  th {
-    color: var(--color-text-quiet);
-    white-space: nowrap;
-  }
-</style>
+</Table>
