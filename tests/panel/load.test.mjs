@@ -1,7 +1,7 @@
 // Reference load: 50 nodes and 1,000 agents that all change each second.
 //
-// A minute of it also bounds the times of the page, as `cargo xtask bench panel` reports them: a
-// shorter run says too little of a machine that does something else beside.
+// A run of a minute also checks the time bounds that `cargo xtask bench panel` reports. Shorter
+// runs are too noisy on a busy machine.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,9 +19,9 @@ const at = panel();
 
 const MINUTE = 60;
 const SECONDS = Number(process.env.COVEY_LOAD_SECONDS ?? MINUTE);
-/** Whether the run is long enough to bound times. */
+/** True if the run is long enough to check time bounds. */
 const TIMED = SECONDS >= MINUTE;
-/** Main-thread script of one tick, 95 of 100 times. */
+/** Bound on the p95 of main-thread script time for one tick. */
 const TICK_P95_MS = 8;
 const HEAP_GROWTH_MIB = 10;
 /** Ticks in which each write to the page is counted. */
@@ -70,7 +70,7 @@ test("a tick writes only the changes of visible rows", async () => {
     }
     const { texts, others } = await writes(page);
     assert.deepEqual(others, []);
-    // Of each row the restarts, and for how long it runs.
+    // Two texts change in each row: the restarts and the age.
     const most = 2 * rows * (TICKS + 1);
     assert.ok(texts >= rows && texts <= most, `${texts} texts of ${most}`);
   });

@@ -1,7 +1,7 @@
 // Measures for `cargo xtask bench`: `node measure.mjs load | screen | window` prints one JSON object
 // a line, `{"name", "samples"}`.
 //
-// Run by the bench, which says what of the samples is the figure.
+// The benchmark runs this script, and computes its figures from the samples.
 
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -17,29 +17,29 @@ import { until } from "./support/webdriver.mjs";
 import { SCENES } from "./mock/scenes.mjs";
 import { serve } from "./mock/server.mjs";
 
-/** Runs that count, after one that does not. */
+/** Measured runs, after one warm-up run. */
 const RUNS = 5;
-/** Seconds of the world under load, for each of the two pages. */
+/** Seconds under load, for each of the two pages. */
 const LOAD_SECONDS = 60;
-/** The map that is drawn, and the page that has it so. */
+/** Expected size of the map, and the viewport that yields it. */
 const MAP = "800×480";
 const MAP_VIEWPORT = { width: 886, height: 800 };
-/** Agents that are started and crash before the eyes of the page. */
+/** Number of agents that are started and crashed. */
 const AGENTS = 30;
-/** Losses of a node. */
+/** Number of node losses. */
 const LOSSES = 5;
-/** For what takes its time on a busy machine. */
-const PATIENCE_MS = 30_000;
-/** When an app that was started is at rest. */
+/** Timeout, with room for a busy machine. */
+const TIMEOUT_MS = 30_000;
+/** Time after which a started app counts as idle. */
 const REST_MS = 60_000;
 
 const MEASURES = { load, screen, window };
 
-function tell(name, samples) {
+function report(name, samples) {
   console.log(JSON.stringify({ name, samples }));
 }
 
-/** A made-up world of 50 nodes and 1,000 agents, all of which change each second. */
+/** Measures the panel with 50 generated nodes and 1,000 agents, all of which change each second. */
 async function load() {
   const world = SCENES.load();
   const node = await serve(world);
@@ -57,9 +57,9 @@ async function load() {
   }
   await go(page, "#/agents");
   const agents = await underLoad(page, world, LOAD_SECONDS);
-  tell("tick_p95", agents.script);
-  tell("long_tasks", [map.tasks.length, agents.tasks.length]);
-  tell("map_fps", frames);
+  report("tick_p95", agents.script);
+  report("long_tasks", [map.tasks.length, agents.tasks.length]);
+  report("map_fps", frames);
   await browser.close();
   await node.close();
 }
@@ -72,7 +72,7 @@ async function isMapOf(page, size) {
   await until(`a map of ${size}`, async () => (await drawn()) === size);
 }
 
-/** What a real node of three knows, until the panel's page has it on the screen. */
+/** Measures the delay from an event on one of three real nodes to its pixels in the panel. */
 async function screen() {
   const cluster = new Cluster({ COVEY_JOIN_KEY: "key-of-the-bench" });
   const browser = await launch();
@@ -83,20 +83,20 @@ async function screen() {
     await together(studio, nodes.length);
     const { page } = await open(browser, studio.panel);
     const panel = new Panel(page, studio, await studio.watchEvents());
-    // A join key admits workers alone: the founder gives the orders.
+    // A join key admits only workers, so the founder sends the commands.
     const founder = await find(nodes, async (node) => {
       const { role } = await node.call("status.get");
       return role === "admin";
     });
     await go(page, "#/agents");
     for (let number = 0; number < AGENTS; number += 1)
-      await panel.watchLife(founder, `agent-${number}`);
+      await panel.watchInstance(founder, `agent-${number}`);
     await go(page, "#/computers");
     for (let loss = 0; loss < LOSSES; loss += 1) {
       await panel.watchLoss(kitchen);
       await together(studio, nodes.length);
     }
-    tell("event_to_screen_p95", panel.delays);
+    report("event_to_screen_p95", panel.delays);
   } finally {
     await browser.close();
     await cluster.end();
@@ -110,7 +110,7 @@ async function together(node, size) {
       const { nodes_alive, converged } = await node.call("status.get");
       return nodes_alive === size && converged === size;
     },
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
 }
 
@@ -119,9 +119,9 @@ async function find(nodes, fits) {
   throw new Error("no node fits");
 }
 
-/** The page of one node, and what that node tells. */
+/** The panel of one node, with the events of that node. */
 class Panel {
-  /** From an event's stamp to its pixels, each. */
+  /** Delays from the stamp of an event to its pixels. */
   delays = [];
   #counted = new Set();
   #page;
@@ -135,8 +135,8 @@ class Panel {
   }
 
   /**
-   * Does `act`, and notes how long after the event `kind` of `subject`, by the stamp that this
-   * node itself gave it, a row of the page's table says so.
+   * Runs `act`, and records the delay from this node's stamp of the event `kind` about `subject` to
+   * the matching row on screen.
    */
   async #shows({ kind, subject }, { pattern, gone }, act) {
     const shown = await watch(this.#page, "[role=row]", pattern, { gone });
@@ -154,8 +154,8 @@ class Panel {
     this.delays.push(at - event.stamp.wall);
   }
 
-  /** Has a program started on the panel's node, and killed as by a fault. */
-  async watchLife(founder, name) {
+  /** Starts a program on the panel's node, and kills it. */
+  async watchInstance(founder, name) {
     const command = ["python3", "-c", PROGRAM];
     const spec = {
       name,
@@ -190,7 +190,7 @@ class Panel {
   }
 }
 
-/** The desktop app, on a display of its own: its first picture, and what it weighs at rest. */
+/** Measures the desktop app on its own display: time to the first frame, and idle memory. */
 async function window() {
   const frames = [];
   const memory = [];
@@ -199,7 +199,7 @@ async function window() {
     const desktop = await Desktop.make();
     const begun = performance.now();
     desktop.launch({ DISPLAY: display.name, WAYLAND_DISPLAY: "" });
-    const painted = await display.painted(PATIENCE_MS);
+    const painted = await display.painted(TIMEOUT_MS);
     if (run > 0) {
       frames.push(painted - begun);
       await pause(begun + REST_MS - performance.now());
@@ -208,8 +208,8 @@ async function window() {
     await desktop.end();
     await display.close();
   }
-  tell("first_frame", frames);
-  tell("idle_pss_app", memory);
+  report("first_frame", frames);
+  report("idle_pss_app", memory);
 }
 
 const measure = MEASURES[process.argv[2]];

@@ -116,12 +116,12 @@ test("timeline looks back as far as one chooses, by button and by key", async ()
     await page
       .getByRole("group", { name: /^Placement of the last 5 minutes/ })
       .waitFor();
-    await page.waitForURL((url) => url.href.includes("reach=5m"));
+    await page.waitForURL((url) => url.href.includes("range=5m"));
     assert.equal(await lost.count(), 0);
     await page.keyboard.press("+");
     for (const place of ["15m", "1h", "all"]) {
       await page.keyboard.press("-");
-      await page.waitForURL((url) => url.href.includes(`reach=${place}`));
+      await page.waitForURL((url) => url.href.includes(`range=${place}`));
     }
     await page
       .getByRole("group", { name: /^Placement of all events since/ })
@@ -143,8 +143,8 @@ test("timeline looks back as far as one chooses, by button and by key", async ()
 for (const size of ["phone", "desk"]) {
   test(`labels of the axis stand apart and whole whatever is shown, ${size}`, async () => {
     await at("moves", { size }, async ({ page, go }) => {
-      for (const reach of ["5m", "15m", "1h", "all"]) {
-        await go(`#/activity?reach=${reach}`);
+      for (const range of ["5m", "15m", "1h", "all"]) {
+        await go(`#/activity?range=${range}`);
         await page.locator(".chart [data-stop]").first().waitFor();
         await settled(page);
         const { labels, edge } = await page.evaluate(() => {
@@ -160,7 +160,7 @@ for (const size of ["phone", "desk"]) {
             .getBoundingClientRect();
           return { labels, edge: { left, right } };
         });
-        const words = `${reach}: ${labels.map(({ text }) => text).join(" | ")}`;
+        const words = `${range}: ${labels.map(({ text }) => text).join(" | ")}`;
         assert.ok(labels.length >= 3, words);
         assert.equal(labels.at(-1).text, "now", words);
         assert.ok(labels[0].left >= edge.left, words);

@@ -34,7 +34,7 @@ const VIEWS = {
     "#/agents",
     "#/agents/renderer",
     "#/activity",
-    "#/activity?reach=all",
+    "#/activity?range=all",
     "#/activity?view=table",
   ],
   uneven: ["#/computers?view=list", "#/computers?show=rebalance"],

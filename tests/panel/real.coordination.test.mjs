@@ -1,5 +1,4 @@
-// Real nodes: what the panel takes, writes and recovers, as the holder, the writer and the group
-// hear of it.
+// Coordination on real nodes: a revoked lease, a conflicting write, and a forced recovery.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -9,7 +8,7 @@ import { Cluster } from "./support/cluster.mjs";
 import { go } from "./support/harness.mjs";
 import { until } from "./support/webdriver.mjs";
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const cluster = new Cluster();
 let browser;
 let studio;
@@ -18,9 +17,9 @@ before(async () => {
   browser = await launch();
   studio = await cluster.start("studio");
   await until(
-    "the group agrees",
+    "the Raft group is ready",
     () => studio.call("counter.add", { counter: "ready", by: 1 }).catch(no),
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
 });
 
@@ -29,7 +28,7 @@ after(async () => {
   await cluster.end();
 });
 
-test("token of a lock that the panel took away is refused", async () => {
+test("token of a lock that the panel revoked is rejected", async () => {
   const lock = { kind: "lock", name: "backup" };
   const first = await studio.call("lease.acquire", {
     ...{ lock, session: "job", lease_ms: 600_000 },
@@ -52,13 +51,13 @@ test("token of a lock that the panel took away is refused", async () => {
     );
   const next = await studio.call("lease.acquire", { lock, session: "other" });
   assert.ok(next.token > first.token);
-  const told = () => studio.call("event.trace", { correlation: "backup" });
+  const trace = () => studio.call("event.trace", { correlation: "backup" });
   await until(
-    "all of it is told",
-    async () => (await told()).events.length === 3,
-    PATIENCE_MS,
+    "all events are stored",
+    async () => (await trace()).events.length === 3,
+    TIMEOUT_MS,
   );
-  const { events } = await told();
+  const { events } = await trace();
   assert.deepEqual(
     events.map(({ fact }) => [fact.kind, fact.token, fact.how]),
     [
@@ -72,7 +71,7 @@ test("token of a lock that the panel took away is refused", async () => {
   await close();
 });
 
-test("variable that another wrote is compared before the panel writes it", async () => {
+test("conflicting write shows both values, and can overwrite", async () => {
   await studio.call("variable.set", { variable: "mode", value: "slow" });
   const { page, close } = await open(browser, studio.panel);
   await go(page, "#/settings?tab=developer");
@@ -82,9 +81,9 @@ test("variable that another wrote is compared before the panel writes it", async
     ...{ variable: "mode", value: "theirs" },
   });
   await page.getByRole("button", { name: "Save" }).click();
-  const told = page.getByRole("alert");
-  await told.getByText("theirs", { exact: true }).waitFor();
-  await told.getByRole("button", { name: "Overwrite" }).click();
+  const conflict = page.getByRole("alert");
+  await conflict.getByText("theirs", { exact: true }).waitFor();
+  await conflict.getByRole("button", { name: "Overwrite" }).click();
   await page.getByText("mode saved").waitFor();
 
   const { found } = await studio.call("variable.get", { variable: "mode" });
@@ -103,13 +102,13 @@ test("group whose voter is lost is recovered from the panel of the other node", 
   await kitchen.call("cluster.join", { link });
   await studio.call("variable.set", { variable: "mode", value: "kept" });
   await until(
-    "kitchen holds what was agreed",
+    "kitchen has the variable",
     async () => {
       const asked = { variable: "mode", stale: true };
       const read = await kitchen.call("variable.get", asked).catch(no);
       return read?.found?.value === "kept";
     },
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
   await studio.kill();
 
@@ -120,7 +119,7 @@ test("group whose voter is lost is recovered from the panel of the other node", 
     .getByText(
       "Lost: changes that studio acknowledged while this node was offline.",
     )
-    .waitFor({ timeout: PATIENCE_MS });
+    .waitFor({ timeout: TIMEOUT_MS });
   const status = await kitchen.call("status.get");
   await lost.getByRole("button", { name: "Force recovery…" }).click();
   await page
@@ -134,14 +133,14 @@ test("group whose voter is lost is recovered from the panel of the other node", 
     .getByRole("status")
     .first()
     .getByText("Consensus: healthy")
-    .waitFor({ timeout: PATIENCE_MS });
+    .waitFor({ timeout: TIMEOUT_MS });
 
   const { found } = await kitchen.call("variable.get", { variable: "mode" });
   assert.equal(found.value, "kept");
   await close();
 });
 
-/** Not yet. */
+/** Treats an error as "not yet". */
 function no() {
   return false;
 }

@@ -19,7 +19,7 @@ import { Cluster } from "./support/cluster.mjs";
 import { go } from "./support/harness.mjs";
 import { until } from "./support/webdriver.mjs";
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const home = mkdtempSync(join(tmpdir(), "covey-data-"));
 const inHome = (path) => join(home, path);
 const first = new Cluster({
@@ -49,7 +49,7 @@ test("deleted file comes back the next day, and a new cluster continues from an 
   writeFileSync(inHome("my-notes/diary.txt"), "Monday");
   const studio = await first.start("studio");
   const { page, faults } = await open(browser, studio.panel);
-  page.setDefaultTimeout(PATIENCE_MS);
+  page.setDefaultTimeout(TIMEOUT_MS);
 
   await go(page, "#/agents");
   await page.getByRole("button", { name: "Start an agent" }).first().click();
@@ -94,7 +94,7 @@ test("deleted file comes back the next day, and a new cluster continues from an 
   await first.end();
   const attic = await second.start("attic");
   const next = await open(browser, attic.panel);
-  next.page.setDefaultTimeout(PATIENCE_MS);
+  next.page.setDefaultTimeout(TIMEOUT_MS);
   await go(next.page, "#/agents");
   await next.page.getByRole("button", { name: "Import an export…" }).click();
   await submit(next.page, "Import", "backup");
@@ -106,14 +106,14 @@ test("deleted file comes back the next day, and a new cluster continues from an 
 /** Waits until the folder of the running program has a file with this text. */
 function has(file, text) {
   const read = () => readFileSync(inHome(`live/${file}`), "utf8") === text;
-  return until(`${file} reads ${text}`, read, PATIENCE_MS);
+  return until(`${file} reads ${text}`, read, TIMEOUT_MS);
 }
 
-/** Enters a folder in the open dialog, and waits until its deed is done. */
-async function submit(page, deed, folder) {
+/** Enters a folder in the open dialog, and waits until the action is done. */
+async function submit(page, action, folder) {
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Folder on").fill(inHome(folder));
-  await dialog.getByRole("button", { name: deed, exact: true }).click();
+  await dialog.getByRole("button", { name: action, exact: true }).click();
   await dialog.waitFor({ state: "detached" });
 }
 

@@ -9,9 +9,9 @@ import { launch, open } from "./support/browser.mjs";
 import { Cluster } from "./support/cluster.mjs";
 
 const README = new URL("../../README.md", import.meta.url);
-/** For what the cluster itself takes its time for, on a busy machine. */
-const PATIENCE_MS = 30_000;
-/** How soon the page is there again from the other computer. */
+/** Timeout, with room for a busy machine. */
+const TIMEOUT_MS = 30_000;
+/** Maximum time until the other computer serves the page. */
 const ANSWER_MS = 5_000;
 const MOST_CLICKS = 5;
 
@@ -26,7 +26,7 @@ test("five clicks lead to a web service that survives the loss of its computer",
   const kitchen = await cluster.start("kitchen");
   const { page: host } = await open(browser, studio.panel);
   const { page } = await open(browser, kitchen.panel);
-  for (const window of [host, page]) window.setDefaultTimeout(PATIENCE_MS);
+  for (const window of [host, page]) window.setDefaultTimeout(TIMEOUT_MS);
   let clicks = 0;
   const click = async (target) => {
     clicks += 1;
@@ -52,7 +52,7 @@ test("five clicks lead to a web service that survives the loss of its computer",
       .locator("main .state", { hasText: new RegExp(`Running.*${where}`) })
       .waitFor();
   await runs("");
-  // It may be there already; the loss of the first computer is the worst.
+  // The service may run there already. Losing the founder is the worst case.
   await studio.call("agent.move", { name: "hello", to: studio.id });
   await runs("studio");
   const opened = page.context().waitForEvent("page");

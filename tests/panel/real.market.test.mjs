@@ -4,15 +4,15 @@
 import assert from "node:assert/strict";
 
 import { go, seriousFaults } from "./support/harness.mjs";
-import { cellsOf, PATIENCE_MS, startAgents, story } from "./support/three.mjs";
+import { cellsOf, TIMEOUT_MS, startAgents, story } from "./support/three.mjs";
 import { until } from "./support/webdriver.mjs";
 
-const { three, step, picture } = story("market");
+const { three, step, screenshot } = story("market");
 const LONG = { "Duration (s)": 600 };
 
 const sheetOf = ({ page }) => page.getByRole("complementary");
 
-/** Opens an auction at a window, and looks at it in all of them. */
+/** Opens an auction in one window, and selects it in all windows. */
 async function openAuction({ page }, lot, kind, options, more = () => {}) {
   await go(page, "#/auctions");
   await page.getByRole("button", { name: "Start an auction" }).click();
@@ -31,35 +31,35 @@ async function openAuction({ page }, lot, kind, options, more = () => {}) {
   }
 }
 
-/** Bids at a window, in the words of the kind. */
-async function bid(window, label, amount, word) {
+/** Bids in one window, with the labels of the auction's kind. */
+async function bid(window, label, amount, button) {
   const sheet = sheetOf(window);
   await sheet.getByLabel(label).fill(String(amount));
-  await sheet.getByRole("button", { name: word, exact: true }).click();
+  await sheet.getByRole("button", { name: button, exact: true }).click();
 }
 
-/** Ends the auction that its seller looks at. */
+/** Closes the auction that is selected in the seller's window. */
 async function close({ page }) {
   await page.getByRole("button", { name: "Close now…" }).click();
   await page.getByRole("button", { name: /^Close auction \d+$/ }).click();
 }
 
-/** Waits until all windows say what came out, and compares what changed hands: the payment is first. */
-async function assertOutcome(words, flows) {
+/** Waits until all windows show the outcome, and compares the payments. The sale comes first. */
+async function assertOutcome(outcome, flows) {
   for (const window of three.windows) {
     const sheet = sheetOf(window);
-    await sheet.getByText(words, { exact: true }).waitFor();
+    await sheet.getByText(outcome, { exact: true }).waitFor();
     const table = sheet.getByRole("table", { name: "Payments" });
     const [payment, ...rest] = await cellsOf(table);
     assert.deepEqual([payment, ...inOrder(rest)], flows, window.name);
   }
 }
 
-/** What is given back has no order of its own. */
+/** Sorts refunds, whose order is unspecified. */
 const inOrder = (flows) =>
   flows.toSorted(([, one], [, other]) => one.localeCompare(other));
 
-/** Waits until all windows count so many bids, none of them revealed. */
+/** Waits until all windows show this number of unrevealed bids. */
 async function sealed(bids) {
   for (const window of three.windows)
     await sheetOf(window).getByText(`${bids}, 0 revealed.`).waitFor();
@@ -76,36 +76,33 @@ step("bidders of two runtimes run", async ([studio, kitchen]) => {
   });
 });
 
-step(
-  "credits are issued to whom the ledger is told by name",
-  async ([studio]) => {
-    const { page } = studio;
-    await go(page, "#/auctions?view=ledger");
-    await page.getByText("No credits yet").waitFor();
-    await picture(page, "ledger-none");
-    const to = page.getByLabel("Account", { exact: true });
-    await to.fill("cellar");
-    await page.getByText("Name not found, or not unique.").waitFor();
-    for (const [name, credits] of [
-      ["kitchen", 500],
-      ["attic", 400],
-      ["one", 300],
-      ["two", 200],
-    ]) {
-      await to.fill(name);
-      await page.getByLabel("Amount", { exact: true }).fill(String(credits));
-      await page.getByRole("button", { name: "Issue", exact: true }).click();
-      await page.getByText(`${credits} credits issued to ${name}`).waitFor();
-    }
-  },
-);
+step("credits are issued to accounts by name", async ([studio]) => {
+  const { page } = studio;
+  await go(page, "#/auctions?view=ledger");
+  await page.getByText("No credits yet").waitFor();
+  await screenshot(page, "ledger-none");
+  const to = page.getByLabel("Account", { exact: true });
+  await to.fill("cellar");
+  await page.getByText("Name not found, or not unique.").waitFor();
+  for (const [name, credits] of [
+    ["kitchen", 500],
+    ["attic", 400],
+    ["one", 300],
+    ["two", 200],
+  ]) {
+    await to.fill(name);
+    await page.getByLabel("Amount", { exact: true }).fill(String(credits));
+    await page.getByRole("button", { name: "Issue", exact: true }).click();
+    await page.getByText(`${credits} credits issued to ${name}`).waitFor();
+  }
+});
 
 step("highest open bid wins an English auction", async (windows) => {
   const [studio, kitchen, attic] = windows;
   await openAuction(studio, "an hour of a GPU", "english", {
     ...{ ...LONG, "Increment (credits)": 5, "Reserve (credits)": 50 },
   });
-  await picture(kitchen.page, "english-new");
+  await screenshot(kitchen.page, "english-new");
   await bid(kitchen, "Your bid", 50, "Bid");
   await sheetOf(attic).getByText("kitchen bid 50.").waitFor();
   // More than the bidder has cannot be sent.
@@ -118,28 +115,31 @@ step("highest open bid wins an English auction", async (windows) => {
   await bid(kitchen, "Your bid", 70, "Bid");
   for (const window of windows)
     await sheetOf(window).getByText("kitchen bid 70.").waitFor();
-  await picture(attic.page, "english");
-  await picture(studio.page, "english-seller");
+  await screenshot(attic.page, "english");
+  await screenshot(studio.page, "english-seller");
   await close(studio);
   await assertOutcome("kitchen won with a bid of 70 and pays 70 to studio.", [
     ["Payment", "kitchen", "studio", "70"],
   ]);
-  await picture(studio.page, "english-over");
+  await screenshot(studio.page, "english-over");
 });
 
-step("first who takes a falling price pays it", async ([, kitchen, attic]) => {
-  await openAuction(kitchen, "a rack", "dutch", {
-    ...{ ...LONG, "Start (credits)": 100, "Floor (credits)": 60 },
-    ...{ "Step (credits)": 10, "Interval (ms)": 1000 },
-  });
-  await picture(attic.page, "dutch");
-  await sheetOf(attic).getByText("floor price reached").waitFor();
-  await bid(attic, "Maximum price", 65, "Buy");
-  await assertOutcome("attic won with a bid of 60 and pays 60 to kitchen.", [
-    ["Payment", "attic", "kitchen", "60"],
-  ]);
-  await picture(attic.page, "dutch-over");
-});
+step(
+  "first buyer in a Dutch auction pays the current price",
+  async ([, kitchen, attic]) => {
+    await openAuction(kitchen, "a rack", "dutch", {
+      ...{ ...LONG, "Start (credits)": 100, "Floor (credits)": 60 },
+      ...{ "Step (credits)": 10, "Interval (ms)": 1000 },
+    });
+    await screenshot(attic.page, "dutch");
+    await sheetOf(attic).getByText("floor price reached").waitFor();
+    await bid(attic, "Maximum price", 65, "Buy");
+    await assertOutcome("attic won with a bid of 60 and pays 60 to kitchen.", [
+      ["Payment", "attic", "kitchen", "60"],
+    ]);
+    await screenshot(attic.page, "dutch-over");
+  },
+);
 
 step(
   "highest sealed bid pays itself in a first price auction",
@@ -152,13 +152,13 @@ step(
     await sealed("1 bid");
     await bid(attic, "Your bid", 90, "Send sealed bid");
     await sealed("2 bids");
-    await picture(studio.page, "first-price-sealed");
+    await screenshot(studio.page, "first-price-sealed");
     await close(studio);
     await assertOutcome("attic won with a bid of 90 and pays 90 to studio.", [
       ["Payment", "attic", "studio", "90"],
       ["Refund", "kitchen", "kitchen", "49"],
     ]);
-    await picture(studio.page, "first-price-over");
+    await screenshot(studio.page, "first-price-over");
   },
 );
 
@@ -185,17 +185,17 @@ step(
     await openAuction(studio, lot, "vickrey", options, async (dialog) => {
       await dialog.getByLabel("Capability").fill("render");
       await dialog.getByLabel("Invite these agents to bid").check();
-      await picture(studio.page, "create");
+      await screenshot(studio.page, "create");
     });
     await sealed("2 bids");
-    await picture(attic.page, "vickrey-sealed");
+    await screenshot(attic.page, "vickrey-sealed");
     await close(studio);
     await assertOutcome("one won with a bid of 70 and pays 55 to studio.", [
       ["Payment", "one", "studio", "55"],
       ["Refund", "one", "one", "15"],
       ["Refund", "two", "two", "20"],
     ]);
-    await picture(attic.page, "vickrey-over");
+    await screenshot(attic.page, "vickrey-over");
     assert.deepEqual(await seriousFaults(attic.page), []);
   },
 );
@@ -220,15 +220,15 @@ step("all windows have one ledger, and it is right", async (windows) => {
     );
   }
   const [{ page }] = windows;
-  await picture(page, "ledger");
+  await screenshot(page, "ledger");
   await page.getByRole("row", { name: /^kitchen/ }).click();
   const statement = page.getByRole("table", { name: "Statement" });
   await until(
     "statement explains the balance",
     async () => (await cellsOf(statement)).at(0)?.at(-1) === "490",
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
-  await picture(page, "statement");
+  await screenshot(page, "statement");
   assert.deepEqual(await seriousFaults(page), []);
   // One bid was more than its bidder has, and was refused.
   three.assertNoFaults(/status of 409/);

@@ -1,4 +1,5 @@
-// Planned moves on real nodes: what one window starts, the window of another node follows and ends.
+// Rebalance on real nodes: one window starts a plan, and the window of another node follows and
+// ends it.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -9,7 +10,7 @@ import { go } from "./support/harness.mjs";
 import { until } from "./support/webdriver.mjs";
 
 const AGENTS = 8;
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 const cluster = new Cluster();
 let browser;
 
@@ -42,7 +43,7 @@ test("agents of a full node move to one that joined, as planned in the panel", a
   await until(
     "kitchen is there and has nothing",
     async () => (await held(kitchen)) === 0 && (await held(studio)) === AGENTS,
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
 
   const first = await open(browser, studio.panel);

@@ -6,7 +6,7 @@ import { go, seriousFaults } from "./support/harness.mjs";
 import {
   cellsOf,
   namesOf,
-  PATIENCE_MS,
+  TIMEOUT_MS,
   startAgents,
   story,
 } from "./support/three.mjs";
@@ -14,12 +14,12 @@ import { until } from "./support/webdriver.mjs";
 
 const TASKS = 100;
 const WORKERS = namesOf("worker", 6);
-const { three, step, picture } = story("tasks");
+const { three, step, screenshot } = story("tasks");
 
 const spreadOf = ({ page }) =>
   page.getByRole("region", { name: "Task distribution" });
 
-/** How many tasks each node was given, as a window tells it. */
+/** Returns the number of tasks of each node, as a window shows it. */
 async function byNode(window) {
   const spread = spreadOf(window);
   const names = await spread.getByRole("term").allInnerTexts();
@@ -29,7 +29,7 @@ async function byNode(window) {
   );
 }
 
-/** How many tasks each agent was given and has done, as a window tells it. */
+/** Returns the assigned and finished tasks of each agent, as a window shows them. */
 async function byAgent(window) {
   const rows = await cellsOf(spreadOf(window).getByRole("table"));
   return rows.map(([agent, node, given, , , done]) => ({
@@ -50,7 +50,7 @@ step("workers in Python run on three nodes", async ([{ page }]) => {
 step("a hundred tasks spread over all nodes, and end", async (windows) => {
   const [{ page }] = windows;
   for (const window of windows) await go(window.page, "#/load?tab=tasks");
-  await picture(page, "none");
+  await screenshot(page, "none");
   await page.getByLabel("Capabilities").fill("work");
   await page.getByLabel("Parameters").fill('{"page": {n}}');
   await page.getByLabel("Number of tasks").fill(String(TASKS));
@@ -59,31 +59,34 @@ step("a hundred tasks spread over all nodes, and end", async (windows) => {
 
   await page.getByText(/^work: \d+ running, \d+ queued\./).waitFor();
   await page.locator('tr[data-state="running"]').first().waitFor();
-  await picture(page, "running", page.getByText("By node", { exact: true }));
+  await screenshot(page, "running", page.getByText("By node", { exact: true }));
   await page
     .locator('tr[data-state="done"]')
     .nth(TASKS - 1)
     .waitFor();
   await page.getByText("All tasks have ended").waitFor();
-  await picture(page, "done", spreadOf({ page }));
+  await screenshot(page, "done", spreadOf({ page }));
   assert.deepEqual(await seriousFaults(page), []);
 });
 
 step(
   "each window shows the same spread, and each node did some",
   async (windows) => {
-    const told = [];
+    const shown = [];
     for (const window of windows) {
       await until(
         `${window.name} shows all tasks as done`,
         async () =>
           sum((await byAgent(window)).map(({ done }) => done)) === TASKS,
-        PATIENCE_MS,
+        TIMEOUT_MS,
       );
-      told.push({ nodes: await byNode(window), agents: await byAgent(window) });
+      shown.push({
+        nodes: await byNode(window),
+        agents: await byAgent(window),
+      });
     }
-    const [{ nodes, agents }] = told;
-    for (const other of told) assert.deepEqual(other, told[0]);
+    const [{ nodes, agents }] = shown;
+    for (const other of shown) assert.deepEqual(other, shown[0]);
     assert.deepEqual(Object.keys(nodes).toSorted(), [
       "attic",
       "kitchen",

@@ -1,6 +1,6 @@
-// The main job on a real cluster of three: join, start, call, crash, loss of a node; and that the
-// panel of one node paints each of them, in its lists and on its map, once that node knows it. How
-// soon is printed here, and held to its bound by `cargo xtask bench panel`.
+// The main path on three real nodes: join, start, call, crash, and loss of a node. The panel must
+// paint each event, in its lists and on its map, once its node knows of it. The delays are printed
+// here, and bounded by `cargo xtask bench panel`.
 
 import assert from "node:assert/strict";
 import { mkdirSync, statSync } from "node:fs";
@@ -16,26 +16,26 @@ import { until } from "./support/webdriver.mjs";
 /** Starts, crashes and calls that are timed, and losses of a node. */
 const SAMPLES = 10;
 const LOSSES = 3;
-/** Pixels of a dot, of the rim of a node, and of a node, that have its very colour, at the least. */
+/** Minimum numbers of pixels in the exact colour of a dot, the rim of a node, and a node. */
 const DOT = 8;
 const RIM = 40;
 const NODE = 400;
 /** Two readings of one machine's clock differ by this at most. */
 const CLOCK_MS = 5;
-/** For what the cluster itself takes its time for, on a busy machine. */
-const PATIENCE_MS = 30_000;
+/** Timeout, with room for a busy machine. */
+const TIMEOUT_MS = 30_000;
 const OUT = new URL("out/", import.meta.url).pathname;
-const PICTURE = new URL("../../docs/panel.png", import.meta.url).pathname;
-const PICTURE_MAX_SIZE = 200_000;
+const SCREENSHOT = new URL("../../docs/panel.png", import.meta.url).pathname;
+const SCREENSHOT_MAX_SIZE = 200_000;
 
-/** What a start looks like. */
+/** Event, row and dot that show the start of an agent. */
 const START = (name) => ({
   fits: ({ fact }) => fact.kind === "agent_started" && fact.name === name,
   row: {
     selector: "[role=row]",
     pattern: new RegExp(`${name}\\b.*Running`),
   },
-  dots: { inks: ["status-ok"], by: DOT },
+  dots: { colors: ["status-ok"], by: DOT },
 });
 
 function specOf(name, runtime, restart = {}) {
@@ -55,7 +55,7 @@ function specOf(name, runtime, restart = {}) {
   };
 }
 
-/** The share of values that lies at or below what it gives. */
+/** Returns the value at or below which `share` of the values lie. */
 function percentile(values, share) {
   const sorted = values.toSorted((a, b) => a - b);
   return sorted[Math.ceil(share * sorted.length) - 1];
@@ -85,9 +85,12 @@ describe("three real nodes", { concurrency: false }, () => {
     await cluster.end();
   });
 
-  /** A part of the story, which ends with the first that fails and the nodes' logs. */
+  /**
+   * Declares a step. After a failure, the logs of the nodes are printed and later steps are
+   * skipped.
+   */
   function step(name, act) {
-    test(name, { timeout: 4 * PATIENCE_MS }, async (t) => {
+    test(name, { timeout: 4 * TIMEOUT_MS }, async (t) => {
       if (failed) {
         t.skip("an earlier step failed");
         return;
@@ -104,29 +107,28 @@ describe("three real nodes", { concurrency: false }, () => {
     });
   }
 
-  /** Notes how long after the node knew it something was painted. */
+  /** Records the delay from an event to its paint. */
   function note(what, took) {
     const all = figures.get(what) ?? [];
     figures.set(what, [...all, took]);
   }
 
   /**
-   * Does `act`, waits for the event that `fits`, and until both the row of the list and the map have
-   * painted it; nothing may be painted before the node knows it.
-   *
-   * The node knows what it saw itself from the stamp on; what another saw, from when it pushes it.
-   * A repeat is recorded later than it happened, and says when that was.
+   * Runs `act`, waits for the event that `fits`, and then until the list and the map have painted
+   * it. Nothing may be painted before the node knows of the event. A node knows its own events from
+   * their stamp, and other events from when it pushes them. A repeated event is recorded late, and
+   * carries the time of its occurrence.
    */
   async function painted(what, { fits, act, row, dots }) {
     const list = listPaints(page, row.selector, row.pattern);
-    const chart = await mapPaints(map.page, dots.inks, dots.by);
+    const chart = await mapPaints(map.page, dots.colors, dots.by);
     await act();
     const fresh = (event) =>
       fits(event) && !counted.has(JSON.stringify(event.stamp));
-    const { event, told } = await events(what, fresh);
+    const { event, pushedAt } = await events(what, fresh);
     counted.add(JSON.stringify(event.stamp));
     const own = event.origin === studio.id;
-    const known = own ? (event.fact.since ?? event.stamp.wall) : told;
+    const known = own ? (event.fact.since ?? event.stamp.wall) : pushedAt;
     for (const [where, at] of [
       ["list", await list],
       ["map", await chart.painted],
@@ -164,12 +166,12 @@ describe("three real nodes", { concurrency: false }, () => {
         selector: "table[aria-label=Computers] tr",
         pattern: new RegExp(node.name),
       },
-      dots: { inks: ["map-node", "map-fill"], by: NODE },
+      dots: { colors: ["map-node", "map-fill"], by: NODE },
     });
     await card.waitFor({ state: "detached" });
   }
 
-  /** Fills in the dialog and starts an agent; the panel is to show it running. */
+  /** Starts an agent from the dialog, and waits until the panel shows it running. */
   async function startAgent(template, name, fill = async () => {}) {
     await go(page, "#/agents");
     await page.getByRole("button", { name: "Start an agent" }).first().click();
@@ -187,7 +189,7 @@ describe("three real nodes", { concurrency: false }, () => {
     });
   }
 
-  /** The name of the node that the page of the agent tells. */
+  /** Returns the name of the node on the agent's page. */
   function placeOf() {
     return page.locator("main .state a").innerText();
   }
@@ -199,7 +201,7 @@ describe("three real nodes", { concurrency: false }, () => {
     await page.getByRole("button", { name: "Send" }).click();
   }
 
-  /** Pulls the plug of a node; the panel, on its page of nodes, is to show it. */
+  /** Kills a node, and waits until the page Computers shows the loss. */
   function lose(node) {
     return painted("loss", {
       act: () => node.kill(),
@@ -212,18 +214,21 @@ describe("three real nodes", { concurrency: false }, () => {
         selector: "[role=row]",
         pattern: new RegExp(`${node.name}.*Unreachable`),
       },
-      dots: { inks: ["status-bad"], by: RIM },
+      dots: { colors: ["status-bad"], by: RIM },
     });
   }
 
-  /** Starts a lost node; once list and map show it, a new loss can be told from the old one. */
+  /**
+   * Restarts a lost node, and waits until list and map show it, so that the next loss is
+   * distinguishable.
+   */
   async function comeBack(node) {
     const chart = await mapPaints(map.page, ["status-bad"], -RIM);
     await node.start();
     await go(page, "#/computers");
     await page
       .getByRole("row", { name: new RegExp(`${node.name}.*Up`) })
-      .waitFor({ timeout: PATIENCE_MS });
+      .waitFor({ timeout: TIMEOUT_MS });
     await chart.painted;
   }
 
@@ -258,8 +263,9 @@ describe("three real nodes", { concurrency: false }, () => {
       for (const word of request.words)
         assert.ok(shown.words.includes(word), word);
       await accept(kitchen);
-      const said = await asked;
-      for (const word of request.words) assert.ok(said.includes(word), said);
+      const output = await asked;
+      for (const word of request.words)
+        assert.ok(output.includes(word), output);
     },
   );
 
@@ -286,18 +292,15 @@ describe("three real nodes", { concurrency: false }, () => {
     },
   );
 
-  step(
-    "agent that comes with Covey starts, is found, and answers",
-    async () => {
-      await startAgent("Echo", "echo");
-      const [{ node }] = await attic.call("agent.list");
-      const place = [studio, kitchen, attic].find(({ id }) => id === node).name;
-      assert.equal(await placeOf(), place);
-      await send("echo", { word: "hello" });
-      await page.getByText(`answered by ${place} in`).waitFor();
-      await page.locator("main pre", { hasText: '"hello"' }).waitFor();
-    },
-  );
+  step("built-in agent starts, is found, and answers", async () => {
+    await startAgent("Echo", "echo");
+    const [{ node }] = await attic.call("agent.list");
+    const place = [studio, kitchen, attic].find(({ id }) => id === node).name;
+    assert.equal(await placeOf(), place);
+    await send("echo", { word: "hello" });
+    await page.getByText(`answered by ${place} in`).waitFor();
+    await page.locator("main pre", { hasText: '"hello"' }).waitFor();
+  });
 
   step(
     "program from the dialog runs where its labels say, and answers",
@@ -332,7 +335,7 @@ describe("three real nodes", { concurrency: false }, () => {
   );
 
   step(
-    "crash of the program is told with its reason and its last output",
+    "crash of the program is shown with its reason and its last output",
     async () => {
       await send("fall", {});
       await page.getByText("Overview", { exact: true }).click();
@@ -357,7 +360,7 @@ describe("three real nodes", { concurrency: false }, () => {
         const spec = specOf(
           name,
           { kind: "program", stdio: "json_rpc", command, files },
-          // It stays down long enough to be seen.
+          // The agent stays down long enough to be painted.
           { backoff_ms: 2_000 },
         );
         await painted("start", {
@@ -373,7 +376,7 @@ describe("three real nodes", { concurrency: false }, () => {
             selector: "[role=row]",
             pattern: new RegExp(`${name}\\b.*Restarting`),
           },
-          dots: { inks: ["status-ok"], by: -DOT },
+          dots: { colors: ["status-ok"], by: -DOT },
         });
         await studio.call("agent.remove", { name });
         await page
@@ -409,7 +412,7 @@ describe("three real nodes", { concurrency: false }, () => {
     const moved = page.locator("main .state", {
       hasText: new RegExp(`Running.*${other.name}`),
     });
-    await moved.waitFor({ timeout: PATIENCE_MS });
+    await moved.waitFor({ timeout: TIMEOUT_MS });
     await send("greet", { name: "Grace" });
     await page.locator("main pre", { hasText: "Hello, Grace" }).waitFor();
     await page.getByText(`answered by ${other.name} in`).waitFor();
@@ -451,20 +454,15 @@ describe("three real nodes", { concurrency: false }, () => {
     assert.deepEqual(map.faults, []);
   });
 
-  step(
-    "nothing is amiss in the console, and nothing was asked of elsewhere",
-    () => {
-      // The call during which the program fell was refused, and the browser says so.
-      assert.deepEqual(
-        faults.filter(
-          (fault) => !/status of 50[0-9]|status of 409/.test(fault),
-        ),
-        [],
-      );
-    },
-  );
+  step("console has no errors, and no other host was contacted", () => {
+    // The call that crashed the program failed, and the browser logs that.
+    assert.deepEqual(
+      faults.filter((fault) => !/status of 50[0-9]|status of 409/.test(fault)),
+      [],
+    );
+  });
 
-  step("Home makes the picture of the README", async () => {
+  step("Home makes the screenshot of the README", async () => {
     for (const [builtin, name] of [
       ["counter", "till"],
       ["ticker", "clock"],
@@ -489,17 +487,19 @@ describe("three real nodes", { concurrency: false }, () => {
         agents.every(({ phase }) => phase === "running")
       );
     };
-    await until("the cluster is at rest", settled, PATIENCE_MS);
+    await until("the cluster is at rest", settled, TIMEOUT_MS);
     await page
       .getByRole("list", { name: "Notices" })
       .getByRole("listitem")
       .waitFor({ state: "detached" });
     mkdirSync(OUT, { recursive: true });
     const path =
-      process.env.COVEY_WRITE_SCREENSHOT === "1" ? PICTURE : `${OUT}panel.png`;
+      process.env.COVEY_WRITE_SCREENSHOT === "1"
+        ? SCREENSHOT
+        : `${OUT}panel.png`;
     await page.screenshot({ path });
     assert.ok(
-      statSync(path).size <= PICTURE_MAX_SIZE,
+      statSync(path).size <= SCREENSHOT_MAX_SIZE,
       `${statSync(path).size} bytes`,
     );
   });

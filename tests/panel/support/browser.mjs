@@ -1,4 +1,4 @@
-// The browser under test, and what every page must keep to.
+// The browser under test, and the checks that apply to every page.
 
 import { chromium } from "playwright-core";
 
@@ -25,7 +25,7 @@ export function launch() {
 
 const feeds = new WeakMap();
 
-/** What a page was told: subscriptions without an answer, and patches by topic. */
+/** Returns the unanswered subscriptions of a page, and its number of patches by topic. */
 export function feedOf(page) {
   return feeds.get(page);
 }
@@ -50,7 +50,7 @@ function listen(page) {
   });
 }
 
-/** Opens `url` and collects what must not be there: faults in the console, requests to elsewhere. */
+/** Opens `url`, and collects faults: console errors, and requests to other hosts. */
 export async function open(
   browser,
   url,

@@ -1,4 +1,4 @@
-// A web service with a WebSocket: its page shows what comes back.
+// Web service with a WebSocket, whose page shows the echo.
 
 import { createServer } from "node:http";
 

@@ -21,23 +21,25 @@ const ROOT = new URL("../../../", import.meta.url).pathname;
 const TARGET = resolve(ROOT, process.env.CARGO_TARGET_DIR ?? "target");
 const BINARY = process.env.COVEY_BIN ?? join(TARGET, "debug/covey");
 
-/** How long a node may take to start, or one to be found, on a busy machine. */
+/** Timeout for the start or discovery of a node, with room for a busy machine. */
 const START_MS = 30_000;
 /** Lines of its log that a failed test shows. */
 const LOG_LINES = 40;
 
-/** Milliseconds since 1970 with a fraction, as a page of the same machine tells them too. */
+/**
+ * Returns fractional milliseconds since 1970, comparable with the clock of a page on this machine.
+ */
 export function clock() {
   return performance.timeOrigin + performance.now();
 }
 
-/** Nodes that share a folder, so that they find each other and nobody else. */
+/** Nodes that share a runtime folder, so that they discover only each other. */
 export class Cluster {
   #home = mkdtempSync(join(tmpdir(), "covey-panel-"));
   #nodes = [];
   #env;
 
-  /** `env` is told each node besides. */
+  /** `env` is added to the environment of each node. */
   constructor(env = {}) {
     this.#env = env;
     mkdirSync(this.runtime, { mode: 0o700 });
@@ -47,7 +49,7 @@ export class Cluster {
     return join(this.#home, "run");
   }
 
-  /** Starts a node, with more of its own arguments. */
+  /** Starts a node with additional arguments. */
   async start(name, ...more) {
     const env = { ...this.#env, XDG_RUNTIME_DIR: this.runtime };
     const node = new RealNode(name, join(this.#home, name), env, more);
@@ -56,7 +58,7 @@ export class Cluster {
     return node;
   }
 
-  /** What each node wrote last, for a test that failed. */
+  /** Returns the end of each node's log, for a failed test. */
   logs() {
     return this.#nodes
       .map((node) => `--- ${node.name}\n${node.log(LOG_LINES)}`)
@@ -95,7 +97,7 @@ class RealNode {
     return spawn(BINARY, ["--data", this.#folder, ...args], { env, stdio });
   }
 
-  /** Starts the process and waits for its door. */
+  /** Starts the process, and waits for its control endpoint. */
   async start() {
     const log = openSync(this.#logPath, "a");
     const args = ["--no-mdns", "--listen", "127.0.0.1"];
@@ -121,7 +123,7 @@ class RealNode {
       this.id = id;
       return true;
     };
-    await until(`${this.name} opens its door`, opened, START_MS);
+    await until(`${this.name} opens its endpoint`, opened, START_MS);
   }
 
   #endpoint() {
@@ -141,7 +143,7 @@ class RealNode {
       .join("\n");
   }
 
-  /** Carries out a command through its door. */
+  /** Executes a command through the control endpoint. */
   async call(command, args = {}) {
     const { url, token } = this.#endpoint();
     const response = await fetch(`${url}/api/command/${command}`, {
@@ -157,7 +159,7 @@ class RealNode {
     return answer;
   }
 
-  /** Runs the command line against it, to its end. */
+  /** Runs the command line against this node, and returns its output. */
   async covey(...args) {
     const child = this.#run(args, ["ignore", "pipe", "pipe"]);
     let [out, errors] = ["", ""];
@@ -170,8 +172,8 @@ class RealNode {
   }
 
   /**
-   * Notes each event as the node tells it; what it gives waits for the first that `fits`, from now
-   * on, and says when the node knew: by its own stamp, and by its push.
+   * Subscribes to the events. The returned function waits for the first new event that `fits`, and
+   * returns it with the time of its push.
    */
   async watchEvents() {
     const { url, token } = this.#endpoint();
@@ -180,13 +182,13 @@ class RealNode {
       token,
     ]);
     this.#sockets.push(socket);
-    const heard = [];
+    const received = [];
     socket.on("message", (data) => {
-      const told = clock();
-      // The snapshot is of before.
+      const pushedAt = clock();
+      // The snapshot holds only earlier events.
       for (const { kind, rows } of JSON.parse(String(data)))
         if (kind === "patch")
-          heard.push(...rows.map((event) => ({ event, told })));
+          received.push(...rows.map((event) => ({ event, pushedAt })));
     });
     await once(socket, "open");
     socket.send(
@@ -194,7 +196,7 @@ class RealNode {
     );
     await once(socket, "message");
     return (what, fits) =>
-      until(what, () => heard.find(({ event }) => fits(event)), START_MS);
+      until(what, () => received.find(({ event }) => fits(event)), START_MS);
   }
 
   /** Ends the process as a power cut would. */

@@ -1,4 +1,4 @@
-// A desktop session for one test: an own home, the app in it, and what is around the app.
+// Desktop session for one test: a private home, the app, and the services around it.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -23,10 +23,10 @@ const BINARY = resolve(
   process.env.COVEY_DESKTOP ?? "target/debug/covey-desktop",
 );
 const beside = (name) => fileURLToPath(new URL(name, import.meta.url));
-/** The system's own, which sees the system's packages. */
+/** Python of the system, which sees the system's packages. */
 const PYTHON = "/usr/bin/python3";
 
-/** Nothing is sent to any network: the node neither asks around nor listens beyond loopback. */
+/** Settings that keep the node on loopback, without discovery. */
 const SETTINGS = `name = "wren"\nmdns = false\nsame_machine = false\nlisten = ["127.0.0.1"]\n`;
 
 /** Runs the app to its end. */
@@ -79,7 +79,7 @@ export class Desktop {
     writeFileSync(join(this.#folder, "covey.toml"), text);
   }
 
-  /** Writes what the app keeps of a person's choices on this device. */
+  /** Writes the app's preferences for this device. */
   writePreferences(preferences) {
     const name = `org.covey.desktop.profile-${this.#profile}`;
     const folder = join(this.#env.XDG_CONFIG_HOME, name);
@@ -88,7 +88,7 @@ export class Desktop {
     writeFileSync(join(folder, "preferences.json"), text);
   }
 
-  /** Whether the desktop starts the app at login. */
+  /** Returns `true` if the desktop starts the app at login. */
   startsAtLogin() {
     const name = `org.covey.desktop.profile-${this.#profile}.desktop`;
     return existsSync(join(this.#env.XDG_CONFIG_HOME, "autostart", name));
@@ -102,7 +102,7 @@ export class Desktop {
     return app;
   }
 
-  /** Starts the app as a person does, with no driver around it. */
+  /** Starts the app without a driver, as a user does. */
   launch(env = {}) {
     const child = spawn(BINARY, this.#args, {
       env: { ...process.env, ...this.#env, ...env },
@@ -111,7 +111,7 @@ export class Desktop {
     this.#children.push(child);
   }
 
-  /** Opens the app, whatever it shows. */
+  /** Opens the app without waiting for a panel. */
   async openAnother(env) {
     const app = await App.open(BINARY, this.#args, { ...this.#env, ...env });
     this.#apps.push(app);
@@ -123,7 +123,7 @@ export class Desktop {
     return start([...this.#args, ...args], this.#env);
   }
 
-  /** Starts the app without a window; the address it prints. */
+  /** Starts the app without a window, and returns the address that it prints. */
   async openHeadless() {
     const child = spawn(BINARY, [...this.#args, "--headless"], {
       env: { ...process.env, ...this.#env, DISPLAY: "", WAYLAND_DISPLAY: "" },
@@ -146,12 +146,12 @@ export class Desktop {
     await until("the tray", () => text.includes("ready"));
   }
 
-  /** What the command line reads to find the node. */
+  /** Reads the file by which the command line finds the node. */
   #endpoint() {
     return JSON.parse(readFileSync(join(this.#folder, "control.json"), "utf8"));
   }
 
-  /** Asks the node itself, past the window. */
+  /** Executes a command on the node, bypassing the window. */
   async call(command, args = {}) {
     const { url, token } = this.#endpoint();
     const response = await fetch(`${url}/api/command/${command}`, {
@@ -175,7 +175,7 @@ export class Desktop {
     return text(answer);
   }
 
-  /** Whether the node has taken its address back. */
+  /** Returns `true` once the node has removed its endpoint file. */
   isGone() {
     try {
       this.#endpoint();
@@ -202,7 +202,7 @@ export class Desktop {
       .map(Number);
   }
 
-  /** Memory of the app and the processes of its pages, in MiB: of what is shared, their share. */
+  /** Returns the proportional set size of the app and its page processes, in MiB. */
   proportionalMib() {
     const { pid } = this.#endpoint();
     const kib = [pid, ...children(pid)].map((each) => {
@@ -212,7 +212,7 @@ export class Desktop {
     return kib.reduce((sum, each) => sum + each) / 1024;
   }
 
-  /** How many panels are on screen. */
+  /** Counts the panel windows on screen. */
   windows() {
     return Number(this.#x11("count"));
   }
@@ -230,7 +230,7 @@ export class Desktop {
   }
 
   async end() {
-    // The driver would end the app without a goodbye.
+    // The driver would kill the app without a graceful leave.
     if (!this.isGone()) process.kill(this.#endpoint().pid);
     await until("the node has ended", () => this.isGone());
     for (const app of this.#apps) await app.end();
@@ -249,7 +249,7 @@ export class Desktop {
   }
 }
 
-/** The processes whose parent is `pid`, and theirs. */
+/** Returns the descendants of the process `pid`. */
 function children(pid) {
   const parents = readdirSync("/proc")
     .filter((name) => /^\d+$/.test(name))
@@ -265,7 +265,7 @@ function parentOf(pid) {
   return Number(/\) \S (\d+)/.exec(read(pid, "stat"))?.[1]);
 }
 
-/** A file that the system keeps of a process; empty when the process has ended. */
+/** Reads a file of a process in /proc; empty if the process has ended. */
 function read(pid, file) {
   try {
     return readFileSync(`/proc/${pid}/${file}`, "utf8");
@@ -278,6 +278,6 @@ function kill(pid) {
   try {
     process.kill(pid, "SIGKILL");
   } catch {
-    // It has ended since it was listed.
+    // The process ended after it was listed.
   }
 }

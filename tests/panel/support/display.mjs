@@ -1,4 +1,4 @@
-// A virtual display whose pixels are a file: what is on it is read without asking it.
+// Virtual display whose frame buffer is a file, so that reading it does not disturb the display.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -16,12 +16,12 @@ import { setTimeout as pause } from "node:timers/promises";
 
 /** As large as the app's window, which fills it. */
 const SCREEN = "1280x800x24";
-/** A row of pixels in so many is read: text is higher than that. */
+/** Distance between the pixel rows that are read. Text is higher than that. */
 const ROWS_APART = 6;
 /** More colours than an empty window has, and fewer than a line of smooth text. */
 const COLOURS = 16;
 const LOOK_INTERVAL_MS = 2;
-/** XWD files begin with numbers of 32 bits, high byte first; these are their places. */
+/** Indexes of header fields in an XWD file, which are big-endian numbers of 32 bits. */
 const XWD = { header: 0, height: 5, bytesPerLine: 12, colours: 19 };
 const XWD_COLOUR_BYTES = 12;
 
@@ -29,7 +29,7 @@ export class Display {
   #folder = mkdtempSync(join(tmpdir(), "covey-display-"));
   #server;
 
-  /** Starts one; it takes windows when this returns. */
+  /** Starts a display, and waits until it accepts windows. */
   static async open() {
     const display = new Display();
     const args = ["-displayfd", "3", "-screen", "0", SCREEN, "-nolisten"];
@@ -43,21 +43,21 @@ export class Display {
     return display;
   }
 
-  get #picture() {
+  get #screenshot() {
     return join(this.#folder, "Xvfb_screen0");
   }
 
   /**
-   * Waits until a window shows more than its background; when that was, on the clock of
+   * Waits until a window shows more than its background. Returns that time on the clock of
    * `performance.now`.
    */
   async painted(limitMs) {
-    const header = readFileSync(this.#picture).subarray(0, 100);
+    const header = readFileSync(this.#screenshot).subarray(0, 100);
     const field = (place) => header.readUInt32BE(4 * place);
     const start = field(XWD.header) + field(XWD.colours) * XWD_COLOUR_BYTES;
     const row = new Uint32Array(field(XWD.bytesPerLine) / 4);
     const end = performance.now() + limitMs;
-    const file = openSync(this.#picture);
+    const file = openSync(this.#screenshot);
     try {
       while (performance.now() < end) {
         const colours = new Set();

@@ -1,19 +1,16 @@
-// What a panel costs its page while the world changes: a world that ticks each second.
+// Measures the cost of the panel while a generated cluster changes each second.
 
 import { shown } from "./harness.mjs";
 
-/** What a person notices as a hitch, in milliseconds of the page's main thread. */
+/** Main-thread time from which a user notices a task as a hitch, in milliseconds. */
 const LONGEST_TASK_MS = 50;
-/** How many parts of such a task are told. */
+/** Number of parts of a long task that are reported. */
 const LARGEST_PARTS = 5;
 
 /**
- * Lives `seconds` seconds of the world, and tells what the main thread of the page spent on them:
- * script of each second and each task that was too long, in milliseconds, and by how many MiB its
- * heap grew.
- *
- * Times are those of the thread, not of the clock on the wall: what else the machine does is no
- * fault of the page.
+ * Ticks the cluster for `seconds` seconds. Returns the script time of each second and the long
+ * tasks, in milliseconds, and the growth of the heap in MiB. Times are thread times, so other load
+ * on the machine does not count.
  */
 export async function underLoad(page, world, seconds) {
   const client = await page.context().newCDPSession(page);
@@ -42,7 +39,7 @@ export async function underLoad(page, world, seconds) {
   for (let second = 0; second < seconds; second += 1) {
     const start = await metric("ScriptDuration");
     world.tick(1);
-    // The second is the point: what the page spends in it is what is measured.
+    // The measurement covers one whole second.
     await page.waitForTimeout(1_000);
     script.push(((await metric("ScriptDuration")) - start) * 1_000);
   }
@@ -53,8 +50,7 @@ export async function underLoad(page, world, seconds) {
 }
 
 /**
- * The tasks of any page's main thread that took longer than allowed: how long, in milliseconds of
- * the thread and on the clock of the wall, and what the page did in them for most of it.
+ * Returns the long tasks of the main thread, with thread time, wall time and their largest parts.
  */
 function longTasks(events) {
   const main = new Set(
@@ -97,7 +93,7 @@ function within(part, { pid, tid, ts, dur }) {
   );
 }
 
-/** Counts from here on what the page writes into its table and its title. */
+/** Starts counting the DOM writes to the table and the title. */
 export async function watchWrites(page) {
   await page.evaluate(() => {
     const written = { texts: 0, others: [] };
@@ -123,12 +119,12 @@ export async function watchWrites(page) {
   });
 }
 
-/** How many texts were written since {@link watchWrites}, and what else. */
+/** Returns the number of text writes since {@link watchWrites}, and all other writes. */
 export function writes(page) {
   return page.evaluate(() => globalThis.written);
 }
 
-/** Frames a second, for three seconds, while nothing but the page itself asks for them. */
+/** Measures the frame rate over three seconds. */
 export async function framesPerSecond(page) {
   return page.evaluate(
     () =>
@@ -145,7 +141,7 @@ export async function framesPerSecond(page) {
   );
 }
 
-/** The value that 95 of 100 do not exceed. */
+/** Returns the 95th percentile. */
 export function p95(values) {
   return values.toSorted((a, b) => a - b)[Math.floor(values.length * 0.95)];
 }

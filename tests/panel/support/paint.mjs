@@ -1,8 +1,8 @@
-// When a page has painted something: what a person can see, not what the document holds.
+// Detects when a change is painted, rather than when the document holds it.
 
 /**
- * In the page: waits until `fits`, and for the frame with it. The callbacks of the next frame run
- * before it is painted, those of the one after it when it has been.
+ * Runs in the page: waits until `fits`, and then for two frames. Callbacks of the first frame run
+ * before its paint, those of the second after it.
  */
 const PAINTED = `async (fits) => {
   const frame = () => new Promise(requestAnimationFrame);
@@ -12,7 +12,7 @@ const PAINTED = `async (fits) => {
   return performance.timeOrigin + performance.now();
 }`;
 
-/** When an element whose label and text match `pattern` is painted, by this machine's clock. */
+/** Returns the time at which an element whose label and text match `pattern` is painted. */
 export function listPaints(page, selector, pattern) {
   return page.evaluate(`(${PAINTED})(() => {
     const words = (of) => (of.getAttribute("aria-label") ?? "") + " " + of.textContent;
@@ -22,19 +22,17 @@ export function listPaints(page, selector, pattern) {
 }
 
 /**
- * Watches the map from here on: `painted` is when it holds `by` pixels more of some inks than now, or
- * so many less if `by` is below zero.
- *
- * Motion must be reduced on the page, or a ripple is taken for a dot. A pixel counts if it has the
- * very colour, as those inside a shape have.
+ * Starts watching the map. `painted` resolves when the number of pixels in the given colours has
+ * changed by `by`. Motion must be reduced, or a ripple counts as a dot. Only pixels of the exact
+ * colour count.
  */
-export async function mapPaints(page, inks, by) {
+export async function mapPaints(page, colors, by) {
   const counter = `(() => {
     const copy = document.createElement("canvas").getContext("2d", { willReadFrequently: true });
     const probe = document.body.appendChild(document.createElement("span"));
     const pixels = (width, height) =>
       new Uint32Array(copy.getImageData(0, 0, width, height).data.buffer);
-    const colours = ${JSON.stringify(inks)}.map((ink) => {
+    const colours = ${JSON.stringify(colors)}.map((ink) => {
       probe.style.setProperty("color", "var(--color-" + ink + ")");
       copy.fillStyle = getComputedStyle(probe).color;
       copy.fillRect(0, 0, 1, 1);
@@ -44,7 +42,7 @@ export async function mapPaints(page, inks, by) {
     return () => {
       const map = document.querySelector("[role=img] canvas");
       if (map === null || map.width === 0 || map.height === 0) return 0;
-      // A new size clears it.
+      // Resizing clears the canvas.
       [copy.canvas.width, copy.canvas.height] = [map.width, map.height];
       copy.drawImage(map, 0, 0);
       let count = 0;

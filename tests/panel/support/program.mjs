@@ -1,6 +1,6 @@
 // A program to run as an agent.
 
-/** Greets, and falls over when asked to. */
+/** Greets, and crashes on the method `fall`. */
 export const PROGRAM = `import json, os, sys
 for line in sys.stdin:
     message = json.loads(line)

@@ -1,5 +1,5 @@
-// Reads the first page of a panel for another program: for each line that comes in, what the page
-// states at that moment goes out, as a line of JSON.
+// Reads the page Home for another program. For each input line, prints the statements of the page
+// as a line of JSON.
 
 import { createInterface } from "node:readline";
 

@@ -1,21 +1,21 @@
-// When a page shows something, to the pixel.
+// Measures when a change of a page reaches the screen.
 //
-// The page marks the change of its document; the browser's own trace then tells when the first
-// frame that was committed after the mark came to the screen. A change that paints nothing has no
-// such frame, and is never taken for one that was shown.
+// The page marks the change of its document. The browser's trace then shows when the first frame
+// committed after the mark was presented. A change that paints nothing has no such frame, and never
+// counts as shown.
 
 /** Frames of the compositor, and the marks of pages. */
 const CATEGORIES = ["cc", "benchmark", "blink.user_timing"];
 const MARK = "covey-shown";
-/** How long a change may let itself be waited for. */
-const PATIENCE_MS = 60_000;
-/** What a frame takes from its commit to the screen, with room for a busy machine. */
+/** Timeout for a change. */
+const TIMEOUT_MS = 60_000;
+/** Maximum time from the commit of a frame to the screen, with room for a busy machine. */
 const SETTLE_MS = 200;
 
 /**
- * Watches `page` for elements that match `selector` and have `pattern` in their label or text; for
- * their absence, if `gone`. What it gives waits, and tells when the screen showed that, by this
- * machine's clock in milliseconds. One at a time in a browser.
+ * Watches `page` for elements that match `selector` and have `pattern` in their label or text, or
+ * with `gone` for their absence. The returned function waits, and returns the time at which the
+ * screen showed the change. Only one watch may run in a browser at a time.
  */
 export async function watch(page, selector, pattern, { gone = false } = {}) {
   const browser = page.context().browser();
@@ -25,7 +25,7 @@ export async function watch(page, selector, pattern, { gone = false } = {}) {
     source: pattern.source,
     gone,
     mark: MARK,
-    patience: PATIENCE_MS,
+    patience: TIMEOUT_MS,
   };
   await page.evaluate(markWhen, wanted);
   return async () => {
@@ -41,7 +41,7 @@ export async function watch(page, selector, pattern, { gone = false } = {}) {
   };
 }
 
-/** In the page: begins to wait for the change, to mark it and to note its time. */
+/** Runs in the page: waits for the change, marks it and records its time. */
 function markWhen({ selector, source, gone, mark, patience }) {
   const pattern = new RegExp(source);
   const words = (of) =>
@@ -74,7 +74,7 @@ function markWhen({ selector, source, gone, mark, patience }) {
   globalThis.coveyShown.catch(() => {});
 }
 
-/** In the page: gives the time of the change once two frames have begun since. */
+/** Runs in the page: returns the time of the change once two more frames have begun. */
 async function changeAndFrames() {
   const wall = await globalThis.coveyShown;
   for (let i = 0; i < 2; i += 1) await new Promise(requestAnimationFrame);
@@ -92,7 +92,7 @@ function presentedAfter(events) {
   for (const { name, ph, id2, ts } of frames) {
     const frame = id2?.local;
     if (name === "Commit" && ph === "b") committed.add(frame);
-    // An identity is used again once its frame has ended.
+    // An id is reused once its frame has ended.
     if (name === "PipelineReporter") committed.delete(frame);
     if (
       name === "SwapEndToPresentationCompositorFrame" &&

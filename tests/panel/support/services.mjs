@@ -7,13 +7,13 @@ import { launch, open } from "./browser.mjs";
 import { go } from "./harness.mjs";
 
 /** For a container on a busy machine. */
-const PATIENCE_MS = 90_000;
+const TIMEOUT_MS = 90_000;
 
 const [panel, services, role] = process.argv.slice(2);
 const browser = await launch();
 try {
   const { page } = await open(browser, panel);
-  page.context().setDefaultTimeout(PATIENCE_MS);
+  page.context().setDefaultTimeout(TIMEOUT_MS);
   const all = JSON.parse(services);
   if (role === "start") for (const service of all) await start(page, service);
   for (const service of all) await visit(page, service);
@@ -35,7 +35,7 @@ async function start(page, { name, template, protocol, fields }) {
   await form.waitFor({ state: "detached" });
 }
 
-/** Opens a web service; of another one, the panel shows the address alone. */
+/** Opens a web service. For other services, the panel shows only the address. */
 async function visit(page, { name, address, shows }) {
   await go(page, `#/agents/${name}`);
   await page.locator("main .state", { hasText: "Running" }).waitFor();
@@ -56,7 +56,7 @@ async function visit(page, { name, address, shows }) {
   await tab.close();
 }
 
-/** In the page of a service: all that it can read of the panel. */
+/** Runs in the page of a service: returns all that it can read of the panel. */
 async function stolen(origin) {
   const asked = fetch(`${origin}/api/command/status.get`, { method: "POST" });
   return {

@@ -12,9 +12,9 @@ import { until } from "./webdriver.mjs";
 const NAMES = ["studio", "kitchen", "attic"];
 const OUT = new URL("../out/", import.meta.url).pathname;
 const EXAMPLES = new URL("../../../examples/agents/", import.meta.url).pathname;
-/** For what the cluster itself takes its time for, on a busy machine. */
-export const PATIENCE_MS = 60_000;
-/** How each picture is taken. */
+/** Timeout, with room for a busy machine. */
+export const TIMEOUT_MS = 60_000;
+/** Size and theme of each screenshot. */
 const LOOKS = [
   ["desk", "light"],
   ["desk", "dark"],
@@ -38,17 +38,17 @@ class Three {
     }
     for (const node of nodes) {
       await until(
-        `${node.name} sees all nodes, and what they agree on`,
+        `${node.name} sees all nodes, and has a Raft leader`,
         () => joined(node),
-        PATIENCE_MS,
+        TIMEOUT_MS,
       );
       const window = await open(this.#browser, node.panel);
-      window.page.setDefaultTimeout(PATIENCE_MS);
+      window.page.setDefaultTimeout(TIMEOUT_MS);
       this.windows.push({ ...window, name: node.name });
     }
   }
 
-  /** What each node wrote last; how each window looks is kept. */
+  /** Saves a screenshot of each window, and returns the end of each node's log. */
   async failed(story) {
     mkdirSync(OUT, { recursive: true });
     for (const { page, name } of this.windows)
@@ -56,7 +56,7 @@ class Three {
     return this.#cluster.logs();
   }
 
-  /** Nothing may be amiss in any window, but what is `expected`. */
+  /** Checks that no window has faults other than the `expected` ones. */
   assertNoFaults(expected) {
     for (const { faults, name } of this.windows) {
       const others = faults.filter((fault) => !expected?.test(fault));
@@ -79,8 +79,8 @@ async function joined(node) {
 }
 
 /**
- * A cluster for the tests of a file, which are steps of one story: it ends with the first that fails,
- * whose nodes' logs are told.
+ * Returns a cluster for the tests of a file, which are consecutive steps. After a failure, the logs
+ * of the nodes are printed and later steps are skipped.
  */
 export function story(name) {
   const three = new Three();
@@ -89,7 +89,7 @@ export function story(name) {
   after(() => three.end());
 
   function step(title, act) {
-    test(title, { timeout: 4 * PATIENCE_MS }, async (t) => {
+    test(title, { timeout: 4 * TIMEOUT_MS }, async (t) => {
       if (failed) {
         t.skip("an earlier step failed");
         return;
@@ -106,17 +106,17 @@ export function story(name) {
   return {
     three,
     step,
-    picture: (page, of, part) => picture(page, `${name}-${of}`, part),
+    screenshot: (page, of, part) => screenshot(page, `${name}-${of}`, part),
   };
 }
 
-/** What an agent or its copies are called. */
+/** Returns the names of an agent or its replicas. */
 export function namesOf(name, copies) {
   if (copies === 1) return [name];
   return Array.from({ length: copies }, (_, i) => `${name}.${i + 1}`);
 }
 
-/** Starts an agent, or copies of one on nodes apart, from the dialog of `page`. */
+/** Starts an agent, or replicas on different nodes, from the dialog of `page`. */
 export async function startAgents(
   page,
   { template, name, copies = 1, can = "", command, example },
@@ -157,11 +157,8 @@ export async function cellsOf(table) {
   return Promise.all(rows.map((row) => row.locator(cells).allInnerTexts()));
 }
 
-/**
- * Pictures of `page`, or of a part of it that is scrolled to, for people to look at: at a desk by day
- * and by night, and on a telephone.
- */
-async function picture(page, name, part) {
+/** Takes screenshots of `page`, scrolled to `part`: on a desktop in both themes, and on a phone. */
+async function screenshot(page, name, part) {
   mkdirSync(OUT, { recursive: true });
   await dismiss(page);
   for (const [size, theme] of LOOKS) {

@@ -5,10 +5,10 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 
-/** The key under which WebDriver answers an element, from the specification. */
+/** Key of an element in WebDriver responses, from the specification. */
 const ELEMENT = "element-6066-11e4-a52e-4f735466cecf";
 
-/** A port that is free as this is asked. */
+/** Returns a port that is free at the moment. */
 async function freePort() {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -18,7 +18,7 @@ async function freePort() {
   return port;
 }
 
-/** Asks until the answer is true, ten seconds long unless told otherwise. */
+/** Polls until `ask` returns a truthy value, for at most `limitMs`. */
 export async function until(what, ask, limitMs = 10_000) {
   const end = Date.now() + limitMs;
   let last;
@@ -78,7 +78,7 @@ export class App {
     return this.#ask(method, this.#session + path, body);
   }
 
-  /** Runs a script in the page; a promise is waited for. */
+  /** Runs a script in the page, and awaits its result. */
   async run(script, ...args) {
     const wrapped = `const done = arguments[arguments.length - 1];
       const given = Array.prototype.slice.call(arguments, 0, -1);
@@ -101,7 +101,7 @@ export class App {
     await this.#in("POST", `/element/${found[ELEMENT]}/click`, {});
   }
 
-  /** Clicks a link that closes its window, which leaves the driver without one to answer for. */
+  /** Clicks a link that closes its window, which leaves the driver without a window. */
   async clickAway(text) {
     try {
       await this.clickButton(text, "a");
@@ -135,7 +135,7 @@ export class App {
     try {
       if (this.#session) await this.#in("DELETE", "");
     } catch {
-      // The app may have ended by itself, which some tests ask of it.
+      // The app may have ended by itself, as some tests expect.
     }
     this.#driver.kill();
     if (this.#driver.exitCode === null) await once(this.#driver, "exit");

@@ -85,7 +85,7 @@ test.each(["line-strong", "map-fill", "map-edge"])("%s has 3:1 in high contrast"
   }
 });
 
-test("window of a long list is short", () => {
+test("only the visible rows of a long list are rendered", () => {
   const [first, last] = windowOf(10_000, { top: 3_200, height: 640, row: 32 });
 
   expect(first).toBe(94);
@@ -96,13 +96,13 @@ test("window past the end is empty, not negative", () => {
   expect(windowOf(3, { top: 9_000, height: 640, row: 32 })).toEqual([3, 3]);
 });
 
-test("held order keeps rows in place and puts newcomers last", () => {
+test("frozen order keeps rows in place and appends new rows", () => {
   const rows = ["a", "b", "c", "x"];
 
   expect(inHeldOrder(rows, ["c", "a", "gone", "b"], (row) => row)).toEqual(["c", "a", "b", "x"]);
 });
 
-test("sorting leaves equals as they came", () => {
+test("sorting is stable", () => {
   const rows = [
     { id: "b", n: 1 },
     { id: "a", n: 1 },

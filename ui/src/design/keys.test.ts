@@ -4,7 +4,7 @@ import { keysOf } from "./keys";
 
 const keys = (shortcut: string) => keysOf(shortcut).map(({ key }) => key);
 
-test("sequences, chords and a plus fall into their keys", () => {
+test("shortcut is split into its keys, including a plus", () => {
   expect(keys("g a")).toEqual(["g", "a"]);
   expect(keys("mod+shift+l")).toEqual(["mod", "shift", "l"]);
   expect(keys("+")).toEqual(["+"]);

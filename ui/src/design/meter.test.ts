@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 
 import Meter from "./Meter.svelte";
 
-test("past of a share is a line for each run of measured steps, in place of the bar", () => {
+test("sparkline has a segment for each run of samples, and replaces the bar", () => {
   const props = { share: 0.6, text: "60 %", label: "CPU", past: [0.1, null, 0.5, 0.6] };
 
   expect(render(Meter, { props }).body).toContain('d="M0,0.90M2,0.50L3,0.40"');

@@ -122,7 +122,7 @@
               {#if history.more}
                 <Button
                   reason={history.reading ? "In progress." : null}
-                  onclick={() => history.readOn(known)}
+                  onclick={() => history.loadOlder(known)}
                   >{history.reading ? "Loading…" : "Load older"}</Button
                 >
               {/if}
@@ -154,7 +154,7 @@
               small
               look="ghost"
               reason={history.reading ? "In progress." : null}
-              onclick={() => history.readOn(known)}
+              onclick={() => history.loadOlder(known)}
               >{history.reading ? "Loading…" : "Load older"}</Button
             >
           {:else}

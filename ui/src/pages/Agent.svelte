@@ -22,7 +22,7 @@
   import { acceptsMessages, servesMcp, statusOf } from "$lib/format/agent";
   import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
-  import { cluster, copiesOf } from "$lib/state/cluster.svelte";
+  import { cluster, replicasOf } from "$lib/state/cluster.svelte";
   import * as commands from "$lib/state/commands";
   import { link } from "$lib/state/link.svelte";
   import { go, inspect, route, setQuery } from "$lib/state/route.svelte";
@@ -42,7 +42,7 @@
 
   const group = $derived.by((): AgentGroup | undefined => {
     const agent = cluster.agent(id);
-    const [found] = groupsOf(agent ? [agent] : copiesOf(cluster.agents, id));
+    const [found] = groupsOf(agent ? [agent] : replicasOf(cluster.agents, id));
     return found && { ...found, id };
   });
   const agent = $derived(group?.agents[0]);

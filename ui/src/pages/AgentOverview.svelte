@@ -28,7 +28,7 @@
   type Profile = Awaited<ReturnType<typeof readAgentMethods>>;
 
   /** Half a step of the charts. */
-  const AGAIN_MS = 30_000;
+  const POLL_MS = 30_000;
 
   const agent = $derived(group.agents[0]);
   const single = $derived(isSet(group) ? undefined : group.id);
@@ -48,7 +48,7 @@
     const name = single;
     if (name === undefined) return;
     return repeat(
-      AGAIN_MS,
+      POLL_MS,
       () => readAgentMetrics(name),
       (read) => (metrics = read),
     );
@@ -57,7 +57,7 @@
     const name = single;
     if (name === undefined || !answers) return;
     return repeat(
-      AGAIN_MS,
+      POLL_MS,
       () => readAgentMethods(name),
       (read) => (profile = read),
     );
@@ -116,7 +116,7 @@
     agents={group.agents}
     nodes={cluster.nodes}
     now={now()}
-    reach={timeRangeOf("1h")}
+    range={timeRangeOf("1h")}
     asTable={false}
     only={group.agents.map(({ id }) => id)}
     {nodeName}

@@ -72,7 +72,7 @@
             <Recover
               cluster={cluster.status?.cluster_name ?? view.group.cluster}
               {nodeName}
-              may={adminReason() === null}
+              permitted={adminReason() === null}
               basis={`${view.group.voters_reachable} ${view.group.last}`}
               onread={readRecovery}
               onrecover={recoverGroup}
@@ -80,7 +80,13 @@
           {/if}
         </Section>
         <Section title="Locks" card>
-          <Holds kind="lock" locks={view.locks} {nodeName} may={operates} onrevoke={revokeLease} />
+          <Holds
+            kind="lock"
+            locks={view.locks}
+            {nodeName}
+            permitted={operates}
+            onrevoke={revokeLease}
+          />
         </Section>
         <Section title="Exclusive agents" card>
           <Rows
@@ -113,7 +119,7 @@
             kind="election"
             locks={view.locks}
             {nodeName}
-            may={operates}
+            permitted={operates}
             onrevoke={revokeLease}
           />
         </Section>
@@ -122,7 +128,7 @@
             kind="semaphore"
             locks={view.locks}
             {nodeName}
-            may={operates}
+            permitted={operates}
             onrevoke={revokeLease}
           />
         </Section>
@@ -132,7 +138,7 @@
       <Section title="Counters" card>
         <Counters
           counters={view.counters}
-          may={works}
+          permitted={works}
           onadd={(counter, by) => coordination.add(counter, by)}
           onremove={(counter) => removeCounter(counter.name)}
         />
@@ -148,7 +154,7 @@
         <Variables
           variables={view.variables}
           {nodeName}
-          may={works}
+          permitted={works}
           actions={coordination.variables}
         />
       </Section>
@@ -157,7 +163,7 @@
           <Barriers
             barriers={view.barriers}
             {nodeName}
-            may={operates}
+            permitted={operates}
             onbreak={({ name, generation }) => breakBarrier(name, generation)}
           />
         </Section>

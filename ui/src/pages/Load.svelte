@@ -38,7 +38,7 @@
     return "schedule" in of ? pageHref("load", { tab: "tasks" }) : pageHref("home");
   }
 
-  $effect(() => void alerts.look());
+  $effect(() => void alerts.loadRules());
 </script>
 
 <div class="page">

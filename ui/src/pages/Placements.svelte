@@ -22,7 +22,7 @@
   ] as const;
 
   const view = $derived(route().query["view"] === "table" ? "table" : "timeline");
-  const reach = $derived(timeRangeOf(route().query["reach"]));
+  const range = $derived(timeRangeOf(route().query["range"]));
 </script>
 
 <header>
@@ -34,8 +34,8 @@
   <Segments
     label="Time range"
     options={TIME_RANGES}
-    value={reach.value}
-    onchange={(reach) => setQuery({ reach })}
+    value={range.value}
+    onchange={(range) => setQuery({ range })}
   />
   <Segments
     label="View"
@@ -48,7 +48,7 @@
   agents={cluster.agents}
   nodes={node === "" ? cluster.nodes : cluster.nodes.filter((one) => one.id === node)}
   now={now()}
-  {reach}
+  {range}
   asTable={view === "table"}
   {text}
   nodeName={(id) => cluster.nodeName(id)}

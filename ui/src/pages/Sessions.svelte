@@ -166,7 +166,7 @@
           <SessionSheet
             session={shown}
             {nodeName}
-            may={id !== FILE && operatorReason() === null}
+            permitted={id !== FILE && operatorReason() === null}
             oncancel={() => sessions.cancel(shown.row.id)}
             onrate={(...rating) => sessions.assess(shown.row.id, ...rating)}
             onrepeat={workerReason() === null ? () => (beginning = modelOf(shown)) : undefined}

@@ -13,14 +13,14 @@
   const { name, now, nodeName }: Props = $props();
 
   /** About the renewal interval of a lease. */
-  const AGAIN_MS = 1_500;
+  const POLL_MS = 1_500;
 
   let read = $state.raw<{ lease: AgentLeaseView; at: number }>();
 
   $effect(() => {
     const asked = name;
     return repeat(
-      AGAIN_MS,
+      POLL_MS,
       () => readAgentLease(asked),
       (result) => {
         const lease = result.ok ? result.value : null;

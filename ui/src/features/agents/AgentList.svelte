@@ -12,9 +12,9 @@
   const { agents, nodeName }: Props = $props();
 
   /** Rows that fit on Home without scrolling. */
-  const MOST = 10;
+  const MAX_SHOWN = 10;
 
-  const rows = $derived(agentRows(agents, MOST));
+  const rows = $derived(agentRows(agents, MAX_SHOWN));
 </script>
 
 <Table dense label="Agents">

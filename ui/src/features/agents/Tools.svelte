@@ -11,7 +11,7 @@
 
   const NONE = "No tools yet. They appear once the server has started.";
   /** Polling interval: a new server has listed its tools by then. */
-  const AGAIN_MS = 5_000;
+  const POLL_MS = 5_000;
 
   let read = $state.raw<Awaited<ReturnType<typeof readAgentTools>>>();
   let chosen = $state("");
@@ -25,7 +25,7 @@
   $effect(() => {
     const agent = name;
     return repeat(
-      AGAIN_MS,
+      POLL_MS,
       () => readAgentTools(agent),
       (answer) => {
         // A failed poll must not discard the form that the user is filling in.

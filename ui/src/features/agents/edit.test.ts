@@ -27,7 +27,7 @@ function health(path: string | null) {
   return { path, every_ms: 900, failures: 1 };
 }
 
-test("form that is not touched changes nothing", () => {
+test("untouched form changes nothing", () => {
   expect(edited(base, draftOf(base))).toEqual(base);
   expect(draftOf(base).command).toBe(`serve 'it'\\''s here' ''`);
 });
@@ -54,7 +54,7 @@ test("timeouts of the stop and of the health check are edited, and empty by defa
   expect(edited(after, { ...draftOf(after), stopMs: null, healthMs: null })).toEqual(base);
 });
 
-test("JSON that a person typed is kept by the form, which refuses what it cannot show", () => {
+test("form keeps typed JSON, and rejects JSON that it cannot show", () => {
   const form = formOf(JSON.stringify({ ...base, data: undefined }))!;
 
   expect(form.draft).toMatchObject({ template: "web", port: 8_000, data: false });

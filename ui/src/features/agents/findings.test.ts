@@ -14,7 +14,7 @@ const names = (...given: Parameters<typeof findingsOf>) =>
   findingsOf(...given).map(({ name }) => name);
 const ten = (value: number) => Array.from({ length: 10 }, () => value);
 
-test("finding needs evidence that lasts", () => {
+test("finding requires a lasting anomaly", () => {
   const idle = series("agent_messages", 4, [0, 0, 0]);
   expect(names(calm, [idle, series("agent_mailbox", 0, [2, 5, 7])], [])).toEqual(["Stuck"]);
   expect(names(calm, [idle, series("agent_mailbox", 0, [0, 5, 7])], [])).toEqual([]);

@@ -52,7 +52,7 @@ test("removed agent is listed for a minute with its failure, unless it is back",
   expect(removed).toEqual([{ name: "photos", how: "exited with code 1" }]);
 });
 
-test("copies are one row with their number and their computers", () => {
+test("replicas share one row with their count and computers", () => {
   const copies = ["n1", "n2"].map((node, i) =>
     agent(`worker.${i + 1}`, { node, replica_of: "worker" }),
   );
@@ -72,7 +72,7 @@ test("program shows its script, or the text that a shell runs", () => {
   expect(factOf("sh", "-c", "date >> /tmp/diary; sleep 5")).toBe("date >> /tmp/diary; sleep 5");
 });
 
-test("failed agent states its last exit, and comes first where there is no room for all", () => {
+test("failed agent shows its last exit, and comes first in a short list", () => {
   const agents = [agent("echo"), agent("counter"), failed];
   const names = (most: number) => agentRows(agents, most).map(({ name }) => name);
 

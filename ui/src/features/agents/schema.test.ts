@@ -24,7 +24,7 @@ test("form of a tool follows the schema of its arguments", () => {
   expect(argumentsOf('{ "type": "object" }')).toEqual([]);
 });
 
-test("texts are typed as they are, and all other values as JSON", () => {
+test("strings are taken literally, and other values as JSON", () => {
   const args = argumentsOf(schema);
   const { values, faults } = valuesOf(args, { text: "3", to: "", formal: "true", limits: "{" });
   expect(values).toEqual({ text: "3", formal: true });

@@ -17,7 +17,7 @@ test("command is split as a shell splits it", () => {
   expect(splitCommand("  ")).toEqual([]);
 });
 
-test("base64 keeps every byte and says its size", () => {
+test("base64 keeps every byte, and its decoded size is known", () => {
   const bytes = Uint8Array.from({ length: 70_000 }, (_, i) => i % 256);
   const text = base64(bytes);
 
@@ -25,7 +25,7 @@ test("base64 keeps every byte and says its size", () => {
   expect(decodedSize(text)).toBe(bytes.length);
 });
 
-test("python written in the panel travels as a file of the agent", () => {
+test("Python source from the form becomes a file of the agent", () => {
   const { runtime } = toSpec({ ...emptyDraft("python"), source: "print(1)\n" });
 
   expect(runtime).toEqual({
@@ -37,7 +37,7 @@ test("python written in the panel travels as a file of the agent", () => {
   });
 });
 
-test("web service gets a port, time to start, and all the memory it wants", () => {
+test("web service gets a port, a longer start timeout and no memory limit", () => {
   const draft = { ...emptyDraft("web"), name: "site", command: "python3 -m http.server ${PORT}" };
   const health = { path: null, every_ms: 5_000, failures: 3 };
 
@@ -76,7 +76,7 @@ test("container has an image, volumes and a port, and programs get secrets", () 
   expect(Object.keys(faults)).toEqual(["image", "volumes", "secrets"]);
 });
 
-test("program in a folder of its node brings no files", () => {
+test("program with a working directory has no files", () => {
   const files = [{ path: "site.py", contents: "", executable: false }];
   const draft = { ...emptyDraft("program"), command: "python3 site.py", files };
 
@@ -96,7 +96,7 @@ test("only agents that accept messages hand their state over", () => {
   expect(toSpec({ ...draft, stdio: "json_rpc" }).handoff?.state).toBe(true);
 });
 
-test("faults of a web service are said beside its fields", () => {
+test("validation errors of a web service appear at its fields", () => {
   const faults = faultsOf({
     ...emptyDraft("web"),
     name: "home/site",
@@ -120,7 +120,7 @@ test("requirements become the placement", () => {
   expect(spec.placement).toMatchObject({ os: ["linux"], labels: { gpu: "yes", room: "lab" } });
 });
 
-test("relations, copies and hand-off become the specification", () => {
+test("relations, replicas and hand-off become the specification", () => {
   const draft = {
     ...emptyDraft("echo"),
     strategy: "spread" as const,
@@ -147,7 +147,7 @@ test("relations, copies and hand-off become the specification", () => {
   expect(faultsOf(draft)).toEqual({});
 });
 
-test("label that tells places apart is left out where it would mean nothing", () => {
+test("spread label is omitted where it has no effect", () => {
   const draft = { ...emptyDraft("echo"), strategy: "spread" as const, spreadBy: "room" };
 
   expect(toSpec(draft).placement?.spread_by).toBeNull();
@@ -162,7 +162,7 @@ test("pay is said of agents whose places are auctioned alone", () => {
   expect(faultsOf({ ...draft, pay: 0.5 }).pay).toMatch(/^A whole number from 0/);
 });
 
-test("what the node would refuse is said beside the field", () => {
+test("values that the node would reject are marked at their fields", () => {
   const faults = faultsOf({
     ...emptyDraft("echo"),
     replicas: 300,
@@ -177,14 +177,14 @@ test("what the node would refuse is said beside the field", () => {
   expect(faults.dependsOn).toBe("echo cannot wait for itself");
 });
 
-test("agents to be near to and apart from become the placement", () => {
+test("affinity and anti-affinity become the placement", () => {
   const draft = { ...emptyDraft("echo"), near: "cache, db", apart: "echo-2" };
 
   expect(toSpec(draft).placement).toMatchObject({ near: ["cache", "db"], apart: ["echo-2"] });
   expect(faultsOf(draft)).toEqual({});
 });
 
-test("relations that could never hold are told", () => {
+test("unsatisfiable relations are rejected", () => {
   const faults = faultsOf({ ...emptyDraft("echo"), near: "cache db", apart: "db" });
 
   expect(faults.near).toBe("db cannot be on the same and on a different node");
@@ -196,7 +196,7 @@ test("relations that could never hold are told", () => {
   expect(faultsOf({ ...emptyDraft("echo"), apart: many }).apart).toBe("At most 32 agents");
 });
 
-test("exclusive agent takes no state along", () => {
+test("exclusive agent transfers no state", () => {
   const draft = { ...emptyDraft("echo"), class: "exclusive" as const };
 
   expect(faultsOf(draft)).toEqual({});
@@ -204,7 +204,7 @@ test("exclusive agent takes no state along", () => {
   expect(faultsOf({ ...draft, handoff: true }).class).toMatch(/cannot keep its state/);
 });
 
-test("label without a value is asked for whatever its value", () => {
+test("required label without a value matches any value", () => {
   const { placement } = toSpec({ ...emptyDraft("echo"), labels: "gpu, room=lab, rack=" });
 
   expect(placement).toMatchObject({ capabilities: ["gpu"], labels: { room: "lab", rack: "" } });

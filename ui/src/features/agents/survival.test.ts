@@ -14,7 +14,7 @@ const node = (id: string, change: Partial<NodeView> = {}) =>
 const own = node("laptop", { programs: "own" });
 const scheduling = { cordoned: true, leaving: false, drain: null };
 
-test("cure is the one action that makes another computer eligible", () => {
+test("remedy is the one action that makes another computer eligible", () => {
   const remedy = (nodes: NodeView[], excluded = ["one reason"], strategy?: "pinned") =>
     remedyOf(agent, strategy, [{ node: "laptop", excluded }], [node("studio"), ...nodes]);
 

@@ -7,7 +7,7 @@ const draft: RuleDraft = {
   ...{ comparison: "above", limit: 100, seconds: 30 },
 };
 
-test("rule is written as the setting has it, with sizes in bytes", () => {
+test("rule uses the syntax of the setting, with sizes in bytes", () => {
   const full: RuleDraft = { ...draft, kind: "node", metric: "disk_free", comparison: "below" };
 
   expect(ruleText(draft)).toBe("late: agent shop/* queue > 100 for 30s");

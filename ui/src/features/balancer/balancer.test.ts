@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { copies } from "./copies";
 import { byNode } from "./spread";
 
-test("each copy of a task is told its number", () => {
+test("each task of a batch gets its number", () => {
   expect(copies('{"page": {n}, "name": "page-{n}"}', 2)).toEqual({
     ok: true,
     params: [
@@ -13,12 +13,12 @@ test("each copy of a task is told its number", () => {
   });
 });
 
-test("copies without a number are alike, and nothing stands for null", () => {
+test("tasks without a number are equal, and empty parameters are null", () => {
   expect(copies('{"page": 7}', 2)).toEqual({ ok: true, params: [{ page: 7 }, { page: 7 }] });
   expect(copies(" ", 1)).toEqual({ ok: true, params: [null] });
 });
 
-test("what is no JSON says where it breaks", () => {
+test("invalid JSON is reported with its position", () => {
   const result = copies("{page: {n}}", 3);
   expect(result).toMatchObject({ ok: false });
   expect(result.ok ? "" : result.fault).toMatch(/^Invalid JSON at line 1, column 2/u);

@@ -12,10 +12,10 @@
     barriers: readonly BarrierView[];
     nodeName: (id: string) => string;
     /** True if the user may break a barrier. */
-    may: boolean;
+    permitted: boolean;
     onbreak: (barrier: BarrierView) => unknown;
   };
-  const { barriers, nodeName, may, onbreak }: Props = $props();
+  const { barriers, nodeName, permitted, onbreak }: Props = $props();
 </script>
 
 <Rows
@@ -27,7 +27,7 @@
   rows={barriers.map((one) => barrierRow(one, nodeName))}
   what="No barriers in use. A barrier opens once all parties have arrived:"
   hint="covey coordination barrier wait NAME PARTIES"
-  actions={may && barriers.some((one) => one.arrived.length > 0) ? actions : undefined}
+  actions={permitted && barriers.some((one) => one.arrived.length > 0) ? actions : undefined}
 />
 
 {#snippet actions(row: number)}

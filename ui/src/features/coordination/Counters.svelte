@@ -12,11 +12,11 @@
   type Props = {
     counters: readonly CounterView[];
     /** True if the user may change a counter. */
-    may: boolean;
+    permitted: boolean;
     onadd: (counter: CounterView, by: number) => unknown;
     onremove: (counter: CounterView) => unknown;
   };
-  const { counters, may, onadd, onremove }: Props = $props();
+  const { counters, permitted, onadd, onremove }: Props = $props();
 </script>
 
 <Rows
@@ -29,7 +29,7 @@
   rows={counters.map(counterRow)}
   what="No counters yet. Concurrent changes are never lost:"
   hint="covey coordination counter add NAME"
-  actions={may && counters.length > 0 ? actions : undefined}
+  actions={permitted && counters.length > 0 ? actions : undefined}
 />
 
 {#snippet actions(row: number)}

@@ -6,7 +6,7 @@
     type Held,
     formatHolder,
     holdRow,
-    PLACES,
+    LOCK_TEXTS,
     revokeSentence,
   } from "$lib/format/coordination";
 
@@ -17,12 +17,12 @@
     locks: readonly LockView[];
     nodeName: (id: string) => string;
     /** True if the user may revoke a lease. */
-    may: boolean;
+    permitted: boolean;
     onrevoke: (lock: LockKey, token: number, who: string) => unknown;
   };
-  const { kind, locks, nodeName, may, onrevoke }: Props = $props();
+  const { kind, locks, nodeName, permitted, onrevoke }: Props = $props();
 
-  const texts = $derived(PLACES[kind]);
+  const texts = $derived(LOCK_TEXTS[kind]);
   const held = $derived(
     locks
       .filter(({ lock }) => lock.kind === kind)
@@ -40,7 +40,7 @@
   rows={held.map(({ view, hold, at }) => holdRow(view, hold, at, nodeName))}
   what={texts.none}
   hint={texts.hint}
-  actions={may && held.length > 0 ? actions : undefined}
+  actions={permitted && held.length > 0 ? actions : undefined}
 />
 
 {#snippet actions(row: number)}

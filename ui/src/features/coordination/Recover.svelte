@@ -9,13 +9,13 @@
     cluster: string;
     nodeName: (id: string) => string;
     /** True if the user may force a recovery. */
-    may: boolean;
+    permitted: boolean;
     /** Each change of this text reloads the preview. */
     basis: string;
     onread: () => Promise<Result<RecoveryPreview>>;
     onrecover: () => unknown;
   };
-  const { cluster, nodeName, may, basis, onread, onrecover }: Props = $props();
+  const { cluster, nodeName, permitted, basis, onread, onrecover }: Props = $props();
 
   let recovery = $state.raw<RecoveryPreview>();
   let fault = $state<string | null>(null);
@@ -39,7 +39,7 @@
     <ul>
       {#each effects as effect (effect)}<li>{effect}</li>{/each}
     </ul>
-    {#if may}
+    {#if permitted}
       <Danger action="Force recovery" name={cluster} {effects} onconfirm={onrecover}
         >Force recovery…</Danger
       >

@@ -24,11 +24,11 @@
   type Props = {
     row: VariableRow;
     nodeName: (id: string) => string;
-    may: boolean;
+    permitted: boolean;
     actions: VariableActions;
     onclose: () => void;
   };
-  const { row, nodeName, may, actions, onclose }: Props = $props();
+  const { row, nodeName, permitted, actions, onclose }: Props = $props();
 
   let view = $state.raw<VariableView>();
   let fault = $state<string | null>(null);
@@ -90,7 +90,7 @@
       id="write"
       onsubmit={(event) => {
         event.preventDefault();
-        if (may && dirty && !busy) write(view?.version ?? 0);
+        if (permitted && dirty && !busy) write(view?.version ?? 0);
       }}
     >
       <Field
@@ -104,7 +104,7 @@
             rows="4"
             aria-describedby={describedby}
             aria-invalid={invalid}
-            readonly={!may}
+            readonly={!permitted}
             spellcheck="false"
             bind:value={text}></textarea>
         {/snippet}
@@ -135,7 +135,7 @@
     <p class="quiet" role="status">{fault ?? "Loading…"}</p>
   {/if}
   {#snippet footer()}
-    {#if may && view}
+    {#if permitted && view}
       {@const shown = view}
       <Confirm
         action="Remove {row.name}"
@@ -146,7 +146,7 @@
       >
     {/if}
     <Button onclick={onclose}>Close</Button>
-    {#if may && view && !theirs}
+    {#if permitted && view && !theirs}
       <Button type="submit" form="write" look="primary" reason={dirty ? null : "No changes."}
         >Save</Button
       >

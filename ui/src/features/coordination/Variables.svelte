@@ -11,10 +11,10 @@
     variables: readonly VariableRow[];
     nodeName: (id: string) => string;
     /** True if the user may change a variable. */
-    may: boolean;
+    permitted: boolean;
     actions: VariableActions;
   };
-  const { variables, nodeName, may, actions }: Props = $props();
+  const { variables, nodeName, permitted, actions }: Props = $props();
 
   let opened = $state.raw<VariableRow>();
 </script>
@@ -45,5 +45,11 @@
 {/snippet}
 
 {#if opened}
-  <VariableSheet row={opened} {nodeName} {may} {actions} onclose={() => (opened = undefined)} />
+  <VariableSheet
+    row={opened}
+    {nodeName}
+    {permitted}
+    {actions}
+    onclose={() => (opened = undefined)}
+  />
 {/if}

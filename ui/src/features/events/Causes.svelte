@@ -19,14 +19,14 @@
   const { events, nodeName }: Props = $props();
 
   /** Maximum number of events in a readable diagram. */
-  const MOST = 100;
+  const MAX_SHOWN = 100;
   const STEP = 18;
   const HEAD = 28;
   /** Room for the name of a source, and for the label beside the last lifeline. */
   const LANE = 120;
   const LABELS = 260;
 
-  const shown = $derived(sequenceOf(events.slice(0, MOST), nodeName));
+  const shown = $derived(sequenceOf(events.slice(0, MAX_SHOWN), nodeName));
   const width = $derived(LANE * shown.lanes.length + LABELS);
   const height = $derived(HEAD + STEP * (shown.steps.length + 1));
   const x = (lane: number) => LANE * (lane + 0.5);
@@ -68,7 +68,7 @@
   </div>
   <figcaption class="quiet">
     Lines lead from a cause to its effects.
-    {#if events.length > MOST}The first {MOST} of {count(events.length)} events.{/if}
+    {#if events.length > MAX_SHOWN}The first {MAX_SHOWN} of {count(events.length)} events.{/if}
   </figcaption>
 </figure>
 

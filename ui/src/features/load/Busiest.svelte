@@ -25,7 +25,7 @@
     { value: "value", label: "Average" },
     { value: "change", label: "Change", hint: "Since the time before, as long" },
   ] as const;
-  const MOST = 20;
+  const MAX_SHOWN = 20;
 
   let by = $state<(typeof COLUMNS)[number]>(COLUMNS[0]);
   let asked = $state<(typeof FORMS)[number]["value"]>("value");
@@ -79,7 +79,7 @@
         </tr>
       </thead>
       <tbody>
-        {#each agents.slice(0, MOST) as row (`${row.agent} ${row.node}`)}
+        {#each agents.slice(0, MAX_SHOWN) as row (`${row.agent} ${row.node}`)}
           <tr class={{ chosen: row.agent === chosen }}>
             <th scope="row">
               <button
@@ -99,7 +99,7 @@
       </tbody>
     </Table>
   </div>
-  {#if agents.length > MOST}<p class="quiet">Shows {MOST} of {agents.length}.</p>{/if}
+  {#if agents.length > MAX_SHOWN}<p class="quiet">Shows {MAX_SHOWN} of {agents.length}.</p>{/if}
 {/if}
 
 <style>

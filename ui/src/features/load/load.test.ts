@@ -5,7 +5,7 @@ import { ceiling, difference, measure } from "$lib/format/metric";
 import { line, runs } from "./chart";
 import { byLoad, gaps, stopOf } from "./heat";
 
-test("gap stays a gap", () => {
+test("missing samples split the line", () => {
   expect(runs([1, null, 0, 2]).map((run) => run.map(({ step }) => step))).toEqual([[0], [2, 3]]);
   const path = line([1, null, 0, 2], { width: 100, height: 50, top: 2, steps: 4 });
   expect(path.match(/M/g)).toHaveLength(2);
@@ -25,7 +25,7 @@ test("node that does not answer is one gap", () => {
   expect(gaps({ node: "a", name: "a", answered: false, values: [] }, 3)).toEqual([[0, 3]]);
 });
 
-test("busiest of late comes first, and who shows nothing last", () => {
+test("rows are sorted by their latest value, rows without data last", () => {
   const row = (name: string, values: (number | null)[]) => ({
     ...{ node: name, name, values },
     answered: values.length > 0,

@@ -34,7 +34,7 @@
    * Minimum intervals between redraws of the static layers. New metrics can wait. Starts and losses
    * cannot, but twenty redraws a second are enough for a burst of them.
    */
-  const MEASURES_MS = 250;
+  const METRICS_MS = 250;
   const EVENTS_MS = 50;
 
   /** Half the width of most hints. */
@@ -68,7 +68,7 @@
 
   $effect(() => {
     void [traffic, fill, width, height];
-    renewAt(drawnAt + (outline(nodes, agents) === drawn ? MEASURES_MS : EVENTS_MS));
+    renewAt(drawnAt + (outline(nodes, agents) === drawn ? METRICS_MS : EVENTS_MS));
   });
 
   $effect(() => {

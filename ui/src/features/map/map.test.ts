@@ -35,7 +35,7 @@ test.each([
   }
 });
 
-test("places do not depend on the order in which nodes are told", () => {
+test("layout does not depend on the order of the nodes", () => {
   const box = { width: 700, height: 420, agents: 12 };
 
   expect(layout(ids(6).toReversed(), "n00", box)).toEqual(layout(ids(6), "n00", box));
@@ -64,13 +64,13 @@ test("dots of one node stand apart", () => {
   }
 });
 
-test("no message makes no pulse, and many make few", () => {
+test("number of pulses grows slowly with the message rate", () => {
   expect(pulsesFor(0)).toBe(0);
   expect(pulsesFor(1)).toBe(1);
   expect(pulsesFor(1_000_000)).toBe(12);
 });
 
-test("links keep clear of what is written below a node", () => {
+test("links avoid the label of a node", () => {
   for (const n of [2, 3, 6]) {
     const nodes = ids(n).map((id, i) => row(id, i === 0));
     const {
@@ -101,7 +101,7 @@ test("links keep clear of what is written below a node", () => {
   }
 });
 
-test("fifty nodes and a thousand agents keep their places while measures change", () => {
+test("fifty nodes and a thousand agents keep their places while metrics change", () => {
   const nodes = ids(50).map((id, i) => row(id, i === 0));
   const agents = Array.from({ length: 1_000 }, (_, i) => agent(`a${i}`, ids(50)[i % 50]!));
   const builder = new SceneBuilder();
@@ -118,7 +118,7 @@ test("fifty nodes and a thousand agents keep their places while measures change"
   expect(places(busier)).toEqual(before);
 });
 
-test("fill of a node shows the chosen measure, against its bound or the highest", () => {
+test("fill of a node shows the chosen metric, relative to its bound or the maximum", () => {
   const node = { ...row("a", false), agents: 3, used_mib: 1_024, memory_mib: 4_096 };
   const nodes = [node, { ...node, id: "b", agents: 6 }];
 
@@ -129,14 +129,14 @@ test("fill of a node shows the chosen measure, against its bound or the highest"
   expect(formatFullValue(nodes, "memory")).toBe("100 %");
 });
 
-test("closer look at fifty nodes has room for their notes", () => {
+test("zoomed map of fifty nodes has room for their notes", () => {
   const box = { width: 800, height: 480, agents: 20 };
 
   expect(isNoted(layout(ids(50), "n00", box))).toBe(false);
   expect(isNoted(layout(ids(50), "n00", { ...box, width: 1_600, height: 960 }))).toBe(true);
 });
 
-test("cut between two others is drawn, and each end sees the other as lost", () => {
+test("broken link between two other nodes is drawn, and each sees the other as down", () => {
   const cut = { ...row("c", false), seen_by: [{ node: "b", state: "down" as const }] };
   const nodes = [row("a", true), row("b", false), cut];
   const draw = (nodes: readonly NodeView[]) =>
@@ -187,7 +187,7 @@ test("link that delays heartbeats is drawn as broken, and its pulses take longer
   expect(crossingMs(30_000)).toBeGreaterThan(crossingMs(300));
 });
 
-test("outline tells facts and no measures", () => {
+test("outline changes with statuses, and not with metrics", () => {
   const nodes = [row("a", true), row("b", false)];
   const before = outline(nodes, []);
 

@@ -13,13 +13,13 @@
   const { nodes, trendOf }: Props = $props();
 
   /** Rows that fit on Home without scrolling. */
-  const MOST = 6;
+  const MAX_SHOWN = 6;
 
   const isWell = (node: NodeView): boolean => nodeStatus(node).tone === "ok";
   /** Faulty computers come first if not all fit. */
   const shown = $derived(
-    nodes.length > MOST
-      ? nodes.toSorted((a, b) => Number(isWell(a)) - Number(isWell(b))).slice(0, MOST)
+    nodes.length > MAX_SHOWN
+      ? nodes.toSorted((a, b) => Number(isWell(a)) - Number(isWell(b))).slice(0, MAX_SHOWN)
       : nodes,
   );
   const cpu = (node: NodeView): number => (node.cpus === 0 ? 0 : node.cpu_percent / node.cpus);

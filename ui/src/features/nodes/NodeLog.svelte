@@ -15,7 +15,7 @@
   const { node, reason, onclose }: Props = $props();
 
   /** Polling interval: new lines appear soon, and the load on another node stays low. */
-  const AGAIN_MS = 2_000;
+  const POLL_MS = 2_000;
 
   let typed = $state("");
   let search = $state("");
@@ -29,7 +29,7 @@
   $effect(() => {
     const asked = search;
     return repeat(
-      AGAIN_MS,
+      POLL_MS,
       () => readNodeLog(node.id, asked),
       (read) => (result = read),
     );

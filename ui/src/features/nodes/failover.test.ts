@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import { groupByTarget } from "./failover";
 
-test("agents are gathered by where they go, those without a certain place first", () => {
+test("agents are grouped by failover target, those without a target first", () => {
   const groups = groupByTarget([
     { agent: "a", to: "n1", waiting: [] },
     { agent: "b", to: "n2", waiting: [] },

@@ -29,7 +29,7 @@ const found = (query: string, entries: readonly PaletteEntry[]) => search(query,
 const titles = (query: string, entries: readonly PaletteEntry[]) =>
   found(query, entries).map(({ title }) => title);
 
-test("what cannot be done now comes after what can, until one asks for it", () => {
+test("disabled actions come last while the query is empty", () => {
   const entries = [
     entry("Pause", { reason: "Nothing runs." }),
     entry("Nodes"),

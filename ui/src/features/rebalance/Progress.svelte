@@ -8,7 +8,7 @@
   import Meter from "$design/Meter.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import { count, counted } from "$lib/format/number";
-  import { dues, isOpen, PLAN_STATUSES, planStatus, rateLabel, tally } from "$lib/format/plan";
+  import { dueTimes, isOpen, PLAN_STATUSES, planStatus, rateLabel, tally } from "$lib/format/plan";
   import { lineOf } from "$lib/format/shell";
   import { ago, countdown, moment } from "$lib/format/time";
   import type { PlanView, RebalanceStep } from "$lib/ipc/bindings";
@@ -28,7 +28,7 @@
   const status = $derived(planStatus(plan));
   const open = $derived(isOpen(plan));
   const sums = $derived(tally(plan));
-  const due = $derived(dues(plan, now));
+  const due = $derived(dueTimes(plan, now));
   const left = $derived(sums.waiting + sums.moving);
   /** Counts of the moves that did not succeed, as text. */
   const rest = $derived(

@@ -8,7 +8,7 @@ const nodes = [
   { id: "c", agents: 4 },
 ];
 
-test("nodes that give come before nodes that take, each with its numbers", () => {
+test("nodes that lose agents come before nodes that gain agents", () => {
   const moves = [
     { from: "a", to: "b" },
     { from: "a", to: "b" },
@@ -22,7 +22,7 @@ test("nodes that give come before nodes that take, each with its numbers", () =>
   ]);
 });
 
-test("node that gives as many as it takes does not change", () => {
+test("node that gains as many agents as it loses is omitted", () => {
   const moves = [
     { from: "a", to: "c" },
     { from: "c", to: "b" },

@@ -27,13 +27,13 @@
     /**
      * True if the user may cancel the session and rate participants; false for an exported session.
      */
-    may: boolean;
+    permitted: boolean;
     oncancel: () => unknown;
     onrate: (agent: string, accuracy: number, efficiency: number) => unknown;
     /** Opens the form for a similar session; undefined if the user may not start sessions. */
     onrepeat: (() => void) | undefined;
   };
-  const { session, nodeName, may, oncancel, onrate, onrepeat }: Props = $props();
+  const { session, nodeName, permitted, oncancel, onrate, onrepeat }: Props = $props();
 
   const row = $derived(session.row);
   const name = (id: string | null) => (id === null ? "" : nodeName(id));
@@ -125,7 +125,7 @@
     />
   </Section>
   <div class="actions">
-    {#if !over && may}
+    {#if !over && permitted}
       <Confirm
         action="Cancel session {row.id}"
         sentence="The session ends without a result."
@@ -135,7 +135,7 @@
       >
     {/if}
     {#if over && onrepeat}<Button small onclick={onrepeat}>Start again…</Button>{/if}
-    {#if over && may && unrated.length > 0}<Rate agents={unrated} {onrate} />{/if}
+    {#if over && permitted && unrated.length > 0}<Rate agents={unrated} {onrate} />{/if}
   </div>
 </div>
 

@@ -26,7 +26,7 @@
   };
   const { setting, nodes, reason, onset, onclose }: Props = $props();
 
-  // What is typed begins at what counts, and is the person's from then on.
+  // The field starts with the effective value, and does not follow later changes.
   // svelte-ignore state_referenced_locally
   let value = $state(setting.value);
   let where = $state("cluster");

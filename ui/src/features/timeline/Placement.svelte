@@ -17,7 +17,7 @@
     agents: readonly AgentView[];
     nodes: readonly NodeView[];
     now: number;
-    reach: TimeRange;
+    range: TimeRange;
     asTable: boolean;
     /** Name filter. All agents are shown if none matches. */
     text?: string;
@@ -30,7 +30,7 @@
     agents,
     nodes,
     now,
-    reach,
+    range,
     asTable,
     text = "",
     only,
@@ -45,7 +45,7 @@
 
   const past = new Past(INSTANCE_KINDS);
   /** Start of the range of events to request. */
-  const since = $derived(reach.ms === null ? 0 : Date.now() - reach.ms);
+  const since = $derived(range.ms === null ? 0 : Date.now() - range.ms);
 
   $effect(() => {
     void past.load(since, PAGES);
@@ -54,8 +54,8 @@
   const oldest = $derived(past.events[0]?.stamp.wall);
   /** Start of the timeline if all events are shown. */
   const beginning = $derived(Math.min(oldest ?? now, now - LEAST));
-  const shown = $derived(reach.ms ?? now - beginning);
-  const start = $derived(reach.ms === null ? beginning : since);
+  const shown = $derived(range.ms ?? now - beginning);
+  const start = $derived(range.ms === null ? beginning : since);
   /** Changes with the state of agents and nodes, and not with each metric sample. */
   const present = $derived(
     [
@@ -83,9 +83,9 @@
     only ? nodes.filter(({ id }) => instances.some((instance) => instance.node === id)) : nodes,
   );
   const what = $derived(
-    reach.ms === null
+    range.ms === null
       ? `all events since ${formatTime(beginning, now)}`
-      : reach.hint.replace("The", "the"),
+      : range.hint.replace("The", "the"),
   );
 </script>
 
@@ -104,10 +104,10 @@
   <Timeline
     nodes={lanes}
     {instances}
-    closures={history.closures}
+    cordons={history.cordons}
     absences={absencesOf(past.events)}
     {now}
-    reach={shown}
+    range={shown}
     {what}
     {nodeName}
   />

@@ -12,23 +12,23 @@
   import { lanesOf, leftOf, movesOf, shadesOf, stripOf } from "./chart";
   import Hatching from "./Hatching.svelte";
   import InstanceBar from "./InstanceBar.svelte";
-  import type { Closure, Instance } from "./instances";
+  import type { CordonPeriod, Instance } from "./instances";
   import { describeInstance } from "./sentence";
   import TimelineKey from "./TimelineKey.svelte";
 
   type Props = {
     nodes: readonly NodeView[];
     instances: readonly Instance[];
-    closures: readonly Closure[];
+    cordons: readonly CordonPeriod[];
     absences: readonly Absence[];
     now: number;
     /** Span of time shown, in milliseconds. */
-    reach: number;
+    range: number;
     /** Description of that span. */
     what: string;
     nodeName: (id: string) => string;
   };
-  const { nodes, instances, closures, absences, now, reach, what, nodeName }: Props = $props();
+  const { nodes, instances, cordons, absences, now, range, what, nodeName }: Props = $props();
 
   /** Width of an axis label, in pixels. */
   const LABEL = 64;
@@ -40,11 +40,11 @@
   let hoveredId = $state<string>();
   let stop = $state(0);
 
-  const scale = $derived({ start: now - reach, now, width });
+  const scale = $derived({ start: now - range, now, width });
   const today = $derived(new Date(now).setHours(0, 0, 0, 0));
   const axis = $derived(axisOf([scale.start, now], { width, room: LABEL }));
   const marks = $derived(axis.marks.map((at) => ({ at, left: leftOf(at, scale) })));
-  const shades = $derived(shadesOf(closures, absences));
+  const shades = $derived(shadesOf(cordons, absences));
   const lanes = $derived(lanesOf(nodes, { instances, shades }, scale));
   const height = $derived(lanes.reduce((sum, lane) => sum + lane.height, 0));
   const bars = $derived(lanes.flatMap((lane) => lane.bars));

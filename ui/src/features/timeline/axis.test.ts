@@ -6,14 +6,14 @@ const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
 const wide = (width: number) => ({ width, room: 90 });
 
-test("marks of the axis stand on whole minutes and have their room", () => {
+test("ticks fall on whole minutes and do not overlap", () => {
   const { marks } = axisOf([30_000, 930_000], wide(450), 0);
 
   expect(marks).toEqual([180_000, 360_000, 540_000, 720_000, 900_000]);
   expect(axisOf([30_000, 930_000], wide(2_000), 0).marks).toHaveLength(15);
 });
 
-test("marks have their room whatever is between the ends", () => {
+test("ticks do not overlap for any span", () => {
   for (const reach of [300_000, 900_000, HOUR, 5 * HOUR, 3 * DAY, 40 * DAY, 900 * DAY]) {
     for (const width of [328, 700, 1_040]) {
       const { marks, step } = axisOf([7, 7 + reach], wide(width), 0);
@@ -24,7 +24,7 @@ test("marks have their room whatever is between the ends", () => {
   }
 });
 
-test("marks stand on whole hours and days of local time", () => {
+test("ticks fall on whole hours and days of local time", () => {
   const ahead = 5.5 * HOUR;
   const { marks, step } = axisOf([0, 3 * DAY], wide(328), ahead);
 
@@ -32,7 +32,7 @@ test("marks stand on whole hours and days of local time", () => {
   expect(marks.map((at) => (at + ahead) % DAY)).toEqual([0, 0, 0]);
 });
 
-test("day is written where it begins, the time of day elsewhere", () => {
+test("tick shows the date at midnight, and the time otherwise", () => {
   const midnight = new Date(2026, 10, 27).getTime();
 
   expect(tickLabel(midnight + 6 * HOUR, 6 * HOUR)).toMatch(/^0?6:00/);

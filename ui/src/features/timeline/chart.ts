@@ -4,10 +4,10 @@
 import type { NodeView } from "$lib/ipc/bindings";
 
 import type { Absence } from "./absences";
-import { type Closure, type Instance, packed } from "./instances";
+import { type CordonPeriod, type Instance, packed } from "./instances";
 
 /** Maximum number of rows in a lane. Further instances are only counted. */
-const MOST_ROWS = 8;
+const MAX_ROWS = 8;
 /** Heights of a row, a bar, the name of a lane, and the space below it. */
 const [ROW, BAR, NAME, FOOT] = [20, 16, 24, 8];
 /** Minimum width of a bar. */
@@ -55,9 +55,9 @@ export function stripOf(
   return { left, width: Math.max(LEAST, right - left) };
 }
 
-export function shadesOf(closures: readonly Closure[], absences: readonly Absence[]): Shade[] {
+export function shadesOf(cordons: readonly CordonPeriod[], absences: readonly Absence[]): Shade[] {
   return [
-    ...closures.map(({ drain, ...time }) => ({
+    ...cordons.map(({ drain, ...time }) => ({
       ...time,
       away: false,
       label: drain ? "Drained" : "Cordoned",
@@ -90,7 +90,7 @@ export function lanesOf(
   let top = 0;
   return nodes.map((view) => {
     const own = instances.filter((instance) => instance.node === view.id && isShown(instance));
-    const { bars, rows, hidden } = packed(view.id, own, scale.now, MOST_ROWS);
+    const { bars, rows, hidden } = packed(view.id, own, scale.now, MAX_ROWS);
     const lane = {
       view,
       shades: shades.filter((shade) => shade.node === view.id && isShown(shade)),

@@ -6,7 +6,7 @@ import type { EventRecord, EventKind } from "$lib/ipc/bindings";
 import { absencesOf } from "./absences";
 import { type Instance, instancesOf, packed } from "./instances";
 
-const NOBODY = { agents: [], nodes: [] };
+const NOTHING_PRESENT = { agents: [], nodes: [] };
 
 function eventsOf(
   ...facts: [wall: number, origin: string, fact: EventRecord["fact"]][]
@@ -22,7 +22,7 @@ function eventsOf(
 
 const started = (name: string): EventKind => ({ kind: "agent_started", name });
 
-test("lost node ends its lives, and each arrow says where from and why", () => {
+test("loss of a node ends its instances, and each move has a source and a reason", () => {
   const { instances } = instancesOf(
     eventsOf(
       [10, "a", started("x")],
@@ -30,7 +30,7 @@ test("lost node ends its lives, and each arrow says where from and why", () => {
       [60, "b", { kind: "agent_placed", name: "x", reason: "node_down" }],
       [70, "b", started("x")],
     ),
-    NOBODY,
+    NOTHING_PRESENT,
     0,
   );
 
@@ -45,9 +45,9 @@ test("lost node ends its lives, and each arrow says where from and why", () => {
   });
 });
 
-test("event that stands for several agents begins a life of each", () => {
+test("event about several agents starts an instance of each", () => {
   const both = { ...started("y"), times: 2, since: 9, names: ["x", "y"] };
-  const { instances } = instancesOf(eventsOf([10, "a", both]), NOBODY, 0);
+  const { instances } = instancesOf(eventsOf([10, "a", both]), NOTHING_PRESENT, 0);
 
   expect(instances.map(({ agent, from }) => [agent, from])).toEqual([
     ["x", 9],
@@ -55,7 +55,7 @@ test("event that stands for several agents begins a life of each", () => {
   ]);
 });
 
-test("life that ends before it runs began when it was placed", () => {
+test("instance that exits before it runs begins at its placement", () => {
   const placed: EventKind = { kind: "agent_placed", name: "x", reason: "unplaced" };
   const failed = (next: "backing_off" | "failed"): EventKind => ({
     kind: "agent_exited",
@@ -72,7 +72,7 @@ test("life that ends before it runs began when it was placed", () => {
       [80, "b", { ...placed, times: 1, since: 60 }],
       [81, "b", { ...failed("failed"), times: 1, since: 61 }],
     ),
-    NOBODY,
+    NOTHING_PRESENT,
     0,
   );
 
@@ -82,7 +82,7 @@ test("life that ends before it runs began when it was placed", () => {
   ]);
 });
 
-test("restart is a notch of the same life, the last failure its end", () => {
+test("restarts belong to one instance, which the last failure ends", () => {
   const failed = (next: "starting" | "failed"): EventKind => ({
     kind: "agent_exited",
     name: "x",
@@ -96,7 +96,7 @@ test("restart is a notch of the same life, the last failure its end", () => {
       [21, "a", started("x")],
       [30, "a", failed("failed")],
     ),
-    NOBODY,
+    NOTHING_PRESENT,
     0,
   );
 
@@ -104,11 +104,11 @@ test("restart is a notch of the same life, the last failure its end", () => {
   expect(instances[0]).toMatchObject({ restarts: [21], until: 30, end: "failed" });
 });
 
-test("life of which only the end is told began no one knows when", () => {
+test("instance without a start event has an unknown start", () => {
   const reason = { kind: "stopped" } as const;
   const { instances } = instancesOf(
     eventsOf([50, "a", { kind: "agent_exited", name: "x", reason, next: "stopping" }]),
-    NOBODY,
+    NOTHING_PRESENT,
     20,
   );
 
@@ -122,7 +122,7 @@ test("agent that is handed over leaves one lane and enters the other", () => {
       [40, "a", { kind: "agent_handed_over", name: "x", to: "b" }],
       [41, "b", started("x")],
     ),
-    NOBODY,
+    NOTHING_PRESENT,
     0,
   );
 
@@ -130,7 +130,7 @@ test("agent that is handed over leaves one lane and enters the other", () => {
   expect(instances[1]?.cameFrom?.why).toBe("moved with its state");
 });
 
-test("program that ends after its agent was moved or removed has no further life", () => {
+test("late exit of a moved or removed agent adds no instance", () => {
   const exited: EventKind = {
     kind: "agent_exited",
     name: "x",
@@ -145,7 +145,7 @@ test("program that ends after its agent was moved or removed has no further life
       [60, "a", { kind: "agent_removed", name: "x" }],
       [61, "b", exited],
     ),
-    NOBODY,
+    NOTHING_PRESENT,
     0,
   );
 
@@ -155,8 +155,8 @@ test("program that ends after its agent was moved or removed has no further life
   ]);
 });
 
-test("what began before the first event is known from the present alone", () => {
-  const { instances, closures } = instancesOf(
+test("agents older than the first event come from the current state", () => {
+  const { instances, cordons } = instancesOf(
     [],
     {
       agents: [
@@ -169,10 +169,10 @@ test("what began before the first event is known from the present alone", () => 
   );
 
   expect(instances.map(({ agent, from }) => [agent, from])).toEqual([["x", 5]]);
-  expect(closures).toEqual([{ node: "b", from: 100, until: null, drain: false }]);
+  expect(cordons).toEqual([{ node: "b", from: 100, until: null, drain: false }]);
 });
 
-test("node that was held to be lost and was not goes on with its lives", () => {
+test("instances continue on a node that was wrongly declared down", () => {
   const { instances } = instancesOf(
     eventsOf(
       [10, "a", started("x")],
@@ -186,7 +186,7 @@ test("node that was held to be lost and was not goes on with its lives", () => {
   expect(instances[0]).toMatchObject({ from: 10, until: null, end: "runs" });
 });
 
-test("after a cut both sides were away and ran, and a crashed node did not", () => {
+test("both sides of a partition kept running, and a crashed node did not", () => {
   const down = (node: string): EventKind => ({ kind: "member_down", node, cause: "silent" });
   const up = (node: string): EventKind => ({ kind: "member_up", node });
   const restarted: EventKind = { kind: "node_started", version: "0.1.0" };
@@ -202,23 +202,23 @@ test("after a cut both sides were away and ran, and a crashed node did not", () 
 });
 
 test("drain follows a cordon, and uncordoning ends both", () => {
-  const { closures } = instancesOf(
+  const { cordons } = instancesOf(
     eventsOf(
       [10, "a", { kind: "node_cordoned", node: "b", cordoned: true }],
       [20, "a", { kind: "drain_requested", node: "b", until: 900 }],
       [30, "a", { kind: "node_cordoned", node: "b", cordoned: false }],
     ),
-    NOBODY,
+    NOTHING_PRESENT,
     0,
   );
 
-  expect(closures).toEqual([
+  expect(cordons).toEqual([
     { node: "b", from: 10, until: 20, drain: false },
     { node: "b", from: 20, until: 30, drain: true },
   ]);
 });
 
-test("no two bars of a row overlap, and none is lost uncounted", () => {
+test("bars of a row do not overlap, and hidden bars are counted", () => {
   const instance = fc
     .record({ from: fc.nat(900), length: fc.nat(200), open: fc.boolean(), id: fc.uuid() })
     .map(({ from, length, open, id }): Instance => {
@@ -243,7 +243,7 @@ test("no two bars of a row overlap, and none is lost uncounted", () => {
   );
 });
 
-test("where rows are few, a move is drawn before what only went on", () => {
+test("instances that moved take precedence when rows are scarce", () => {
   const plain = (id: string): Instance => ({
     id,
     agent: id,

@@ -41,9 +41,9 @@ export type Instance = {
 };
 
 /** Period in which a node accepts no agents. */
-export type Closure = { node: string; from: number; until: number | null; drain: boolean };
+export type CordonPeriod = { node: string; from: number; until: number | null; drain: boolean };
 
-export type History = { instances: Instance[]; closures: Closure[] };
+export type History = { instances: Instance[]; cordons: CordonPeriod[] };
 
 type Present = {
   agents: readonly Pick<AgentView, "id" | "node" | "since" | "phase">[];
@@ -67,7 +67,7 @@ export function instancesOf(
 class Book {
   readonly #start: number;
   readonly #instances: Instance[] = [];
-  readonly #closures: Closure[] = [];
+  readonly #cordons: CordonPeriod[] = [];
   /** Running instances, by `NODE AGENT`. */
   readonly #open = new Map<string, Instance>();
   /** Keys `NODE AGENT` of all instances seen so far. */
@@ -77,7 +77,7 @@ class Book {
   readonly #reasons = new Map<string, string>();
   /** Placement times of agents that have not started yet, by `NODE AGENT`. */
   readonly #placed = new Map<string, number>();
-  readonly #closed = new Map<string, Closure>();
+  readonly #closed = new Map<string, CordonPeriod>();
 
   constructor(start: number) {
     this.#start = start;
@@ -145,7 +145,7 @@ class Book {
       if (scheduling === undefined || this.#closed.has(id)) continue;
       this.#schedule(id, this.#start, scheduling.drain === null ? "cordon" : "drain");
     }
-    return { instances: this.#instances, closures: this.#closures };
+    return { instances: this.#instances, cordons: this.#cordons };
   }
 
   #started(node: string, agent: string, at: number): void {
@@ -235,12 +235,12 @@ class Book {
     this.#closed.delete(node);
     if (to === "open") {
       if (current === undefined) {
-        this.#closures.push({ node, from: this.#start, until: at, drain: false });
+        this.#cordons.push({ node, from: this.#start, until: at, drain: false });
       }
       return;
     }
     const closure = { node, from: at, until: null, drain };
-    this.#closures.push(closure);
+    this.#cordons.push(closure);
     this.#closed.set(node, closure);
   }
 }

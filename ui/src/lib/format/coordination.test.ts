@@ -27,7 +27,7 @@ test("a name shows its holder, the lease of its node and its token", () => {
   expect(row).toEqual(["desk/printer", "node b", "6 s", "12"]);
 });
 
-test("a name that is held for an agent says so, and an unknown lease is none", () => {
+test("name held for an agent shows the agent, and an unknown lease is omitted", () => {
   const row = nameRow({ ...held, holder: "keeper" }, [], named);
 
   expect(row).toEqual(["desk/printer", "keeper on node b", "–", "12"]);

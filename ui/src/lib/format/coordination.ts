@@ -55,7 +55,7 @@ export function groupSentence(group: GroupView): string {
 export type Held = Exclude<LockKind, "agent" | "names">;
 
 /** Texts for each kind of lock. */
-export const PLACES = {
+export const LOCK_TEXTS = {
   lock: {
     title: "Lock",
     holder: "Held by",

@@ -6,7 +6,7 @@ import {
   archiveLines,
   describeConflict,
   inviteAddresses,
-  matters,
+  needsReview,
   planLines,
   describeReplay,
 } from "./joining";
@@ -35,12 +35,12 @@ test("invite names the addresses that it leads to", () => {
 });
 
 test("computer with nothing of its own joins without a question", () => {
-  expect(matters(EMPTY)).toBe(false);
-  expect(matters({ ...EMPTY, others: 1 })).toBe(true);
-  expect(matters({ ...EMPTY, secrets: { count: 1, names: ["API_TOKEN"] } })).toBe(true);
+  expect(needsReview(EMPTY)).toBe(false);
+  expect(needsReview({ ...EMPTY, others: 1 })).toBe(true);
+  expect(needsReview({ ...EMPTY, secrets: { count: 1, names: ["API_TOKEN"] } })).toBe(true);
 });
 
-test("plan says how many there are, what they are called, and what becomes of them", () => {
+test("plan lists the count, names and fate of each kind", () => {
   const plan = { ...EMPTY, counters: { count: 3, names: ["hits", "jobs"] } };
 
   expect(planLines(plan)).toEqual([
@@ -48,7 +48,7 @@ test("plan says how many there are, what they are called, and what becomes of th
   ]);
 });
 
-test("archive lists what can be replayed, of the group and of what merges", () => {
+test("archive lists the replayable items of the Raft group and the CRDTs", () => {
   const counter = { name: "hits", scope: "cluster", value: "7", version: 3 } as const;
   const archive = {
     left: 1,
@@ -71,7 +71,7 @@ test("archive lists what can be replayed, of the group and of what merges", () =
   expect(archiveLines({ ...archive, group: null })).toHaveLength(1);
 });
 
-test("replay says how much was made and how much was not", () => {
+test("replay reports restored, existing and conflicting items", () => {
   const hits = { kind: "counter", name: "hits" } as const;
   const conflict = { ...hits, archived: "7", existing: "9", reason: "it counts otherwise" };
 

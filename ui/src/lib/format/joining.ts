@@ -42,7 +42,7 @@ export function planLines(plan: JoinPlan): PlanLine[] {
 }
 
 /** Returns `true` if the user should review the plan before joining. */
-export function matters(plan: JoinPlan): boolean {
+export function needsReview(plan: JoinPlan): boolean {
   return plan.others > 0 || planLines(plan).length > 0;
 }
 

@@ -9,19 +9,19 @@ const nodes = [
 ];
 const agents = [{ id: "planner" }, { id: "studio/desk" }];
 
-test("account is named by a node, by an agent, or as it is written", () => {
+test("account is found by node name, agent name or id", () => {
   expect(accountNamed("studio", nodes, agents)).toBe("owner/00a1");
   expect(accountNamed("planner", nodes, agents)).toBe("agent/planner");
   expect(accountNamed("agent/studio/desk", nodes, agents)).toBe("agent/studio/desk");
 });
 
-test("name that nobody has, or several, names no account", () => {
+test("unknown or ambiguous name finds no account", () => {
   expect(accountNamed("cellar", nodes, agents)).toBeNull();
   expect(accountNamed("attic", nodes, agents)).toBeNull();
   expect(accountNamed("studio", nodes, [{ id: "studio" }])).toBeNull();
 });
 
-test("seller learns that nobody else has credits, and a bidder what it has", () => {
+test("seller is warned if no other account has credits, and a bidder sees its own", () => {
   const account = (account: string, balance: number, held = 0) => ({
     ...{ account, balance, held, node: null },
   });

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import { lastSeenAt, addressHost, updateAdvice, versionsOf } from "./node";
 
-test("node that is connected was heard with its latest heartbeat, another when its state began", () => {
+test("last contact is the latest heartbeat if connected, else the change of state", () => {
   const link = {
     ...{ rtt_us: 300, silence_ms: 40, converged: true },
     ...{ rtt_p95_us: 900, late_percent: 0 },
@@ -14,12 +14,12 @@ test("node that is connected was heard with its latest heartbeat, another when i
   expect(lastSeenAt({ ...node, state: "unseen", link: null }, 5_000)).toBeNull();
 });
 
-test("address of a member is told without its port", () => {
+test("address of a member is shown without its port", () => {
   expect(addressHost(["/ip4/192.168.1.7/tcp/4701", "/ip6/fd77::1/tcp/4701"])).toBe("192.168.1.7");
   expect(addressHost([])).toBe("–");
 });
 
-test("versions that do not fit name the computer to update", () => {
+test("incompatible versions name the computer to update", () => {
   expect(updateAdvice("0.9.0", { name: "attic", version: "0.10.0" })).toMatch(/^Update .* this/);
   expect(updateAdvice("0.10.0", { name: "attic", version: "0.9.0" })).toMatch(/^Update .* attic:/);
   expect(updateAdvice("0.9.0", { name: "attic" })).toMatch(/Update the older one/);

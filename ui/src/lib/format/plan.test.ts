@@ -2,7 +2,15 @@ import { expect, test } from "vitest";
 
 import type { MoveState, PlanPhase, PlanView } from "$lib/ipc/bindings";
 
-import { dues, describeDuration, isGoing, isOpen, planStatus, rateLabel, tally } from "./plan";
+import {
+  dueTimes,
+  describeDuration,
+  isInProgress,
+  isOpen,
+  planStatus,
+  rateLabel,
+  tally,
+} from "./plan";
 
 function plan(phase: PlanPhase, ...states: MoveState[]): PlanView {
   const moves = states.map((state, i) => ({
@@ -16,7 +24,7 @@ function plan(phase: PlanPhase, ...states: MoveState[]): PlanView {
   return { phase, interval_ms: 10_000, started: 100_000, moves };
 }
 
-test("plan is finished once no move of it is open, whatever came of them", () => {
+test("plan is finished once no move is open, whatever their results", () => {
   expect(planStatus(plan("running", "done", "moving"))).toBe("running");
   expect(planStatus(plan("paused", "done", "waiting"))).toBe("paused");
   expect(planStatus(plan("running", "done", "failed", "superseded"))).toBe("finished");
@@ -24,7 +32,7 @@ test("plan is finished once no move of it is open, whatever came of them", () =>
   expect(planStatus(plan("aborted", "done", "waiting"))).toBe("ended");
 });
 
-test("only a plan with moves to come can be steered", () => {
+test("only a plan with pending moves can be paused or ended", () => {
   expect(isOpen(plan("running", "waiting"))).toBe(true);
   expect(isOpen(plan("paused", "waiting"))).toBe(true);
   expect(isOpen(plan("running", "done"))).toBe(false);
@@ -32,11 +40,11 @@ test("only a plan with moves to come can be steered", () => {
   expect(isOpen(null)).toBe(false);
 });
 
-test("what is on its way goes on after a pause and after an end", () => {
-  expect(isGoing(plan("paused", "moving", "waiting"))).toBe(true);
-  expect(isGoing(plan("aborted", "moving"))).toBe(true);
-  expect(isGoing(plan("paused", "waiting"))).toBe(false);
-  expect(isGoing(plan("running", "waiting"))).toBe(true);
+test("moves in progress continue after a pause and after an end", () => {
+  expect(isInProgress(plan("paused", "moving", "waiting"))).toBe(true);
+  expect(isInProgress(plan("aborted", "moving"))).toBe(true);
+  expect(isInProgress(plan("paused", "waiting"))).toBe(false);
+  expect(isInProgress(plan("running", "waiting"))).toBe(true);
 });
 
 test("every move is counted once", () => {
@@ -45,16 +53,16 @@ test("every move is counted once", () => {
   expect(sums).toEqual({ all: 4, done: 2, failed: 1, waiting: 1, moving: 0, superseded: 0 });
 });
 
-test("next and last move are told while there are some", () => {
+test("next and last move have due times while moves are pending", () => {
   const three = plan("running", "done", "waiting", "waiting");
 
-  expect(dues(three, 100_001)).toEqual({ next: 110_000, last: 120_000 });
-  expect(dues(three, 99_000)).toEqual({ next: 100_000, last: 120_000 });
-  expect(dues(three, 120_000)).toBeNull();
-  expect(dues({ ...three, phase: "paused" }, 100_001)).toBeNull();
+  expect(dueTimes(three, 100_001)).toEqual({ next: 110_000, last: 120_000 });
+  expect(dueTimes(three, 99_000)).toEqual({ next: 100_000, last: 120_000 });
+  expect(dueTimes(three, 120_000)).toBeNull();
+  expect(dueTimes({ ...three, phase: "paused" }, 100_001)).toBeNull();
 });
 
-test("rate has words, also one that was chosen elsewhere", () => {
+test("every rate has a label, including custom rates", () => {
   expect(rateLabel(500)).toBe("2 per second");
   expect(rateLabel(5_000)).toBe("1 every 5 s");
   expect(rateLabel(250)).toBe("1 every 250 ms");

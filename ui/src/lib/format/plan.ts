@@ -51,7 +51,7 @@ export function isOpen(plan: Pick<PlanView, "phase" | "moves"> | null | undefine
  * Returns `true` if the plan can still change. Moves in progress complete even after a pause or an
  * end.
  */
-export function isGoing(plan: Pick<PlanView, "phase" | "moves"> | null | undefined): boolean {
+export function isInProgress(plan: Pick<PlanView, "phase" | "moves"> | null | undefined): boolean {
   if (plan === null || plan === undefined) return false;
   return planStatus(plan) === "running" || tally(plan).moving > 0;
 }
@@ -59,7 +59,7 @@ export function isGoing(plan: Pick<PlanView, "phase" | "moves"> | null | undefin
 /**
  * Returns the due times of the next and the last move, while the plan runs and moves are pending.
  */
-export function dues(
+export function dueTimes(
   { phase, started, interval_ms, moves }: PlanView,
   now: number,
 ): { next: number; last: number } | null {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import { fieldsOf, formAnswer } from "./question";
 
-test("form gives numbers and switches their types, and waits for what is required", () => {
+test("form converts numbers and switches, and waits for required fields", () => {
   const fields = fieldsOf(
     JSON.stringify({
       properties: {

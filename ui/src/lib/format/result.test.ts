@@ -8,7 +8,7 @@ let seq = 0;
 const event = (fact: object, origin = "00a1") =>
   ({ origin, seq: (seq += 1), stamp: { wall: seq }, actor: null, fact }) as unknown as EventRecord;
 
-test("result of an action is the first end that its subject came to", () => {
+test("result of an action is the first outcome of its subject", () => {
   const start = event({ kind: "agent_start_requested", name: "web" });
   const other = event({ kind: "agent_started", name: "db" });
   const started = event({ kind: "agent_started", name: "web", names: ["db", "web"] });
@@ -21,7 +21,7 @@ test("result of an action is the first end that its subject came to", () => {
   expect(resultOf(other, events)).toBeUndefined();
 });
 
-test("action that another one followed has no result of its own", () => {
+test("action that was superseded has no result", () => {
   const stop = event({ kind: "agent_stop_requested", name: "web" });
   const start = event({ kind: "agent_start_requested", name: "web" });
   const exited = event({ kind: "agent_exited", name: "web" });

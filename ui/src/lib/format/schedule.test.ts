@@ -4,7 +4,7 @@ import type { ScheduledRun } from "$lib/ipc/bindings";
 
 import { runMark, describeRun } from "./schedule";
 
-test("run is told with its time, how often it was left out, and why it failed", () => {
+test("run shows its time, its skipped count and its failure", () => {
   const planned = new Date(2026, 5, 29, 2, 0).getTime();
   const reason = "exit code 1";
   const run: ScheduledRun = { planned, count: 1, state: "failed", task: 7, reason };

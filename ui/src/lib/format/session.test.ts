@@ -19,7 +19,7 @@ const note = (more: Partial<NoteView>): NoteView => ({
   ...{ node: null, epoch: null, submitted_by: null, participants: [], text: "", ...more },
 });
 
-test("answer is told without the marks of its form, and as it came if it has none", () => {
+test("reply is shown without JSON punctuation, and other text unchanged", () => {
   const answer = formatReply('{"vote": "approve", "confidence": 80, "demands": {"cpu": 3}}');
   expect(answer).toBe('vote: approve; confidence: 80; demands: {"cpu":3}');
   expect(formatReply("did not answer in time")).toBe("did not answer in time");
@@ -33,7 +33,7 @@ test("participant is awaited only while the session runs", () => {
   expect(participantLabel("idle", true, "running")).toBe("Responded");
 });
 
-test("session that runs tells its phase, who responded, and how long is left", () => {
+test("running session shows its phase, its responses and the remaining time", () => {
   const row: SessionRow = {
     ...{ id: 7, protocol: "vote", subject: "", phase: "voting", by: "a", at: 0 },
     ...{ participants: 5, answered: 2, quorum: 3, elapsed_ms: 1_000, remaining_ms: 41_000 },
@@ -44,7 +44,7 @@ test("session that runs tells its phase, who responded, and how long is left", (
   expect(describeSession(row)).toBe("voting, 2 of 5 responded, 3 needed, 41 s left");
 });
 
-test("rounds converge by how many accept, where several are asked", () => {
+test("convergence counts the acceptances of rounds that ask several agents", () => {
   const round = (round: number, ...texts: string[]) => [
     note({ round, kind: "asked", participants: texts.map((_, i) => `agent-${i}`) }),
     ...texts.map((text) => note({ round, text })),
@@ -87,7 +87,7 @@ test("only agents that can answer are offered", () => {
   expect(canTakePart({ node: null, runtime: builtin("delegate") })).toBe(false);
 });
 
-test("line of the journal says who did what, and who told it", () => {
+test("journal entry names the agent, its action and the relaying node", () => {
   expect(describeNote(note({ kind: "asked", participants: ["ada", "ben"] }), null)).toBe(
     "Round 2, asked: ada, ben",
   );
@@ -95,7 +95,7 @@ test("line of the journal says who did what, and who told it", () => {
   expect(describeNote(note({ kind: "ended" }), null)).toBe("Ended");
 });
 
-test("what is code in a protocol's own words is quoted", () => {
+test("code spans in the documentation of a protocol are quoted", () => {
   expect(formatDoc("With the rule `unanimous` any dissent blocks.")).toBe(
     "With the rule “unanimous” any dissent blocks.",
   );

@@ -32,11 +32,11 @@ export function counterRow(view: CounterView): string[] {
 }
 
 export function variableRow(view: VariableRow, nodeName: (id: string) => string): string[] {
-  return [view.name, keeping(view), nodeName(view.by), count(view.version)];
+  return [view.name, describeScope(view), nodeName(view.by), count(view.version)];
 }
 
 /** Describes the scope and merge strategy of a variable, and the number of concurrent writes. */
-function keeping({ scope, strategy, writes }: VariableRow): string {
+function describeScope({ scope, strategy, writes }: VariableRow): string {
   if (scope !== "global" || strategy === null) return SCOPES[scope];
   const merged = `${SCOPES[scope]}: ${STRATEGIES[strategy]}`;
   return writes > 1 ? `${merged}, ${counted(writes, "value")}` : merged;

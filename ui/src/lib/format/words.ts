@@ -3,9 +3,9 @@
 import { counted } from "./number";
 
 /** Maximum number of names in a sentence. */
-const MOST_NAMES = 3;
+const MAX_NAMES = 3;
 /** Maximum length of a text quoted in a sentence. */
-const MOST_CHARACTERS = 160;
+const MAX_CHARACTERS = 160;
 
 /** `contract_net` as `contract net`. */
 export function spaced(name: string): string {
@@ -20,7 +20,7 @@ export function titled(name: string): string {
 
 /** Truncates a text for use in a sentence. */
 export function shortened(text: string): string {
-  return text.length > MOST_CHARACTERS ? `${text.slice(0, MOST_CHARACTERS)}…` : text;
+  return text.length > MAX_CHARACTERS ? `${text.slice(0, MAX_CHARACTERS)}…` : text;
 }
 
 /** `a`, `a and b`, `a, b and c`. */
@@ -33,7 +33,7 @@ export function listed<T>(items: readonly T[]): (T | string)[] {
 
 /** `a, b and c`, or `4 agents` if there are more than three. */
 export function several<T>(items: readonly T[], noun: string): (T | string)[] {
-  return items.length > MOST_NAMES ? [counted(items.length, noun)] : listed(items);
+  return items.length > MAX_NAMES ? [counted(items.length, noun)] : listed(items);
 }
 
 /** Groups `items` by a key, in order of first appearance. */

@@ -10,7 +10,7 @@ afterEach(() => {
   vi.unstubAllGlobals();
 });
 
-test("what comes within a moment is taken in one go, in its order", () => {
+test("frames that arrive together run as one batch, in order", () => {
   const seen: string[] = [];
   batch(() => seen.push("nodes"));
   vi.advanceTimersByTime(30);
@@ -21,7 +21,7 @@ test("what comes within a moment is taken in one go, in its order", () => {
   expect(seen).toEqual(["nodes", "agents"]);
 });
 
-test("what comes later waits for a moment of its own", () => {
+test("later frames form the next batch", () => {
   const seen: string[] = [];
   batch(() => seen.push("first"));
   vi.advanceTimersByTime(1_000);
@@ -32,7 +32,7 @@ test("what comes later waits for a moment of its own", () => {
   expect(seen).toEqual(["first", "second"]);
 });
 
-test("fault of one is told, and the others are taken", () => {
+test("failing callback is reported, and the rest of the batch runs", () => {
   const reported = vi.fn();
   vi.stubGlobal("reportError", reported);
   const taken = vi.fn();

@@ -1,17 +1,17 @@
 // Batches frames that arrive close together, so that the page is drawn once for all of them.
 
 /** A node pushes all its topics within this time, and the delay is imperceptible. */
-const MOMENT_MS = 50;
+const BATCH_MS = 50;
 
 let waiting: (() => void)[] = [];
 
 /** Queues `take` for the next batch. Callbacks run in order of arrival. */
 export function batch(take: () => void): void {
   waiting.push(take);
-  if (waiting.length === 1) setTimeout(takeAll, MOMENT_MS);
+  if (waiting.length === 1) setTimeout(runBatch, BATCH_MS);
 }
 
-function takeAll(): void {
+function runBatch(): void {
   const taken = waiting;
   waiting = [];
   for (const take of taken) {

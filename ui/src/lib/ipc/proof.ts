@@ -3,23 +3,23 @@
 import { hex, text, unhex } from "./bytes";
 
 /** Kind of program that responds at this address. */
-export type Answerer = "node" | "stranger" | "nobody";
+export type Responder = "node" | "stranger" | "nobody";
 
 /** Timeout of a proof. A busy computer takes seconds. */
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /**
  * Returns a check that the program at this address knows `token`, without revealing the token. The
  * proof covers the node's port. Otherwise a program that took the old port could relay the
  * challenge to the restarted node.
  */
-export function nodeCheck(token: string): () => Promise<Answerer> {
+export function nodeCheck(token: string): () => Promise<Responder> {
   let known: string | undefined;
   return async () => {
     const nonce = hex(crypto.getRandomValues(new Uint8Array(32)));
     let answer: string;
     try {
-      const signal = AbortSignal.timeout(PATIENCE_MS);
+      const signal = AbortSignal.timeout(TIMEOUT_MS);
       answer = await (await fetch(`/api/proof/${nonce}`, { signal })).text();
     } catch {
       return "nobody";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import { timeoutOf } from "./web";
 
-test("commands that wait for others have as long as the node permits", () => {
+test("commands that wait get the longest timeout that the node permits", () => {
   const hour = 3_600_000;
 
   expect(timeoutOf("task.wait")).toBeGreaterThan(hour);

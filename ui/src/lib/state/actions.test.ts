@@ -27,7 +27,7 @@ const READS = /^(Show|List|Read|Preview|Search|Trace|Explain|Compare) /;
 /** Commands whose actions have other ids. */
 const STEPS = ["rebalance.start", "rebalance.steer"];
 
-test("palette reaches every command that the panel sends, and tells its command line", () => {
+test("palette reaches every command that the panel sends, and shows its command line", () => {
   const code = Object.values(SOURCES).join("\n");
   const sent = COMMANDS.filter(
     ({ name, title }) => code.includes(`"${name}"`) && !READS.test(title),

@@ -94,8 +94,8 @@ function zoomed(step: 1 | -1): Record<string, string> | null {
     const next = steppedZoom(zoomOf(query["zoom"]), step);
     return next === zoomOf(query["zoom"]) ? null : { zoom: String(next) };
   }
-  const next = steppedTimeRange(timeRangeOf(query["reach"]), step);
-  return next === timeRangeOf(query["reach"]) ? null : { reach: next.value };
+  const next = steppedTimeRange(timeRangeOf(query["range"]), step);
+  return next === timeRangeOf(query["range"]) ? null : { range: next.value };
 }
 
 /** Builds the action that zooms the map or the timeline. */

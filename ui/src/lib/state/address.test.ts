@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 
 import { formatRoute, PAGES, parseRoute } from "./address";
 
-test("route survives its address", () => {
+test("route survives a round trip through the address", () => {
   const query = fc.dictionary(fc.stringMatching(/^[a-z]{1,8}$/), fc.string({ minLength: 1 }));
   const id = fc.option(fc.stringMatching(/^[a-z0-9][a-z0-9 ._?#%&/-]{0,19}[a-z0-9]$/), {
     nil: null,
@@ -22,6 +22,6 @@ test("address that names no page leads home", () => {
   expect(parseRoute("").page).toBe("home");
 });
 
-test("broken escape is taken as it stands", () => {
+test("invalid percent escape is kept literally", () => {
   expect(parseRoute("#/agents/%E0%A4%A").id).toBe("%E0%A4%A");
 });

@@ -42,7 +42,7 @@ class Alerts {
   }
 
   /** Loads the rules. */
-  async look(): Promise<void> {
+  async loadRules(): Promise<void> {
     const rules = await ask("alert.rules", {});
     if (rules.ok) this.rules = rules.value;
   }
@@ -59,7 +59,7 @@ class Alerts {
     const own = edit(rules.value.flatMap(({ definition }) => definition ?? []));
     const value = own.length === 0 ? null : own.join("; ");
     const result = await settings.set("alerts.rules", "cluster", value, false, version);
-    await this.look();
+    await this.loadRules();
     return result;
   }
 

@@ -13,10 +13,10 @@ export type BulkStep = {
   /** Cause and remedy of a failure. */
   fault: string;
 };
-type Act = (name: string) => Promise<Result<unknown>>;
+type VerbAction = (name: string) => Promise<Result<unknown>>;
 
-const stop: Act = (name) => ask("agent.stop", { name });
-const resume: Act = (name) => ask("agent.resume", { name });
+const stop: VerbAction = (name) => ask("agent.stop", { name });
+const resume: VerbAction = (name) => ask("agent.resume", { name });
 
 class Bulk {
   verb = $state<BulkVerb>("Stop");
@@ -49,7 +49,7 @@ class Bulk {
 
   move(names: readonly string[], to: string | null): Promise<void> {
     const pins = new Map(names.map((name) => [name, pinOf(name) ?? null]));
-    const back: Act = (name) => ask("agent.move", { name, to: pins.get(name) ?? null });
+    const back: VerbAction = (name) => ask("agent.move", { name, to: pins.get(name) ?? null });
     return this.#run("Move", names, (name) => ask("agent.move", { name, to }), ["Move", back]);
   }
 
@@ -66,8 +66,8 @@ class Bulk {
   async #run(
     verb: BulkVerb,
     names: readonly string[],
-    act: Act,
-    inverse?: [BulkVerb, Act],
+    act: VerbAction,
+    inverse?: [BulkVerb, VerbAction],
   ): Promise<void> {
     if (this.running) return;
     this.verb = verb;

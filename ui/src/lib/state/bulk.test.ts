@@ -6,7 +6,7 @@ import { FakeBackend } from "$lib/ipc/fake";
 
 import { bulk } from "./bulk.svelte";
 
-test("agent that fails is listed with its cause, and the others have their turn", async () => {
+test("failing agent is listed with its cause, and the others still run", async () => {
   const gone = "There is no agent b.";
   const fake = new FakeBackend();
   fake.answer = (_, args) => {

@@ -112,7 +112,7 @@ export function agentsOf(agents: readonly AgentView[], node: string): AgentView[
 }
 
 /** Returns the replicas of the service `name`. */
-export function copiesOf(agents: readonly AgentView[], name: string): AgentView[] {
+export function replicasOf(agents: readonly AgentView[], name: string): AgentView[] {
   return agents.filter((agent) => agent.replica_of === name).map((agent) => ({ ...agent }));
 }
 

@@ -19,7 +19,7 @@ import { changeFor } from "$lib/format/setting";
 import { parseRoute } from "./address";
 import { appearance } from "./appearance.svelte";
 import { awayQuestion } from "./away.svelte";
-import { cluster, copiesOf } from "./cluster.svelte";
+import { cluster, replicasOf } from "./cluster.svelte";
 import { askToForce } from "./force.svelte";
 import { notify } from "./notices.svelte";
 import { go } from "./route.svelte";
@@ -132,7 +132,7 @@ export async function removeAgent(name: string): Promise<boolean> {
 /** Returns the preferred computer of an agent or of all its replicas; undefined if they differ. */
 export function pinOf(name: string): string | null | undefined {
   const agent = cluster.agent(name);
-  const pins = new Set((agent ? [agent] : copiesOf(cluster.agents, name)).map(({ pin }) => pin));
+  const pins = new Set((agent ? [agent] : replicasOf(cluster.agents, name)).map(({ pin }) => pin));
   return pins.size === 1 ? [...pins][0] : undefined;
 }
 

@@ -18,7 +18,7 @@ import {
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 
-const AGAIN_MS = 1_000;
+const POLL_MS = 1_000;
 
 class Coordination {
   /** Local replica of the state; undefined until loaded. */
@@ -35,7 +35,7 @@ class Coordination {
       $effect(() => {
         if (!this.#live) return;
         untrack(() => void this.#read());
-        const timer = setInterval(() => void this.#read(), AGAIN_MS);
+        const timer = setInterval(() => void this.#read(), POLL_MS);
         return () => {
           clearInterval(timer);
         };

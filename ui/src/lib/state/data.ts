@@ -8,15 +8,15 @@ import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
 /** Polling interval. Each poll asks every member, and snapshots are ten seconds apart. */
-const AGAIN_MS = 3_000;
+const POLL_MS = 3_000;
 
 /** Polls the history of an agent. Returns a function that stops polling. */
 export const followHistory = (name: string, take: (read: Result<DataHistory>) => void) =>
-  repeat(AGAIN_MS, () => ask("data.history", { name }), take);
+  repeat(POLL_MS, () => ask("data.history", { name }), take);
 
 /** Polls the agents that have data. Returns a function that stops polling. */
 export const followData = (take: (read: Result<DataHistory[]>) => void) =>
-  repeat(AGAIN_MS, () => ask("data.list", {}), take);
+  repeat(POLL_MS, () => ask("data.list", {}), take);
 
 export const readFiles = (name: string, snapshot: string, path: string) =>
   ask("data.files", { name, snapshot, path });

@@ -16,7 +16,7 @@ export type FailoverTest = {
 /** Long enough to open the address of a service and to read its page. */
 const STAY_MS = 10_000;
 /** Timeout of a move. A web service has a minute to start. */
-const PATIENCE_MS = 75_000;
+const TIMEOUT_MS = 75_000;
 /** Time after which an agent that runs on another node counts as not moving. */
 const SETTLED_MS = 5_000;
 const LOOK_MS = 250;
@@ -74,7 +74,7 @@ async function move(name: string, to: string | null): Promise<boolean> {
 
 /** Waits for the end of a move; true if the agent runs on `to`. */
 async function arrives(name: string, to: string): Promise<boolean> {
-  const end = Date.now() + PATIENCE_MS;
+  const end = Date.now() + TIMEOUT_MS;
   let settled = Date.now() + SETTLED_MS;
   while (Date.now() < Math.min(end, settled)) {
     const progress = progressOf(cluster.agent(name), to);

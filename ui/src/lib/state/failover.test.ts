@@ -25,7 +25,7 @@ test("agent has arrived once it runs there and no longer moves", () => {
   expect(progressOf(undefined, "attic")).toBe("moving");
 });
 
-test("page that closes during a test takes the place of the test from the agent", () => {
+test("closing the page during a failover test restores the agent's preference", () => {
   vi.useFakeTimers();
   const fake = new FakeBackend();
   useBackend(fake);

@@ -34,7 +34,7 @@ const write = fc.tuple(
   fc.option(fc.integer({ min: 0, max: 9 }), { nil: null }),
 );
 
-test("frames lost, doubled or out of order still end in what is true", () => {
+test("lost, duplicated or reordered frames converge to the true rows", () => {
   fc.assert(
     fc.property(
       fc.array(write, { maxLength: 30 }),

@@ -8,7 +8,7 @@ import { ask, notifyError } from "./commands";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 
-const AGAIN_MS = 1_000;
+const POLL_MS = 1_000;
 
 class Guard {
   /** Undefined until loaded. */
@@ -25,7 +25,7 @@ class Guard {
       $effect(() => {
         if (!this.#live) return;
         untrack(() => void this.#read());
-        const timer = setInterval(() => void this.#read(), AGAIN_MS);
+        const timer = setInterval(() => void this.#read(), POLL_MS);
         return () => {
           clearInterval(timer);
         };

@@ -120,11 +120,11 @@ export class EventHistory {
   async fill(known: readonly EventRecord[]): Promise<void> {
     if (this.#filled) return;
     this.#filled = true;
-    if (known.length < FEW) await this.readOn(known);
+    if (known.length < FEW) await this.loadOlder(known);
   }
 
   /** Loads the page before the `known` events. */
-  async readOn(known: readonly EventRecord[]): Promise<void> {
+  async loadOlder(known: readonly EventRecord[]): Promise<void> {
     this.reading = true;
     const oldest = known[0]?.stamp.wall;
     const from =

@@ -1,7 +1,7 @@
 // Joining another cluster. The plan is shown first if anything would be lost.
 
 import type { JoinPlan } from "$lib/ipc/bindings";
-import { matters } from "$lib/format/joining";
+import { needsReview } from "$lib/format/joining";
 
 import { ask, notifyError } from "./commands";
 
@@ -18,7 +18,7 @@ class Joining {
       notifyError(read);
       return false;
     }
-    if (matters(read.value) && !(await this.#confirmed(read.value))) return false;
+    if (needsReview(read.value) && !(await this.#confirmed(read.value))) return false;
     return await go();
   }
 

@@ -24,7 +24,7 @@ test("sequence that pauses too long is forgotten", () => {
   expect(reader.read("h", 2_000, BINDINGS)).toBeUndefined();
 });
 
-test("key that ends no sequence is read as a fresh one", () => {
+test("key that ends no sequence starts a new one", () => {
   const reader = new KeyReader();
   reader.read("g", 0, BINDINGS);
 

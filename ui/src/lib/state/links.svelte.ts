@@ -6,7 +6,7 @@ import { ask } from "./commands";
 import { repeat } from "./repeat";
 
 /** Polling interval. A round trip is the median of a minute, and changes slowly. */
-const AGAIN_MS = 5_000;
+const POLL_MS = 5_000;
 
 let reports = $state.raw<ReadonlyMap<string, NodeLinks>>(new Map());
 
@@ -18,7 +18,7 @@ export function linksOf(node: string): NodeLinks | undefined {
 /** Starts polling. Returns a function that stops it. */
 export function followLinks(): () => void {
   return repeat(
-    AGAIN_MS,
+    POLL_MS,
     () => ask("node.links", {}),
     (answer) => {
       if (answer.ok) reports = new Map(answer.value.map((report) => [report.node, report]));

@@ -13,7 +13,7 @@ export const SPANS = { "15m": 900, "1h": 3_600, "24h": 86_400 } as const;
 export type Span = keyof typeof SPANS;
 
 /** Polling interval: one step of a chart of a quarter of an hour. */
-const AGAIN_MS = 5_000;
+const POLL_MS = 5_000;
 
 /** Averaging windows for the busiest agents, in seconds; null: the latest sample. */
 export const AVERAGES = { now: null, "10s": 10, "1m": 60, "5m": 300 } as const;
@@ -46,7 +46,7 @@ class Load {
         const wanted = shown();
         if (!this.#live) return;
         const read = () => this.read(wanted);
-        return untrack(() => repeat(AGAIN_MS, read, () => undefined));
+        return untrack(() => repeat(POLL_MS, read, () => undefined));
       });
     });
   }

@@ -6,7 +6,7 @@ import { FakeBackend } from "$lib/ipc/fake";
 
 import { load } from "./load.svelte";
 
-test("series name what they describe, and their failure has a cause", async () => {
+test("series carry their subject, and a failure carries its cause", async () => {
   const fake = new FakeBackend();
   fake.answer = () => ({ series: [] });
   useBackend(fake);

@@ -20,7 +20,7 @@ import { repeat } from "./repeat";
 import { seal } from "./sealing";
 
 /** Polling interval, short enough to follow bids and a falling price. */
-const AGAIN_MS = 500;
+const POLL_MS = 500;
 /** Costs are sums over an hour and more. */
 const COSTS_MS = 5_000;
 
@@ -49,7 +49,7 @@ class Market {
         if (!this.#live) return;
         const { auction, account } = watched();
         untrack(() => void this.read(auction, account));
-        const timer = setInterval(() => void this.read(auction, account), AGAIN_MS);
+        const timer = setInterval(() => void this.read(auction, account), POLL_MS);
         return () => {
           clearInterval(timer);
         };

@@ -5,7 +5,7 @@ import type { ChatMessage, ModelCatalog, ModelOffer } from "$lib/ipc/bindings";
 import { ask, runCommand, type Result } from "./commands";
 import { repeat } from "./repeat";
 
-const AGAIN_MS = 2_000;
+const POLL_MS = 2_000;
 
 class Models {
   catalog = $state.raw<ModelCatalog>();
@@ -15,7 +15,7 @@ class Models {
   /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return repeat(
-      AGAIN_MS,
+      POLL_MS,
       () => ask("model.list", {}),
       (answer) => {
         if (answer.ok) this.catalog = answer.value;

@@ -11,11 +11,11 @@ test("exact beats start, start beats word, word beats middle, middle beats lette
   expect(order("plan", titles)).toEqual(["plan", "planner", "the plan", "explanation", "p-l-a-n"]);
 });
 
-test("letters strewn too far are no answer", () => {
+test("widely scattered letters do not match", () => {
   expect(order("abc", ["a very long text before c"])).toEqual([]);
 });
 
-test("other words find what the title does not say", () => {
+test("keywords match where the title does not", () => {
   const found = ranked("deploy", [{ title: "Start an agent", keywords: "run deploy" }], (item) => [
     item.title,
     item.keywords,

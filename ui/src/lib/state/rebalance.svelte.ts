@@ -5,7 +5,7 @@ import { untrack } from "svelte";
 
 import type { PlanView, PlannedMove, RebalanceStep } from "$lib/ipc/bindings";
 import { eventKey } from "$lib/format/fact";
-import { isGoing, isOpen, planStatus } from "$lib/format/plan";
+import { isInProgress, isOpen, planStatus } from "$lib/format/plan";
 
 import { cluster } from "./cluster.svelte";
 import { runCommand, ask } from "./commands";
@@ -13,7 +13,7 @@ import { link } from "./link.svelte";
 import { counted } from "$lib/format/number";
 
 /** Polling interval, equal to the tick of the clock. */
-const AGAIN_MS = 1_000;
+const POLL_MS = 1_000;
 /**
  * Time to keep polling after an event about the plan. Event and plan replicate separately, so the
  * plan may arrive one anti-entropy round later.
@@ -77,8 +77,8 @@ class Rebalance {
     if (this.#again) {
       this.#again = false;
       await this.read();
-    } else if (this.#live && (isGoing(this.plan) || Date.now() < this.#settled)) {
-      this.#timer = setTimeout(() => void this.read(), AGAIN_MS);
+    } else if (this.#live && (isInProgress(this.plan) || Date.now() < this.#settled)) {
+      this.#timer = setTimeout(() => void this.read(), POLL_MS);
     }
   }
 }

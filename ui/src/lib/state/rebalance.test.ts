@@ -36,7 +36,7 @@ test("plan that changes while it is read is read again", async () => {
   expect(rebalance.open).toBe(false);
 });
 
-test("refusal keeps what was known of the plan and says why", async () => {
+test("failed request keeps the known plan, and shows the error", async () => {
   fake.answer = () => plan("waiting");
   await rebalance.read();
   fake.answer = () => {
@@ -49,7 +49,7 @@ test("refusal keeps what was known of the plan and says why", async () => {
   expect(rebalance.plan).toEqual(plan("waiting"));
 });
 
-test("what was steered is seen at once", async () => {
+test("plan is reloaded right after a pause", async () => {
   let now = plan("waiting");
   fake.answer = (name) => {
     if (name !== "rebalance.steer") return now;
@@ -62,7 +62,7 @@ test("what was steered is seen at once", async () => {
   expect(rebalance.plan?.phase).toBe("running");
 });
 
-test("moves are steered only while that means something", () => {
+test("only steps that fit the status of the plan are offered", () => {
   expect(steerReason("pause")).toBe("No rebalance is in progress.");
 
   rebalance.plan = plan("waiting");

@@ -6,7 +6,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-test("slow answer is awaited, and one that comes after the end is dropped", async () => {
+test("polling awaits a slow response, and drops one that arrives after the stop", async () => {
   vi.useFakeTimers();
   const asked: ((answer: number) => void)[] = [];
   const taken: number[] = [];

@@ -7,7 +7,7 @@ import { repeat } from "./repeat";
 export type Lag = { entries: number | null; events: number | null };
 
 /** Polling interval. A member that lags catches up within seconds. */
-const AGAIN_MS = 2_000;
+const POLL_MS = 2_000;
 
 let entries = $state.raw<ReadonlyMap<string, number | null>>(new Map());
 let events = $state.raw<ReadonlyMap<string, number>>(new Map());
@@ -19,7 +19,7 @@ export function lagOf(node: string): Lag {
 /** Starts polling. Returns a function that stops it. */
 export function followLags(): () => void {
   const read = () => Promise.all([ask("coordination.get", {}), readEventStatistics()]);
-  return repeat(AGAIN_MS, read, ([group, stored]) => {
+  return repeat(POLL_MS, read, ([group, stored]) => {
     const members = group.ok ? (group.value.group?.members ?? []) : [];
     const lags = stored.ok ? stored.value.lags : [];
     entries = new Map(members.map(({ node, lag }) => [node, lag]));

@@ -5,7 +5,7 @@ import type { ScheduleView } from "$lib/ipc/bindings";
 import { ask, runCommand } from "./commands";
 import { repeat } from "./repeat";
 
-const AGAIN_MS = 2_000;
+const POLL_MS = 2_000;
 
 class Schedules {
   /** Undefined until loaded. */
@@ -16,7 +16,7 @@ class Schedules {
   /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return repeat(
-      AGAIN_MS,
+      POLL_MS,
       () => ask("schedule.list", {}),
       (answer) => {
         if (answer.ok) this.list = answer.value;

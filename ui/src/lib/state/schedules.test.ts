@@ -7,7 +7,7 @@ import { FakeBackend } from "$lib/ipc/fake";
 
 import { schedules } from "./schedules.svelte";
 
-test("schedules that could not be read are not known to be none", async () => {
+test("failed request is not shown as an empty list of schedules", async () => {
   const fake = new FakeBackend();
   fake.answer = () => {
     throw new CommandFault("busy", "", { what: "Nothing was read.", why: "Busy.", next: "" });

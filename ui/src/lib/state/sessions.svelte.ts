@@ -16,7 +16,7 @@ import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
 /** Polling interval, short enough to follow a running session. */
-const AGAIN_MS = 500;
+const POLL_MS = 500;
 /** A record changes with the end of a session. */
 const RECORDS_MS = 5_000;
 
@@ -43,7 +43,7 @@ class Sessions {
         if (!this.#live) return;
         const session = watched();
         untrack(() => void this.read(session));
-        const timer = setInterval(() => void this.read(session), AGAIN_MS);
+        const timer = setInterval(() => void this.read(session), POLL_MS);
         return () => {
           clearInterval(timer);
         };

@@ -9,7 +9,7 @@ import { ask, type Result, notifyError } from "./commands";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 
-const AGAIN_MS = 1_000;
+const POLL_MS = 1_000;
 
 class Settings {
   /** Local replica of the settings; undefined until loaded. */
@@ -30,7 +30,7 @@ class Settings {
         if (!this.#live) return;
         this.#read = -1;
         untrack(() => void this.#look());
-        const timer = setInterval(() => void this.#look(), AGAIN_MS);
+        const timer = setInterval(() => void this.#look(), POLL_MS);
         return () => {
           clearInterval(timer);
         };

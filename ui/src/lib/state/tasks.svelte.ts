@@ -15,7 +15,7 @@ import { counted } from "$lib/format/number";
 import { ask, runCommand } from "./commands";
 import { link } from "./link.svelte";
 
-const AGAIN_MS = 1_000;
+const POLL_MS = 1_000;
 /** Maximum number of tasks shown. */
 const SHOWN = 100;
 
@@ -42,7 +42,7 @@ class Tasks {
       $effect(() => {
         if (!this.#live) return;
         untrack(() => void this.#read());
-        const timer = setInterval(() => void this.#read(), AGAIN_MS);
+        const timer = setInterval(() => void this.#read(), POLL_MS);
         return () => {
           clearInterval(timer);
         };

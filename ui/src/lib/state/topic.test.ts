@@ -72,7 +72,7 @@ test("topic that only grows keeps its newest rows", () => {
   expect(topic.rows.map((row) => row.text)).toEqual(["2", "3"]);
 });
 
-test("refusal of a topic is told until frames come", () => {
+test("subscription error is shown until frames arrive", () => {
   const topic = logs();
   topic.start();
 
@@ -85,7 +85,7 @@ test("refusal of a topic is told until frames come", () => {
   expect(topic.fault).toBeUndefined();
 });
 
-test("rows that do not come in time leave nothing in doubt", () => {
+test("subscription timeout is not reported as an uncertain change", () => {
   const topic = logs();
   topic.start();
 
@@ -94,7 +94,7 @@ test("rows that do not come in time leave nothing in doubt", () => {
   expect(topic.fault).toBe("No answer yet. Retrying…");
 });
 
-test("refused command becomes a value with its sentences", async () => {
+test("rejected command returns its error as a value", async () => {
   fake.answer = () => {
     throw CommandFault.from({
       error: {

@@ -5,7 +5,7 @@ import { FakeBackend } from "$lib/ipc/fake";
 
 import { traces } from "./traces.svelte";
 
-test("steps of one trace never stand under the name of another", async () => {
+test("steps of one trace are never shown under another", async () => {
   const fake = new FakeBackend();
   fake.answer = (_, args) => ({ spans: [args], silent: [] });
   useBackend(fake);

@@ -4,7 +4,7 @@ import { ask } from "./commands";
 import { repeat } from "./repeat";
 
 /** Polling interval, equal to that of the charts on the page Load. */
-const AGAIN_MS = 5_000;
+const POLL_MS = 5_000;
 const MIB = 1_048_576;
 
 let usage = $state.raw<{ node: string; mib: number }>();
@@ -17,7 +17,7 @@ export function agentMemoryOf(node: string): number | undefined {
 /** Starts polling. Returns a function that stops it. */
 export function followUsage(node: string): () => void {
   return repeat(
-    AGAIN_MS,
+    POLL_MS,
     () => ask("metrics.now", { node }),
     (answer) => {
       if (!answer.ok) return;

@@ -10,7 +10,7 @@ import { cluster } from "./cluster.svelte";
 import { cordonNode, drainNode, restartAgent, resumeAgent, stopAgent, wakeNode } from "./commands";
 import { go } from "./route.svelte";
 
-export type Act = {
+export type VerbAction = {
   /** Effect, which the user confirms. An action without an effect only opens a page. */
   effect?: string;
   /** Reason why the action is disabled. */
@@ -25,7 +25,7 @@ export type Verb = {
   /** Search terms. */
   keywords: readonly string[];
   on: "agent" | "node";
-  act: (id: string) => Act;
+  act: (id: string) => VerbAction;
 };
 
 const DRAIN_MINUTES = 10;
@@ -33,7 +33,7 @@ const DRAIN_MINUTES = 10;
 /** Opens a tab of the agent's page. */
 const toAgent =
   (tab: "overview" | "logs" | "try") =>
-  (id: string): Act => ({ run: () => go({ page: "agents", id, query: { tab } }) });
+  (id: string): VerbAction => ({ run: () => go({ page: "agents", id, query: { tab } }) });
 
 /** Returns the reason why a stopped agent cannot be stopped, or null. */
 function idleReason(name: string): string | null {
@@ -41,7 +41,7 @@ function idleReason(name: string): string | null {
   return agent !== undefined && isIdle(agent) ? `${name} is not running.` : null;
 }
 
-function cordon(id: string, on: boolean): Act {
+function cordon(id: string, on: boolean): VerbAction {
   const name = cluster.nodeName(id);
   const cordoned = cluster.nodeById.get(id)?.scheduling?.cordoned ?? false;
   const done = cordoned === on ? `${name} is ${on ? "already" : "not"} cordoned.` : null;

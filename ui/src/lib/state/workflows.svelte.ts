@@ -5,7 +5,7 @@ import type { WorkflowRow, WorkflowView } from "$lib/ipc/bindings";
 import { ask, runCommand } from "./commands";
 import { repeat } from "./repeat";
 
-const AGAIN_MS = 2_000;
+const POLL_MS = 2_000;
 
 class Workflows {
   /** Undefined until loaded. */
@@ -20,7 +20,7 @@ class Workflows {
   /** Starts polling. Returns a function that stops it. */
   start(): () => void {
     return repeat(
-      AGAIN_MS,
+      POLL_MS,
       () => ask("workflow.list", {}),
       (answer) => {
         if (answer.ok) this.list = answer.value;
