@@ -1,7 +1,8 @@
 //! Language of the code: openings and pronouns of comments, missing docs, phrases that the glossary
 //! replaces, and type names that are defined twice.
 //!
-//! Shares are measured over all Rust files outside tests. The bounds may only be lowered.
+//! Shares are measured over all Rust files outside tests, and separately over the panel. The bounds
+//! may only be lowered.
 
 use std::collections::BTreeMap;
 
@@ -115,6 +116,7 @@ pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {
         out.extend(undocumented(path, without_tests(content)));
     }
     out.extend(comments.findings());
+    out.extend(panel_findings(contents));
     let texts = contents.iter().filter(|(path, _)| has_texts(path));
     let found: Vec<String> = texts.flat_map(|(path, content)| replaced(path, content)).collect();
     if found.len() > MOST_REPLACED {
@@ -132,8 +134,28 @@ fn is_code(path: &str) -> bool {
 /// Returns `true` for files with texts that people read, and for code.
 fn has_texts(path: &str) -> bool {
     let page = path.ends_with(".md") && path != "docs/glossary.md";
-    let panel = path.starts_with("ui/src/") && !path.ends_with("/bindings.ts");
-    page || panel || is_code(path) && !path.starts_with("xtask/src/tidy/")
+    page || is_panel(path) || is_code(path) && !path.starts_with("xtask/src/tidy/")
+}
+
+fn is_panel(path: &str) -> bool {
+    path.starts_with("ui/src/") && !path.ends_with("/bindings.ts")
+}
+
+/// Violations in the comments of the panel.
+fn panel_findings(contents: &BTreeMap<String, String>) -> Vec<String> {
+    let mut comments = Comments::default();
+    for (path, content) in contents.iter().filter(|(path, _)| is_panel(path)) {
+        let lines: Vec<String> = content.lines().map(as_rust_comment).collect();
+        comments.add(path, &lines.join("\n"));
+    }
+    comments.findings()
+}
+
+/// Rewrites a line of a doc comment of TypeScript or Svelte in the syntax of Rust.
+fn as_rust_comment(line: &str) -> String {
+    let marks = ["/** ", "* ", "<!-- @component "];
+    let text = marks.iter().find_map(|mark| line.trim_start().strip_prefix(mark));
+    text.map_or_else(|| line.to_owned(), |text| format!("/// {text}"))
 }
 
 fn without_tests(content: &str) -> &str {
@@ -266,6 +288,13 @@ mod tests {
         let found = findings(&files("/// Whether a peer\n/// has a name.\nfn a() {}\n"));
         assert_eq!(found, [r#"a/src/b.rs:1: opens with "Whether""#]);
         assert!(findings(&files("/// Returns a peer\n/// of a name.\nfn a() {}\n")).is_empty());
+    }
+
+    #[test]
+    fn vague_opening_is_found_in_the_panel() {
+        let source = "/**\n * Whether a peer\n * has a name.\n */\nlet a;\n".to_owned();
+        let found = findings(&BTreeMap::from([("ui/src/a.ts".to_owned(), source)]));
+        assert_eq!(found, [r#"ui/src/a.ts:2: opens with "Whether""#]);
     }
 
     #[test]
