@@ -1,7 +1,9 @@
 //! The [`Host`]: interface of the agent runtime for the driver and for callers.
 
+mod data;
+mod measure;
+
 use std::{
-    path::PathBuf,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -10,12 +12,9 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_content::ContentStore;
 use covey_types::{
-    Epoch, Name, NodeId, Wall,
-    agent::{
-        AgentExit, AgentSpec, AgentState, DataReport, ExitReason, Port, PortProtocol, Runtime,
-    },
+    Epoch, Name, NodeId,
+    agent::{AgentExit, AgentSpec, AgentState, ExitReason, PortProtocol, Runtime},
     job::JobExit,
 };
 use serde_json::value::RawValue;
@@ -25,86 +24,32 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-use super::{
-    builtin::{self, Builtins},
+pub use self::measure::AgentMeasure;
+#[cfg(unix)]
+use crate::runtime::{hosted_api, mcp, program, programs};
+use crate::{
     call::{LocalCall, LocalCallError},
+    config::HostConfig,
     container_network::ContainerNetwork,
-    guard::GuardProgram,
-    handoff,
-    instance::{EndpointServer, Instance, InstanceRuntime, MailboxSlot, TerminateOrder},
+    event::HostEvent,
     job::{JobError, JobProgram, JobSpool},
-    local_port::LocalPort,
     log::AgentLogStore,
-    measure::ExitCounts,
-    node_api::{AgentIdentity, NodeApi},
-    table::{InstanceLookup, InstanceTable},
+    node_api::AgentIdentity,
+    runtime::{
+        builtin::{self, Builtins},
+        handoff,
+        host_state::{ExitCounts, HostInner},
+        instance::{
+            EndpointServer, Instance, InstanceRuntime, MailboxSlot, TerminateOrder, ended_by,
+        },
+        local_port::LocalPort,
+        table::{InstanceLookup, InstanceTable},
+    },
 };
-
-/// Configuration of a host.
-#[derive(Clone, Debug)]
-pub struct HostConfig {
-    /// Data folder of the node; see [`Self::HOME_VARIABLE`].
-    pub home: PathBuf,
-    /// Parent folder of the agents' working folders; holds nothing else.
-    pub work_dir: PathBuf,
-    /// Folder of the agents' logs; holds nothing else.
-    pub log_dir: PathBuf,
-    /// Parent folder of the agents' data folders; holds nothing else.
-    pub data_dir: PathBuf,
-    /// Store of the snapshots of data folders.
-    pub content: ContentStore,
-    pub guard: GuardProgram,
-    /// This node; agents learn its id.
-    pub node: NodeId,
-    /// Answers requests of agents to their node.
-    pub agent_api: Arc<dyn NodeApi>,
-    /// Reads the wall clock, for timestamps of log lines.
-    pub wall: fn() -> Wall,
-}
-
-impl HostConfig {
-    /// Variable with the data folder of the node, by which `covey` in a program finds the node.
-    pub const HOME_VARIABLE: &str = "COVEY_HOME";
-}
-
-/// Event in the life cycle of an instance.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum HostEvent {
-    /// The agent accepts calls.
-    Started { name: Name, epoch: Epoch },
-    /// The agent is ready to restore its state.
-    Warm { name: Name, epoch: Epoch },
-    /// The agent has no call in progress and accepts none.
-    Suspended { name: Name, epoch: Epoch, result: Result<AgentState, String> },
-    /// The agent exported its state.
-    Snapshot { name: Name, epoch: Epoch, state: AgentState },
-    /// The data of an agent changed, or was checked.
-    Data { name: Name, report: DataReport },
-    /// The instance ended and left nothing behind; emitted exactly once per start.
-    Exited { name: Name, epoch: Epoch, exit: AgentExit },
-}
 
 /// Runs agents; cheap to clone. Dropping the last clone kills its programs.
 #[derive(Clone, Debug)]
-pub struct Host(pub(super) Arc<HostInner>);
-
-#[derive(Debug)]
-pub(super) struct HostInner {
-    pub(super) table: InstanceTable,
-    logs: AgentLogStore,
-    events: mpsc::Sender<HostEvent>,
-    node: NodeId,
-    /// Set by [`Host::stop_all`].
-    closed: AtomicBool,
-    /// Unexpected exits per agent.
-    pub(super) exits: ExitCounts,
-    /// Notified at the end of each instance.
-    ended: Notify,
-    /// Network in which the containers of this node reach it; `None` before the first one starts.
-    container_network: watch::Sender<Option<ContainerNetwork>>,
-    #[cfg(unix)]
-    pub(super) programs: super::process::Programs,
-}
+pub struct Host(Arc<HostInner>);
 
 /// Bytes that wait for a slow client of an MCP server or an API: many times a usual message.
 #[cfg(unix)]
@@ -134,7 +79,7 @@ impl Host {
             exits: ExitCounts::default(),
             ended: Notify::new(),
             #[cfg(unix)]
-            programs: super::process::Programs::start(config, container_network.clone()),
+            programs: programs::Programs::start(config, container_network.clone()),
             container_network,
         };
         (Self(Arc::new(inner)), told)
@@ -191,12 +136,12 @@ impl Host {
             }
             #[cfg(unix)]
             Runtime::Endpoint { url: Some(url), .. } => {
-                let api = super::process::HostedApi::new(url, &spec.secrets, &self.0.programs);
+                let api = hosted_api::HostedApi::new(url, &spec.secrets, &self.0.programs);
                 InstanceRuntime::Endpoint(EndpointServer::Api(Arc::new(api)))
             }
             #[cfg(unix)]
             Runtime::Program(_) | Runtime::Container(_) => {
-                InstanceRuntime::Process(super::process::Mailbox::new(&spec.limits))
+                InstanceRuntime::Process(program::mailbox::Mailbox::new(&spec.limits))
             }
             #[cfg(not(unix))]
             Runtime::Program(_)
@@ -252,6 +197,12 @@ impl Host {
         if let Some(instance) = self.stateful_instance(name, epoch) {
             drop(tokio::spawn(handoff::merge(instance, state)));
         }
+    }
+
+    /// Returns the current state of an agent that exports one; `None` for other agents.
+    pub async fn state(&self, name: &Name) -> Option<Result<AgentState, String>> {
+        let instance = self.0.table.latest(name).filter(|instance| instance.handoff.is_some())?;
+        Some(instance.snapshot().await)
     }
 
     /// Holds back new calls to an instance, and lets it finish those in progress. Emits
@@ -349,11 +300,11 @@ impl Host {
             }
             #[cfg(unix)]
             DeliveryState::Queued(answer) => {
-                super::process::Mailbox::answer_of(answer, &call).await
+                program::mailbox::Mailbox::answer_of(answer, &call).await
             }
             // All calls would move the large future, which few need.
             #[cfg(unix)]
-            DeliveryState::Tool => Box::pin(super::process::call_tool(&instance, &call)).await,
+            DeliveryState::Tool => Box::pin(mcp::call_tool(&instance, &call)).await,
         };
         if let Some(method) = answered {
             instance.meter.count(&method, began.elapsed(), &result);
@@ -424,7 +375,7 @@ impl Host {
             #[cfg(unix)]
             InstanceLookup::Life(instance) if !instance.is_stopping() && instance.mcp.is_some() => {
                 let (near, far) = tokio::io::duplex(PIPE_LEN);
-                drop(tokio::spawn(super::process::serve_mcp(instance, far)));
+                drop(tokio::spawn(mcp::serve(instance, far)));
                 Some(near)
             }
             InstanceLookup::Life(_) | InstanceLookup::Other | InstanceLookup::Nothing => None,
@@ -515,10 +466,10 @@ impl Host {
                 let stopped = tokio::select! {
                     biased;
                     () = self.0.ports_released(&spec.ports) => None,
-                    order = orders.recv() => Some(builtin::ended_by(order)),
+                    order = orders.recv() => Some(ended_by(order)),
                 };
                 let log = self.0.logs.open(&name);
-                let part = super::process::ProgramParts {
+                let part = programs::ProgramParts {
                     instance: &instance,
                     spec: &spec,
                     mailbox,
@@ -576,34 +527,6 @@ impl Host {
     }
 }
 
-impl HostInner {
-    /// Waits until the agents that are stopping have released these ports.
-    #[cfg(unix)]
-    async fn ports_released(&self, wanted: &[Port]) {
-        if wanted.iter().all(|port| port.number.is_none()) {
-            return;
-        }
-        for instance in self.table.all() {
-            let numbers = instance.ports().iter().map(|port| Some(port.local.number));
-            let mut shared =
-                numbers.filter(|number| wanted.iter().any(|port| port.number == *number));
-            if instance.is_stopping() && shared.next().is_some() {
-                instance.ended().await;
-            }
-        }
-    }
-
-    /// Returns `true` once all agents have to stop.
-    #[cfg(unix)]
-    pub(super) fn is_closed(&self) -> bool {
-        self.closed.load(Ordering::Acquire)
-    }
-
-    pub(super) async fn emit(&self, event: HostEvent) {
-        let _driver_gone = self.events.send(event).await;
-    }
-}
-
 /// State of a message after its delivery to an agent.
 enum DeliveryState {
     /// Completed.
@@ -612,7 +535,7 @@ enum DeliveryState {
     Sleeps(Option<MailboxSlot>),
     /// Queued for a program, or rejected.
     #[cfg(unix)]
-    Queued(Result<super::process::PendingAnswer, LocalCallError>),
+    Queued(Result<program::mailbox::PendingAnswer, LocalCallError>),
     /// Calls a tool of an MCP server.
     #[cfg(unix)]
     Tool,

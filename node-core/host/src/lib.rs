@@ -20,36 +20,31 @@
 //! Routes to agents: `covey_core::routes`. Restarts: `covey_core::supervision`.
 
 mod agents;
-mod builtin;
 mod call;
+mod config;
 mod container_network;
 mod curl;
-mod folders;
+mod event;
 mod guard;
-mod handoff;
-mod instance;
 mod job;
-mod local_port;
 mod log;
 mod mask;
-mod measure;
 mod meter;
 mod methods;
 mod node_api;
-#[cfg(unix)]
-mod process;
+mod runtime;
 mod sampler;
 pub mod sharded;
-mod table;
 
-pub use agents::{Host, HostConfig, HostEvent};
+pub use agents::{AgentMeasure, Host};
 pub use call::{LocalCall, LocalCallError};
+pub use config::HostConfig;
 pub use container_network::ContainerNetwork;
 pub use curl::curl_option;
+pub use event::HostEvent;
 pub use guard::{GuardProgram, guard_main};
 pub use job::{JobError, JobProgram, JobSpool, JobStream, OutputFrame};
 pub use log::AgentLogStore;
-pub use measure::AgentMeasure;
 pub use methods::MethodMeasure;
 pub use node_api::{AgentIdentity, AgentSecrets, FetchError, NodeApi, NodeApiError, NodeApiResult};
 pub use sampler::{MachineMeasure, SampleError, Sampler};

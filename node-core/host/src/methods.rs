@@ -3,10 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_core::monitor::Histogram;
-use covey_types::Name;
 use parking_lot::Mutex;
-
-use super::Host;
 
 /// Calls of one method since the start of the instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,14 +47,5 @@ impl MethodMeter {
     /// Returns the calls of each method.
     pub(super) fn all(&self) -> Vec<MethodMeasure> {
         self.0.lock().values().cloned().collect()
-    }
-}
-
-impl Host {
-    /// Returns the calls of each method of an agent on this node; empty if this node does not run
-    /// the agent.
-    #[must_use]
-    pub fn methods(&self, name: &Name) -> Vec<MethodMeasure> {
-        self.0.table.latest(name).map(|instance| instance.meter.methods.all()).unwrap_or_default()
     }
 }

@@ -1,0 +1,141 @@
+//! Operations on the data of agents that no instance performs.
+
+use std::{io, sync::Arc};
+
+#[cfg(unix)]
+use covey_types::agent::DataOutcome;
+use covey_types::{
+    ContentId, Epoch, Name,
+    agent::{Catalog, DataOperation, DataStart, SnapshotCause},
+};
+
+use super::Host;
+#[cfg(unix)]
+use crate::runtime::table::InstanceLookup;
+
+#[cfg(unix)]
+impl Host {
+    /// Returns the catalogs of all agents with data on this node.
+    #[must_use]
+    pub fn catalogs(&self) -> Vec<(Name, Arc<Catalog>)> {
+        self.0.programs.folders.catalogs()
+    }
+
+    /// Returns the catalog of an agent, which is empty if this node has nothing of it.
+    #[must_use]
+    pub fn catalog(&self, name: &Name) -> Arc<Catalog> {
+        self.0.programs.folders.catalog(name)
+    }
+
+    /// Records that a client has reached an instance: in a conflict, its data then counts as in use.
+    pub fn mark_served(&self, name: &Name, epoch: Epoch) {
+        if let InstanceLookup::Life(instance) = self.0.table.find(name, epoch)
+            && let Some(folder) = &instance.folder
+        {
+            folder.mark_served();
+        }
+    }
+
+    /// Performs an operation on the data of an agent, and emits [`HostEvent::Data`](crate::HostEvent::Data).
+    pub async fn operate_on_data(&self, name: Name, operation: DataOperation) {
+        let (host, agent) = (&self.0, name.clone());
+        let done = match operation {
+            DataOperation::Fetch { snapshot, sources, is_standby } => {
+                return host.fetch(&name, &snapshot, &sources, is_standby).await;
+            }
+            DataOperation::Close(holder) => {
+                let close = host.on_disk(move |folders| folders.close_abandoned(&agent, &holder));
+                let outcome = match close.await {
+                    Ok(true) => DataOutcome::Verified,
+                    Ok(false) => DataOutcome::Done,
+                    Err(error) => DataOutcome::SnapshotFailed(error.to_string()),
+                };
+                return host.report_data(&name, outcome).await;
+            }
+            DataOperation::RecordHolder(holder) => {
+                host.update_catalog(agent, |catalog| catalog.record_holder(holder)).await
+            }
+            DataOperation::Forget(ids) => {
+                host.update_catalog(agent, move |catalog| catalog.forget(&ids)).await
+            }
+            DataOperation::Retire(version) => {
+                host.on_disk(move |folders| folders.retire(&agent, &version)).await
+            }
+            DataOperation::EndStandby => host.on_disk(move |folders| folders.unstage(&agent)).await,
+        };
+        if let Err(error) = done {
+            tracing::warn!(agent = %name, %error, "operation on data failed, and is repeated");
+        }
+        host.report_data(&name, DataOutcome::Done).await;
+    }
+
+    /// Makes the files `content`, which are in the store, the newest snapshot of a stopped agent, as a
+    /// child of `base`. Emits [`HostEvent::Data`](crate::HostEvent::Data).
+    ///
+    /// # Errors
+    ///
+    /// The files are incomplete, the store has no room, or the agent has started here; its data is as
+    /// before.
+    pub async fn put_data(
+        &self,
+        name: &Name,
+        base: DataStart,
+        content: ContentId,
+        cause: SnapshotCause,
+    ) -> io::Result<()> {
+        let _guard = self.0.programs.folders.guard();
+        // The history keeps the parent of a restore on the node that has both. The parent may be
+        // damaged, which is a reason to restore.
+        if let Some(parent) = &base.snapshot
+            && let Err(error) = self.0.store_snapshot(name, parent, &base.sources).await
+        {
+            tracing::info!(agent = %name, %error, "replaced snapshot stays on its nodes alone");
+        }
+        let agent = name.clone();
+        let put = self.0.on_disk(move |folders| folders.put(&agent, &base, content, cause)).await;
+        self.0.report_data(name, DataOutcome::Done).await;
+        put
+    }
+}
+
+/// Programs, and with them data folders, exist on Unix alone.
+#[cfg(not(unix))]
+impl Host {
+    /// Returns no catalogs.
+    #[must_use]
+    pub fn catalogs(&self) -> Vec<(Name, Arc<Catalog>)> {
+        Vec::new()
+    }
+
+    /// Returns an empty catalog.
+    #[must_use]
+    pub fn catalog(&self, _: &Name) -> Arc<Catalog> {
+        Arc::default()
+    }
+
+    /// Does nothing.
+    pub fn mark_served(&self, _: &Name, _: Epoch) {}
+
+    /// Refuses every snapshot.
+    pub async fn operate_on_data(&self, name: Name, _: DataOperation) {
+        use covey_types::agent::{DataOutcome, DataReport};
+        let outcome = DataOutcome::Refused("this system stores no data of agents".to_owned());
+        let report = DataReport { catalog: Arc::default(), outcome };
+        self.0.emit(crate::HostEvent::Data { name, report }).await;
+    }
+
+    /// Refuses the files.
+    ///
+    /// # Errors
+    ///
+    /// Always `Unsupported`.
+    pub async fn put_data(
+        &self,
+        _: &Name,
+        _: DataStart,
+        _: ContentId,
+        _: SnapshotCause,
+    ) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+}

@@ -1,0 +1,58 @@
+//! Metrics of the agents on this node.
+
+use covey_core::monitor::Histogram;
+use covey_types::{Epoch, Name};
+
+use super::Host;
+use crate::{methods::MethodMeasure, runtime::instance::Instance};
+
+/// Metrics of one instance; `None` for values that cannot be measured.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AgentMeasure {
+    pub name: Name,
+    pub epoch: Epoch,
+    /// Messages in the mailbox or in progress, and their limit.
+    pub mailbox: (u32, u32),
+    /// Calls to the instance, failures included.
+    pub calls: u64,
+    /// Failed calls: answered with an error, timed out, or unanswered.
+    pub failed: u64,
+    /// Unexpected exits of the agent on this node since the node started.
+    pub ended: u64,
+    /// Processor time of its processes, in milliseconds.
+    pub cpu_ms: Option<u64>,
+    /// Resident memory of its processes, in KiB.
+    pub memory_kib: Option<u64>,
+    /// Latencies of answers since the last measurement; `None` if not requested or without answers.
+    pub latency: Option<Histogram>,
+}
+
+impl Host {
+    /// Measures every agent on this node. With `latency`, takes the latencies since the last such
+    /// call.
+    #[must_use]
+    pub fn measure(&self, latency: bool) -> Vec<AgentMeasure> {
+        let of = |instance: &Instance| {
+            let (calls, failed) = instance.meter.counts();
+            AgentMeasure {
+                name: instance.name.clone(),
+                epoch: instance.epoch,
+                mailbox: (instance.pending_messages(), instance.limits.mailbox),
+                calls,
+                failed,
+                ended: self.0.exits.of(&instance.name),
+                cpu_ms: instance.meter.cpu_ms(),
+                memory_kib: instance.meter.memory_kib(),
+                latency: latency.then(|| instance.meter.take_latency()).flatten(),
+            }
+        };
+        self.0.table.all().iter().map(|instance| of(instance)).collect()
+    }
+
+    /// Returns the calls of each method of an agent on this node; empty if this node does not run
+    /// the agent.
+    #[must_use]
+    pub fn methods(&self, name: &Name) -> Vec<MethodMeasure> {
+        self.0.table.latest(name).map(|instance| instance.meter.methods.all()).unwrap_or_default()
+    }
+}

@@ -1,0 +1,35 @@
+//! Configuration of a host.
+
+use std::{path::PathBuf, sync::Arc};
+
+use covey_content::ContentStore;
+use covey_types::{NodeId, Wall};
+
+use crate::{guard::GuardProgram, node_api::NodeApi};
+
+/// Configuration of a host.
+#[derive(Clone, Debug)]
+pub struct HostConfig {
+    /// Data folder of the node; see [`Self::HOME_VARIABLE`].
+    pub home: PathBuf,
+    /// Parent folder of the agents' working folders; holds nothing else.
+    pub work_dir: PathBuf,
+    /// Folder of the agents' logs; holds nothing else.
+    pub log_dir: PathBuf,
+    /// Parent folder of the agents' data folders; holds nothing else.
+    pub data_dir: PathBuf,
+    /// Store of the snapshots of data folders.
+    pub content: ContentStore,
+    pub guard: GuardProgram,
+    /// This node; agents learn its id.
+    pub node: NodeId,
+    /// Answers requests of agents to their node.
+    pub agent_api: Arc<dyn NodeApi>,
+    /// Reads the wall clock, for timestamps of log lines.
+    pub wall: fn() -> Wall,
+}
+
+impl HostConfig {
+    /// Variable with the data folder of the node, by which `covey` in a program finds the node.
+    pub const HOME_VARIABLE: &str = "COVEY_HOME";
+}

@@ -1,0 +1,200 @@
+//! Builtin agents. The task of the caller handles each call directly, without a queue.
+
+mod bidder;
+mod delegate;
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicI64, AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use bytes::Bytes;
+use covey_types::agent::{AgentState, Builtin, ExitReason, LogStream};
+use serde::Deserialize;
+use tokio::time::{self, MissedTickBehavior};
+
+use self::bidder::Bidder;
+use super::instance::{Instance, MailboxSlot, TerminateOrder, ended_by};
+use crate::{
+    call::{LocalCall, LocalCallError},
+    log::InstanceLog,
+};
+
+/// State of a builtin agent.
+#[derive(Debug)]
+pub(crate) enum Builtins {
+    Echo,
+    Counter(AtomicI64),
+    Ticker(AtomicU64),
+    Bidder(Bidder),
+    Delegate,
+}
+
+/// Parameters of `counter`'s `add`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct AddParams {
+    by: i64,
+}
+
+/// Parameters of `echo`'s `sleep`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct SleepParams {
+    ms: u64,
+}
+
+impl Builtins {
+    /// Seconds between two log lines of a ticker.
+    const TICKS_PER_LINE: u64 = 10;
+
+    pub(crate) fn new(agent: Builtin) -> Self {
+        match agent {
+            Builtin::Echo => Self::Echo,
+            Builtin::Counter => Self::Counter(AtomicI64::new(0)),
+            Builtin::Ticker => Self::Ticker(AtomicU64::new(0)),
+            Builtin::Bidder => Self::Bidder(Bidder::default()),
+            Builtin::Delegate => Self::Delegate,
+        }
+    }
+
+    /// Exports the state as JSON for a hand-off.
+    pub(crate) fn state(&self) -> AgentState {
+        let text = match self {
+            Self::Echo | Self::Delegate => "null".to_owned(),
+            Self::Counter(count) => count.load(Ordering::Acquire).to_string(),
+            Self::Ticker(seconds) => seconds.load(Ordering::Acquire).to_string(),
+            Self::Bidder(bidder) => bidder.state(),
+        };
+        text.into_bytes().into()
+    }
+
+    /// Restores a state that [`Self::state`] exported.
+    pub(crate) fn restore(&self, state: &AgentState) -> Result<(), String> {
+        let garbled = |error: serde_json::Error| error.to_string();
+        match self {
+            Self::Echo | Self::Delegate => {}
+            Self::Counter(count) => {
+                let value = serde_json::from_slice(&state.0).map_err(garbled)?;
+                count.store(value, Ordering::Release);
+            }
+            Self::Ticker(seconds) => {
+                let value = serde_json::from_slice(&state.0).map_err(garbled)?;
+                seconds.store(value, Ordering::Release);
+            }
+            Self::Bidder(bidder) => bidder.restore(state).map_err(garbled)?,
+        }
+        Ok(())
+    }
+
+    /// Handles a method that completes immediately; `None` if the method takes time.
+    pub(crate) fn handle(
+        &self,
+        method: &str,
+        params: &Bytes,
+    ) -> Option<Result<Bytes, LocalCallError>> {
+        let answer = match (self, method) {
+            (Self::Echo, "echo") if params.is_empty() => Ok(Bytes::from_static(b"null")),
+            (Self::Echo, "echo") => Ok(params.clone()),
+            (Self::Echo, "sleep") => return None,
+            (Self::Counter(count), "add") => {
+                parse::<AddParams>(params).and_then(|AddParams { by }| {
+                    count
+                        .try_update(Ordering::AcqRel, Ordering::Acquire, |count| {
+                            count.checked_add(by)
+                        })
+                        .map(|before| json(before.wrapping_add(by)))
+                        .map_err(|count| {
+                            invalid(format!("{count} and {by} are more than a counter holds"))
+                        })
+                })
+            }
+            (Self::Counter(count), "get") => Ok(json(count.load(Ordering::Acquire))),
+            (Self::Ticker(seconds), "get") => Ok(json(seconds.load(Ordering::Acquire))),
+            (Self::Bidder(bidder), method) => bidder.handle(method, params),
+            (Self::Delegate, method) => delegate::answer(method, params),
+            (Self::Echo | Self::Counter(_) | Self::Ticker(_), _) => Err(no_method(method)),
+        };
+        Some(answer)
+    }
+
+    /// Runs the instance until an order ends it, and returns the exit reason.
+    pub(crate) async fn live(
+        &self,
+        orders: &mut tokio::sync::mpsc::Receiver<TerminateOrder>,
+        open_log: impl Fn() -> InstanceLog,
+    ) -> ExitReason {
+        let Self::Ticker(seconds) = self else {
+            return ended_by(orders.recv().await);
+        };
+        let log = open_log();
+        let second = Duration::from_secs(1);
+        let mut ticks = time::interval_at(time::Instant::now() + second, second);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
+        loop {
+            tokio::select! {
+                order = orders.recv() => return ended_by(order),
+                _ = ticks.tick() => {
+                    let seconds = seconds.fetch_add(1, Ordering::AcqRel) + 1;
+                    if seconds.is_multiple_of(Self::TICKS_PER_LINE) {
+                        log.write(LogStream::Log, format!("{seconds} seconds"));
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Answers after the requested time. A sleep beyond the agent's time limit ends the instance, as
+/// with any other agent.
+pub(crate) async fn sleep(
+    instance: &Arc<Instance>,
+    place: Option<MailboxSlot>,
+    call: &LocalCall,
+) -> Result<Bytes, LocalCallError> {
+    let SleepParams { ms } = parse(&call.params)?;
+    let place = place.ok_or(LocalCallError::Busy)?;
+    let limit_ms = instance.limits.handle_ms;
+    let nap = time::sleep(Duration::from_millis(ms.min(limit_ms)));
+    let deadline = call.begin();
+    let late = async {
+        match deadline {
+            Some(deadline) => time::sleep_until(deadline).await,
+            None => std::future::pending().await,
+        }
+    };
+    tokio::select! {
+        biased;
+        () = nap => {}
+        () = late => return Err(LocalCallError::TimedOut),
+        () = instance.ended() => return Err(LocalCallError::Crashed),
+    }
+    drop(place);
+    if ms > limit_ms {
+        instance.kill(ExitReason::OverTime { limit_ms });
+        return Err(LocalCallError::Crashed);
+    }
+    Ok(json(ms))
+}
+
+fn no_method(method: &str) -> LocalCallError {
+    LocalCallError::agent(
+        LocalCallError::METHOD_NOT_FOUND,
+        format!("there is no method {method:?}"),
+    )
+}
+
+fn parse<'a, T: Deserialize<'a>>(params: &'a [u8]) -> Result<T, LocalCallError> {
+    serde_json::from_slice(params).map_err(|error| invalid(error.to_string()))
+}
+
+fn invalid(message: String) -> LocalCallError {
+    LocalCallError::agent(LocalCallError::INVALID_PARAMS, message)
+}
+
+fn json(number: impl std::fmt::Display) -> Bytes {
+    Bytes::from(number.to_string())
+}

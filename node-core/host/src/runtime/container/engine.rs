@@ -1,0 +1,299 @@
+//! Client of the HTTP API that Docker and Podman share.
+//!
+//! Requests name no version of the API, so each engine answers in its own. The structs contain only
+//! the fields that the node uses: the engines differ in the values of others.
+
+use std::{
+    env,
+    ffi::OsStr,
+    fmt::Display,
+    io,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use covey_types::NodeId;
+use http_body_util::{BodyExt as _, Full, Limited};
+use hyper::{
+    Method, Request, Response, StatusCode,
+    body::Incoming,
+    client::conn::http1,
+    header::{CONTENT_TYPE, HOST},
+};
+use hyper_util::rt::TokioIo;
+use serde::{Deserialize, de::DeserializeOwned};
+use serde_json::Value;
+use tokio::{net::UnixStream, time::timeout};
+
+use super::request::NODE_LABEL;
+use crate::runtime::{memory::GroupUsage, program::files::ProgramStartError};
+
+/// Engine at its socket.
+#[derive(Clone, Debug)]
+pub(super) struct Engine {
+    pub(super) socket: PathBuf,
+}
+
+/// Error of a request to an engine.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum EngineError {
+    /// The container or image does not exist.
+    #[error("{0}")]
+    Missing(String),
+    /// The engine refuses the request.
+    #[error("{0}")]
+    Reported(String),
+    /// The connection broke, or the answer is unreadable.
+    #[error("the container engine does not answer: {0}")]
+    Silent(String),
+}
+
+/// Description of a container.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct ContainerDescription {
+    state: ContainerState,
+}
+
+/// State of a container.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(super) struct ContainerState {
+    running: bool,
+    pub(super) exit_code: i32,
+    #[serde(default, rename = "OOMKilled")]
+    pub(super) oom_killed: bool,
+}
+
+/// Sockets in the runtime folder of a user: of Podman, and of Docker without root.
+const USER_SOCKETS: [&str; 2] = ["podman/podman.sock", "docker.sock"];
+/// Sockets of the system.
+const SYSTEM_SOCKETS: [&str; 2] = ["/run/podman/podman.sock", "/var/run/docker.sock"];
+/// Timeout of a request that waits for no program: a busy engine takes seconds to create a container.
+const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
+/// Maximum size of an answer in bytes: the description of an image is some 10 KiB.
+const MAX_ANSWER_LEN: usize = 4 << 20;
+/// Maximum length of an error that keeps an agent from a node, in bytes: every node receives it.
+const MAX_ERROR_LEN: usize = 1 << 10;
+/// Parts of errors about a port that another program took after it was chosen.
+const PORT_TAKEN: [&str; 2] = ["address already in use", "port is already allocated"];
+
+impl Engine {
+    /// Returns the engine of this node, which may have been started a moment ago.
+    pub(super) async fn find() -> Result<Self, ProgramStartError> {
+        let host = env::var("DOCKER_HOST").unwrap_or_default();
+        let folder = env::var_os("XDG_RUNTIME_DIR");
+        let mut failures = Vec::new();
+        for socket in sockets(&host, folder.as_deref()).map_err(ProgramStartError::CannotRun)? {
+            match UnixStream::connect(&socket).await {
+                Ok(_answers) => return Ok(Self { socket }),
+                Err(error) => failures.push(format!("{}: {error}", socket.display())),
+            }
+        }
+        Err(ProgramStartError::CannotRun(format!(
+            "there is no container engine on this node; install Podman or Docker, or start it, as \
+             with `systemctl --user start podman.socket` ({})",
+            failures.join("; ")
+        )))
+    }
+
+    /// Creates a container; `request` describes it.
+    pub(super) async fn create(&self, name: &str, request: &Value) -> Result<(), EngineError> {
+        let path = format!("/containers/create?name={name}");
+        self.ask(Method::POST, &path, Some(request)).await.map(drop)
+    }
+
+    pub(super) async fn start(&self, name: &str) -> Result<(), EngineError> {
+        self.ask(Method::POST, &format!("/containers/{name}/start"), None).await.map(drop)
+    }
+
+    /// Requests a graceful stop; the engine kills the container after `grace`, in whole seconds.
+    pub(super) async fn stop(&self, name: &str, grace: Duration) -> Result<(), EngineError> {
+        let seconds = grace.as_secs() + u64::from(grace.subsec_nanos() > 0);
+        let path = format!("/containers/{name}/stop?t={seconds}");
+        let stopped = timeout(grace + REQUEST_TIMEOUT, self.request(Method::POST, &path, None));
+        stopped.await.map_err(silent)?.map(drop)
+    }
+
+    /// Freezes all processes of a container.
+    pub(super) async fn pause(&self, name: &str) -> Result<(), EngineError> {
+        self.ask(Method::POST, &format!("/containers/{name}/pause"), None).await.map(drop)
+    }
+
+    pub(super) async fn resume(&self, name: &str) -> Result<(), EngineError> {
+        self.ask(Method::POST, &format!("/containers/{name}/unpause"), None).await.map(drop)
+    }
+
+    /// Kills a running container.
+    pub(super) async fn kill(&self, name: &str) -> Result<(), EngineError> {
+        self.ask(Method::POST, &format!("/containers/{name}/kill"), None).await.map(drop)
+    }
+
+    /// Removes a container with its unnamed volumes, if it exists. Podman first requests a graceful
+    /// stop of a running one, and waits for ten seconds.
+    pub(super) async fn remove(&self, name: &str) -> Result<(), EngineError> {
+        let path = format!("/containers/{name}?force=true&v=true");
+        match self.ask(Method::DELETE, &path, None).await {
+            Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Kills and removes a container. One that has ended and cannot be removed is no error: the engine
+    /// may be removing it already.
+    pub(super) async fn clear(&self, name: &str) -> Result<(), EngineError> {
+        let _ended_already = self.kill(name).await;
+        let removed = self.remove(name).await;
+        if removed.is_err() && self.has_ended(name).await { Ok(()) } else { removed }
+    }
+
+    /// Returns the ids of the containers of a node, ended ones included.
+    pub(super) async fn containers_of(&self, node: NodeId) -> Result<Vec<String>, EngineError> {
+        // {"label":["LABEL=NODE"]}
+        let filter = format!("%7B%22label%22%3A%5B%22{NODE_LABEL}%3D{node}%22%5D%7D");
+        let path = format!("/containers/json?all=true&filters={filter}");
+        let found: Vec<Value> = self.get(&path).await?;
+        let id = |container: &Value| Some(container.get("Id")?.as_str()?.to_owned());
+        Ok(found.iter().filter_map(id).collect())
+    }
+
+    pub(super) async fn state(&self, name: &str) -> Result<ContainerState, EngineError> {
+        let found: ContainerDescription = self.get(&format!("/containers/{name}/json")).await?;
+        Ok(found.state)
+    }
+
+    /// Returns `true` if a container has ended or was removed; `false` if the engine does not answer.
+    pub(super) async fn has_ended(&self, name: &str) -> bool {
+        match self.state(name).await {
+            Ok(state) => !state.running,
+            Err(EngineError::Missing(_)) => true,
+            Err(EngineError::Reported(_) | EngineError::Silent(_)) => false,
+        }
+    }
+
+    /// Returns the resource usage of a container, without memory that only caches files.
+    pub(super) async fn usage(&self, name: &str) -> Result<GroupUsage, EngineError> {
+        let path = format!("/containers/{name}/stats?stream=false&one-shot=true");
+        let stats: Value = self.get(&path).await?;
+        let number = |place: &str| stats.pointer(place).and_then(Value::as_u64);
+        let used = number("/memory_stats/usage");
+        let used = used.ok_or_else(|| silent("the memory usage is missing"))?;
+        let cached = number("/memory_stats/stats/inactive_file")
+            .or_else(|| number("/memory_stats/stats/total_inactive_file"));
+        Ok(GroupUsage {
+            kib: used.saturating_sub(cached.unwrap_or(0)) / 1_024,
+            cpu: number("/cpu_stats/cpu_usage/total_usage").map(Duration::from_nanos),
+        })
+    }
+
+    pub(super) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, EngineError> {
+        let answer = self.ask(Method::GET, path, None).await?;
+        serde_json::from_slice(&answer).map_err(silent)
+    }
+
+    /// Sends a request, and returns the whole answer.
+    pub(super) async fn ask(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Bytes, EngineError> {
+        let answer = async { read(self.request(method, path, body).await?).await };
+        timeout(REQUEST_TIMEOUT, answer).await.map_err(silent)?
+    }
+
+    /// Sends a request, and returns the beginning of the answer.
+    pub(super) async fn request(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Response<Incoming>, EngineError> {
+        let stream = UnixStream::connect(&self.socket).await.map_err(silent)?;
+        let (mut sender, connection) =
+            http1::handshake(TokioIo::new(stream)).await.map_err(silent)?;
+        // Requests on the connection report its failure.
+        drop(tokio::spawn(connection));
+        let request = Request::builder()
+            .method(method)
+            .uri(path)
+            .header(HOST, "localhost")
+            .header(CONTENT_TYPE, "application/json")
+            .body(Full::<Bytes>::from(body.map(Value::to_string).unwrap_or_default()))
+            .map_err(silent)?;
+        let answer = sender.send_request(request).await.map_err(silent)?;
+        let status = answer.status();
+        if status.is_success() || status == StatusCode::NOT_MODIFIED {
+            return Ok(answer);
+        }
+        let refusal = read(answer).await?;
+        let error = serde_json::from_slice::<Value>(&refusal).ok();
+        let message = error.as_ref().and_then(|error| error.get("message")?.as_str());
+        let message = message.map_or_else(|| format!("status {status}"), str::to_owned);
+        Err(match status {
+            StatusCode::NOT_FOUND => EngineError::Missing(message),
+            _ => EngineError::Reported(message),
+        })
+    }
+}
+
+async fn read(answer: Response<Incoming>) -> Result<Bytes, EngineError> {
+    let body = Limited::new(answer.into_body(), MAX_ANSWER_LEN).collect().await;
+    Ok(body.map_err(silent)?.to_bytes())
+}
+
+pub(super) fn silent(error: impl Display) -> EngineError {
+    EngineError::Silent(error.to_string())
+}
+
+/// Returns the sockets at which an engine may answer: that of `DOCKER_HOST`, or the usual ones.
+fn sockets(host: &str, runtime_folder: Option<&OsStr>) -> Result<Vec<PathBuf>, String> {
+    if let Some(socket) = host.strip_prefix("unix://") {
+        return Ok(vec![socket.into()]);
+    }
+    if !host.is_empty() {
+        return Err(format!(
+            "DOCKER_HOST is {host}, and the engine has to run on this node: set it to `unix://` and \
+             the path of a socket, or to nothing"
+        ));
+    }
+    let of_user = runtime_folder
+        .into_iter()
+        .flat_map(|folder| USER_SOCKETS.map(|socket| Path::new(folder).join(socket)));
+    Ok(of_user.chain(SYSTEM_SOCKETS.map(PathBuf::from)).collect())
+}
+
+impl From<EngineError> for ProgramStartError {
+    fn from(error: EngineError) -> Self {
+        let is_taken = |text: &str| PORT_TAKEN.iter().any(|taken| text.contains(taken));
+        match error {
+            EngineError::Missing(mut text) | EngineError::Reported(mut text)
+                if !is_taken(&text) =>
+            {
+                text.truncate(text.floor_char_boundary(MAX_ERROR_LEN));
+                Self::CannotRun(text)
+            }
+            EngineError::Missing(_) | EngineError::Reported(_) | EngineError::Silent(_) => {
+                Self::Io(io::Error::other(error))
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn engine_is_looked_for_at_the_stated_socket_or_the_usual_ones() {
+        let folder = Some(OsStr::new("/run/user/1000"));
+
+        assert_eq!(sockets("unix:///tmp/engine.sock", folder), Ok(vec!["/tmp/engine.sock".into()]));
+        assert!(sockets("tcp://10.0.0.7:2375", folder).is_err());
+        let usual = sockets("", folder).unwrap();
+        assert_eq!(usual.first(), Some(&PathBuf::from("/run/user/1000/podman/podman.sock")));
+        assert_eq!(usual.last(), Some(&PathBuf::from("/var/run/docker.sock")));
+        assert_eq!(sockets("", None).unwrap().len(), SYSTEM_SOCKETS.len());
+    }
+}

@@ -1,0 +1,120 @@
+//! Output of containers, as the engine sends it: frames of both streams.
+
+use covey_types::agent::LogStream;
+use http_body_util::BodyExt as _;
+use hyper::Method;
+
+use super::engine::{Engine, EngineError, silent};
+use crate::{log::InstanceLog, runtime::output::UnfinishedLine};
+
+/// Length of the head of a frame: the number of the stream, three zeros, and the length of the
+/// output in four bytes.
+const HEAD_LEN: usize = 8;
+/// Number of the standard error stream.
+const STDERR: u8 = 2;
+
+/// Output whose frames may be divided anywhere.
+#[derive(Debug)]
+struct ContainerOutput {
+    stdout: UnfinishedLine,
+    stderr: UnfinishedLine,
+    /// Beginning of the next head.
+    head: Vec<u8>,
+    /// Stream, and remaining length of the current frame.
+    stream: u8,
+    remaining: usize,
+}
+
+impl Engine {
+    /// Copies the output of a container to the log until the output ends; `tail` is the number of
+    /// earlier lines to copy, or `all`.
+    pub(super) async fn copy_output(
+        &self,
+        name: &str,
+        tail: &str,
+        log: &InstanceLog,
+    ) -> Result<(), EngineError> {
+        let path =
+            format!("/containers/{name}/logs?follow=true&stdout=true&stderr=true&tail={tail}");
+        let mut body = self.request(Method::GET, &path, None).await?.into_body();
+        let mut output = ContainerOutput::new();
+        while let Some(frame) = body.frame().await {
+            if let Ok(bytes) = frame.map_err(silent)?.into_data() {
+                output.append(&bytes, log);
+            }
+        }
+        Ok(())
+    }
+}
+
+impl ContainerOutput {
+    fn new() -> Self {
+        Self {
+            stdout: UnfinishedLine::new(LogStream::Stdout),
+            stderr: UnfinishedLine::new(LogStream::Stderr),
+            head: Vec::with_capacity(HEAD_LEN),
+            stream: 0,
+            remaining: 0,
+        }
+    }
+
+    fn append(&mut self, mut bytes: &[u8], log: &InstanceLog) {
+        while !bytes.is_empty() {
+            if self.remaining > 0 {
+                let (text, rest) = bytes.split_at(self.remaining.min(bytes.len()));
+                let line = if self.stream == STDERR { &mut self.stderr } else { &mut self.stdout };
+                line.append(text, log);
+                self.remaining -= text.len();
+                bytes = rest;
+                continue;
+            }
+            let missing = HEAD_LEN - self.head.len();
+            let (head, rest) = bytes.split_at(missing.min(bytes.len()));
+            self.head.extend(head);
+            bytes = rest;
+            if let &[stream, _, _, _, a, b, c, d] = self.head.as_slice() {
+                self.stream = stream;
+                self.remaining = usize::try_from(u32::from_be_bytes([a, b, c, d])).unwrap_or(0);
+                self.head.clear();
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{Name, NodeId, Wall};
+
+    use super::*;
+    use crate::log::AgentLogStore;
+
+    #[test]
+    fn output_is_the_same_wherever_its_frames_are_divided() {
+        let frame = |stream: u8, text: &str| {
+            let length = u32::try_from(text.len()).unwrap().to_be_bytes();
+            [&[stream, 0, 0, 0][..], &length[..], text.as_bytes()].concat()
+        };
+        let all = [frame(1, "ready\nse"), frame(2, "late\n"), frame(1, ""), frame(1, "rving\n")];
+        let all = all.concat();
+        let folder = tempfile::tempdir().unwrap();
+        let logs = AgentLogStore::new(NodeId([7; 32]), || Wall(7), folder.path().join("logs"));
+        for size in 1..all.len() {
+            let name = Name::new(&format!("a.{size}")).unwrap();
+            let (log, mut output) = (logs.open(&name), ContainerOutput::new());
+            all.chunks(size).for_each(|part| output.append(part, &log));
+
+            let lines = logs.recent(&name, 10).into_iter().map(|line| (line.stream, line.text));
+            let ended: Vec<_> = lines.filter(|(_, text)| text != "se").collect();
+            let line = |stream, text: &str| (stream, text.to_owned());
+            assert_eq!(
+                ended,
+                [
+                    line(LogStream::Stdout, "ready"),
+                    line(LogStream::Stderr, "late"),
+                    line(LogStream::Stdout, "serving"),
+                ],
+                "{size}"
+            );
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! Request that creates the container of an instance.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
+};
+
+use covey_types::{
+    NodeId,
+    agent::{AgentLimits, AgentSpec, Container, DataFolder},
+};
+use serde_json::{Value, json};
+
+use super::route::NodeRoute;
+use crate::runtime::{
+    ports::{self, AssignedPort},
+    programs::ProgramParts,
+};
+
+/// Label with the id of the node that created a container.
+pub(super) const NODE_LABEL: &str = "covey.node";
+/// Maximum size of the log that the engine keeps: the node reads it at once, and keeps its own.
+const LOG_SIZE: &str = "10m";
+/// Name of the node's machine in its containers.
+const NODE_NAME: &str = "host.docker.internal";
+
+/// Returns the body of the request that creates the container.
+pub(super) fn creation(
+    part: ProgramParts<'_>,
+    container: &Container,
+    (node, route): (NodeId, &NodeRoute),
+    ports: &[AssignedPort],
+) -> Value {
+    let mut numbers = ports::variables(ports);
+    if part.spec.data.is_some() {
+        numbers.insert(DataFolder::VARIABLE, DataFolder::CONTAINER_PATH.to_owned());
+    }
+    let expanded = |words: &[String]| -> Vec<String> {
+        words.iter().map(|word| ports::expand(word, &numbers)).collect()
+    };
+    // An empty list would remove the entry point of the image.
+    let entrypoint = (!container.entrypoint.is_empty()).then(|| expanded(&container.entrypoint));
+    let variables = part.variables(node, &container.env, &numbers);
+    let variables: Vec<_> =
+        variables.into_iter().map(|(name, value)| format!("{name}={value}")).collect();
+    let mut published = BTreeMap::<_, Vec<_>>::new();
+    for port in ports {
+        let place = json!({
+            "HostIp": Ipv4Addr::LOCALHOST,
+            "HostPort": port.local.number.to_string(),
+        });
+        published.entry(format!("{}/tcp", port.own_number())).or_default().push(place);
+    }
+    let exposed: BTreeMap<_, _> = published.keys().map(|port| (port, json!({}))).collect();
+    let memory = match part.spec.limits.memory_mib {
+        AgentLimits::MAX_MEMORY_MIB => 0,
+        mib => u64::from(mib) << 20,
+    };
+    let names = host_names(part.spec, container);
+    // Other network modes are for containers that need the route.
+    let has_route = route.network_mode.is_none() || !names.is_empty();
+    let hosts = names.iter().map(String::as_str).chain([NODE_NAME]).filter(|_| has_route);
+    let hosts: Vec<_> = hosts.map(|name| format!("{name}:{}", route.address)).collect();
+    json!({
+        "Image": container.image,
+        "Entrypoint": entrypoint,
+        "Cmd": expanded(&container.command),
+        "Env": variables,
+        "User": container.user,
+        "WorkingDir": container.folder,
+        "ExposedPorts": exposed,
+        "Labels": {
+            NODE_LABEL: node,
+            "covey.agent": part.spec.name,
+            "covey.epoch": part.instance.epoch,
+        },
+        "HostConfig": {
+            "Binds": container.volumes,
+            "PortBindings": published,
+            "NetworkMode": route.network_mode.filter(|_| has_route),
+            "ExtraHosts": hosts,
+            "Memory": memory,
+            "LogConfig": { "Type": "json-file", "Config": { "max-size": LOG_SIZE } },
+        },
+    })
+}
+
+/// Returns the host names of the agents that the container connects to. `NAME.localhost` is the
+/// name in the address of an agent that serves HTTP.
+fn host_names(spec: &AgentSpec, container: &Container) -> BTreeSet<String> {
+    let agents = spec.depends_on.iter().filter_map(|needs| needs.on.as_str().rsplit('/').next());
+    let addresses = agents.clone().map(|agent| format!("{agent}.localhost"));
+    addresses.chain(agents.map(str::to_owned)).chain(container.hosts.iter().cloned()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+
+    use covey_types::{
+        Epoch, Name, Wall,
+        agent::{Dependency, OnLoss, Port, PortProtocol, Runtime},
+        secret::{SecretName, SecretValue},
+    };
+
+    use super::*;
+    use crate::{
+        log::AgentLogStore,
+        runtime::{
+            instance::{Instance, InstanceRuntime},
+            program::mailbox::Mailbox,
+        },
+    };
+
+    #[tokio::test]
+    async fn ports_are_published_on_loopback_and_known_by_their_number_in_the_container() {
+        let container = Container {
+            image: "ada/notes:2".to_owned(),
+            command: vec!["--port=${PORT}".to_owned()],
+            env: BTreeMap::from([("UI".to_owned(), "http://localhost:${PORT_UI}".to_owned())]),
+            volumes: vec!["notes:/data".to_owned()],
+            hosts: vec!["cache".to_owned()],
+            user: Some("1000:1000".to_owned()),
+            ..Container::default()
+        };
+        let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|free| free.local_addr());
+        let free = free.unwrap().port();
+        let name = Name::new("notes").unwrap();
+        let mut spec = AgentSpec::new(name, Runtime::Container(container.clone()));
+        spec.ports = vec![
+            Port { number: Some(80), ..Port::default() },
+            Port { name: "ui".to_owned(), ..Port::default() },
+            Port {
+                name: "tcp".to_owned(),
+                speaks: PortProtocol::Tcp,
+                number: Some(free),
+                ..Port::default()
+            },
+        ];
+        spec.depends_on =
+            vec![Dependency { on: Name::new("shop/db").unwrap(), loss: OnLoss::Ignore }];
+        let body = InstanceRuntime::Process(Mailbox::new(&spec.limits));
+        let (instance, _orders) = Instance::new(&spec, (Epoch(7), None), body);
+        let InstanceRuntime::Process(mailbox) = &instance.body else { panic!() };
+        let folder = tempfile::tempdir().unwrap();
+        let logs = AgentLogStore::new(NodeId([9; 32]), || Wall(7), folder.path().join("logs"));
+        let log = logs.open(&spec.name);
+        let value = SecretValue::new("correct horse".to_owned()).unwrap();
+        let secrets = &[(SecretName::new("API_TOKEN").unwrap(), value)];
+        let part = ProgramParts { instance: &instance, spec: &spec, mailbox, log: &log, secrets };
+        let ports = ports::publish(&spec.ports).await.unwrap();
+
+        let (address, network_mode) = ("10.88.0.1".to_owned(), None);
+        let route = NodeRoute { address, network_mode, bridge: None };
+
+        let request = creation(part, &container, (NodeId([9; 32]), &route), &ports);
+
+        let [web, ui, tcp] = [0, 1, 2].map(|place| ports[place].local.number.to_string());
+        assert_ne!(web, "80");
+        assert_eq!(request["Entrypoint"], Value::Null, "the one of the image");
+        assert_eq!(request["Cmd"], json!(["--port=80"]));
+        assert_eq!((&request["User"], &request["WorkingDir"]), (&json!("1000:1000"), &Value::Null));
+        let place = |number: &str| json!([{ "HostIp": "127.0.0.1", "HostPort": number }]);
+        assert_eq!(
+            request["HostConfig"]["PortBindings"],
+            json!({
+                "80/tcp": place(&web),
+                format!("{ui}/tcp"): place(&ui),
+                format!("{tcp}/tcp"): place(&tcp),
+            })
+        );
+        assert_eq!(spec.ports[2].number, Some(ports[2].local.number));
+        let hosts = ["cache", "db", "db.localhost", "host.docker.internal"];
+        let hosts = hosts.map(|name| format!("{name}:10.88.0.1"));
+        assert_eq!(request["HostConfig"]["ExtraHosts"], json!(hosts));
+        assert_eq!(request["HostConfig"]["Memory"], 512 << 20);
+        assert_eq!(request["Labels"]["covey.epoch"], "7");
+        let variables = request["Env"].as_array().unwrap();
+        let ui = format!("UI=http://localhost:{ui}");
+        for variable in [&*ui, "COVEY_AGENT=notes", "API_TOKEN=correct horse"] {
+            assert!(variables.contains(&json!(variable)), "{variables:?}");
+        }
+    }
+}

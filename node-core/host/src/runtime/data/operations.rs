@@ -1,0 +1,86 @@
+//! Operations on data folders that run on a blocking thread, or fetch files from other nodes.
+
+use std::{io, sync::Arc};
+
+use covey_types::{
+    Name,
+    agent::{Catalog, DataOutcome, DataReport, DataSnapshot, SnapshotFiles},
+};
+
+use super::folders::DataFolders;
+use crate::{event::HostEvent, node_api::FetchError, runtime::host_state::HostInner};
+
+impl HostInner {
+    /// Reports the catalog of an agent to the node.
+    pub(crate) async fn report_data(&self, name: &Name, outcome: DataOutcome) {
+        let report = DataReport { catalog: self.programs.folders.catalog(name), outcome };
+        self.emit(HostEvent::Data { name: name.clone(), report }).await;
+    }
+
+    /// Fetches the files of a snapshot, and adds it to the catalog. While the store is full, history
+    /// gives way.
+    pub(crate) async fn store_snapshot(
+        &self,
+        name: &Name,
+        snapshot: &DataSnapshot,
+        sources: &[covey_types::NodeId],
+    ) -> Result<(), FetchError> {
+        let SnapshotFiles { content, size, .. } = snapshot.files;
+        let failed = |error: io::Error| FetchError::Store(error.to_string());
+        let _guard = self.programs.folders.guard();
+        loop {
+            let fetched = self.programs.agent_api.fetch(content, sources.to_vec()).await;
+            let shed = || self.on_disk(move |folders| folders.shed_history(size));
+            if !matches!(fetched, Err(FetchError::Full(_))) || !shed().await.map_err(failed)? {
+                break fetched?;
+            }
+        }
+        let (name, snapshot) = (name.clone(), snapshot.clone());
+        self.on_disk(move |folders| folders.add(&name, snapshot)).await.map_err(failed)
+    }
+
+    /// Keeps the files of a stored snapshot ready; without them, a start takes longer.
+    pub(crate) async fn stage(&self, name: &Name, files: SnapshotFiles) {
+        let agent = name.clone();
+        if let Err(error) = self.on_disk(move |folders| folders.stage(&agent, files)).await {
+            tracing::warn!(agent = %name, %error, "files of a snapshot are not kept ready");
+        }
+    }
+
+    /// Runs an operation on the data folders on a blocking thread.
+    pub(crate) async fn on_disk<T: Send + 'static>(
+        &self,
+        operation: impl FnOnce(&DataFolders) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let folders = Arc::clone(&self.programs.folders);
+        tokio::task::spawn_blocking(move || operation(&folders)).await.map_err(io::Error::other)?
+    }
+
+    pub(crate) async fn fetch(
+        &self,
+        name: &Name,
+        snapshot: &DataSnapshot,
+        sources: &[covey_types::NodeId],
+        is_standby: bool,
+    ) {
+        let outcome = match self.store_snapshot(name, snapshot, sources).await {
+            Ok(()) => DataOutcome::Fetched,
+            Err(FetchError::Unavailable(_)) => DataOutcome::Unavailable,
+            Err(error) => DataOutcome::Refused(error.to_string()),
+        };
+        if is_standby && outcome == DataOutcome::Fetched {
+            // The snapshot counts before its files are ready; the next fetch begins after that.
+            self.report_data(name, DataOutcome::Done).await;
+            self.stage(name, snapshot.files).await;
+        }
+        self.report_data(name, outcome).await;
+    }
+
+    pub(crate) async fn update_catalog(
+        &self,
+        name: Name,
+        change: impl FnOnce(&mut Catalog) + Send + 'static,
+    ) -> io::Result<()> {
+        self.on_disk(move |folders| folders.update(&name, change).map(drop)).await
+    }
+}

@@ -1,0 +1,371 @@
+//! State hand-off of agents: suspends their calls, and exports, restores and merges their state.
+//!
+//! The node decides on the time of a hand-off; this module makes it exact. A call is either handled
+//! before the export and part of the exported state, or held back until the agent resumes.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU32, AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use covey_types::agent::{AgentSpec, AgentState, ExitReason};
+use parking_lot::RwLock;
+use tokio::{
+    sync::{Notify, watch},
+    time::{Instant, sleep, timeout_at},
+};
+
+use super::{
+    host_state::HostInner,
+    instance::{Instance, InstanceRuntime},
+};
+use crate::{call::LocalCallError, event::HostEvent};
+
+/// Refusal to export or restore a state.
+const NO_STATE: &str = "an endpoint has no state";
+
+/// Admission of calls to an instance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum CallIntake {
+    /// The instance waits for its state.
+    Waiting,
+    /// Calls are delivered.
+    Open,
+    /// The instance is suspended; calls are held back.
+    Held,
+    /// Calls are rejected for good.
+    Closed,
+}
+
+/// Hand-off state of an instance whose agent exports its state.
+#[derive(Debug)]
+pub(crate) struct HandOffState {
+    intake: watch::Sender<CallIntake>,
+    /// Locked for reading during the delivery of a call; the write lock proves that no delivery is
+    /// in progress.
+    delivery: RwLock<()>,
+    /// State to restore, `Some(None)` for a start without one; `None` until known.
+    state: watch::Sender<Option<Option<AgentState>>>,
+    /// Set once the instance is ready to restore its state.
+    is_ready: watch::Sender<bool>,
+    /// Number of calls held back.
+    held: AtomicU32,
+    /// Incremented by each suspension and each resumption.
+    generation: AtomicU64,
+    /// Notified at the end of the last call in progress.
+    pub(crate) idle: Notify,
+    /// Messages delivered to the agent's mailbox.
+    delivered: AtomicU64,
+    checkpoint: Duration,
+}
+
+impl HandOffState {
+    /// Creates the hand-off state; `None` if new instances begin without the state of the last one.
+    pub(crate) fn new(spec: &AgentSpec) -> Option<Self> {
+        spec.keeps_state().then(|| Self {
+            intake: watch::Sender::new(CallIntake::Waiting),
+            delivery: RwLock::new(()),
+            state: watch::Sender::new(None),
+            is_ready: watch::Sender::new(false),
+            held: AtomicU32::new(0),
+            generation: AtomicU64::new(0),
+            idle: Notify::new(),
+            delivered: AtomicU64::new(0),
+            checkpoint: Duration::from_millis(spec.handoff.checkpoint_ms),
+        })
+    }
+
+    /// Rejects all further calls.
+    pub(crate) fn close(&self) {
+        self.intake.send_replace(CallIntake::Closed);
+    }
+
+    /// Marks the agent as ready to restore its state.
+    pub(crate) fn mark_ready(&self) {
+        self.is_ready.send_replace(true);
+    }
+
+    /// Provides the state to restore; only the first call counts.
+    pub(crate) fn give(&self, state: Option<AgentState>) {
+        self.state.send_if_modified(|given| {
+            let first = given.is_none();
+            if first {
+                *given = Some(state);
+            }
+            first
+        });
+    }
+
+    /// Waits for the state to restore; `None` for a start without one.
+    pub(crate) async fn given_state(&self) -> Option<AgentState> {
+        let mut given = self.state.subscribe();
+        // The sender lives as long as the instance.
+        given.wait_for(Option::is_some).await.ok().and_then(|given| given.clone()).flatten()
+    }
+
+    /// Waits until [`Self::mark_ready`].
+    pub(crate) async fn ready(&self) {
+        // The sender lives as long as the instance.
+        let _ready = self.is_ready.subscribe().wait_for(|ready| *ready).await.is_ok();
+    }
+
+    /// Admits calls to an instance that has its state; returns `false` if the instance is stopping.
+    pub(crate) fn open(&self) -> bool {
+        self.switch_intake(CallIntake::Waiting, CallIntake::Open)
+    }
+
+    /// Resumes a suspended agent.
+    pub(crate) fn resume(&self) {
+        self.generation.fetch_add(1, Ordering::AcqRel);
+        self.switch_intake(CallIntake::Held, CallIntake::Open);
+    }
+
+    fn switch_intake(&self, from: CallIntake, to: CallIntake) -> bool {
+        self.intake.send_if_modified(|intake| {
+            let turns = *intake == from;
+            if turns {
+                *intake = to;
+            }
+            turns
+        })
+    }
+
+    /// Waits until calls are admitted.
+    ///
+    /// # Errors
+    ///
+    /// [`LocalCallError::Busy`] if too many calls wait; [`LocalCallError::Stopping`] if the agent admits no
+    /// more calls, or none before the deadline. The call was not executed.
+    pub(crate) async fn admit(
+        &self,
+        instance: &Instance,
+        deadline: Instant,
+    ) -> Result<(), LocalCallError> {
+        if *self.intake.borrow() != CallIntake::Open {
+            let held = HeldCall(&self.held);
+            if self.held.fetch_add(1, Ordering::AcqRel) >= instance.limits.mailbox {
+                return Err(LocalCallError::Busy);
+            }
+            let mut intake = self.intake.subscribe();
+            let open = intake.wait_for(|it| matches!(it, CallIntake::Open | CallIntake::Closed));
+            let open = timeout_at(deadline, open).await;
+            drop(held);
+            match open {
+                Ok(Ok(intake)) if *intake == CallIntake::Open => {}
+                _ => return Err(LocalCallError::Stopping),
+            }
+        }
+        Ok(())
+    }
+
+    /// Delivers a call; `None` if the agent no longer admits calls, and the caller has to wait
+    /// again.
+    pub(crate) fn try_deliver<T>(&self, hand: impl FnOnce() -> T) -> Option<T> {
+        let _handing = self.delivery.read();
+        if *self.intake.borrow() != CallIntake::Open {
+            return None;
+        }
+        self.delivered.fetch_add(1, Ordering::AcqRel);
+        Some(hand())
+    }
+
+    /// Returns the number of messages that the agent has completed.
+    fn done(&self, instance: &Instance) -> u64 {
+        // No delivery is in progress while both counters are read.
+        let _handing = self.delivery.write();
+        self.delivered.load(Ordering::Acquire).saturating_sub(instance.pending_messages().into())
+    }
+
+    /// Holds back new calls, lets those in progress finish, and exports the state; `None` if the
+    /// agent resumed or ended meanwhile.
+    async fn suspend(&self, instance: &Arc<Instance>) -> Option<Result<AgentState, String>> {
+        let turn = self.generation.fetch_add(1, Ordering::AcqRel) + 1;
+        if !self.switch_intake(CallIntake::Open, CallIntake::Held) {
+            return Some(Err("it takes no calls".to_owned()));
+        }
+        drop(self.delivery.write());
+        let state = async {
+            loop {
+                let idle = self.idle.notified();
+                tokio::pin!(idle);
+                idle.as_mut().enable();
+                if instance.pending_messages() == 0 {
+                    break;
+                }
+                idle.await;
+            }
+            instance.snapshot().await
+        };
+        tokio::select! {
+            state = state => (self.generation.load(Ordering::Acquire) == turn).then_some(state),
+            () = instance.ended() => None,
+        }
+    }
+}
+
+/// Result of offering a state to merge.
+enum MergeOfferResult {
+    Ignored,
+    #[cfg(unix)]
+    Handed(Result<super::program::mailbox::PendingMerge, LocalCallError>),
+}
+
+impl MergeOfferResult {
+    async fn answer(self) -> Result<(), String> {
+        match self {
+            Self::Ignored => Err("its kind merges no states".to_owned()),
+            #[cfg(unix)]
+            Self::Handed(answer) => match answer.map_err(|error| error.to_string())?.await {
+                Ok(result) => result.map(drop).map_err(|error| error.to_string()),
+                Err(_ended) => Err(LocalCallError::Crashed.to_string()),
+            },
+        }
+    }
+}
+
+/// Counts a call that is held back.
+struct HeldCall<'a>(&'a AtomicU32);
+
+impl Drop for HeldCall<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::AcqRel);
+    }
+}
+
+impl Instance {
+    /// Exports the current state.
+    pub(crate) async fn snapshot(self: &Arc<Self>) -> Result<AgentState, String> {
+        match &self.body {
+            InstanceRuntime::Builtin(agent) => Ok(agent.state()),
+            #[cfg(unix)]
+            InstanceRuntime::Process(mailbox) => mailbox.snapshot().await,
+            InstanceRuntime::Endpoint(_) => Err(NO_STATE.to_owned()),
+        }
+    }
+
+    /// Offers a state to merge into the agent's own; builtin agents do not support merging.
+    fn offer(&self, state: &AgentState) -> MergeOfferResult {
+        match &self.body {
+            InstanceRuntime::Builtin(_) | InstanceRuntime::Endpoint(_) => MergeOfferResult::Ignored,
+            #[cfg(unix)]
+            InstanceRuntime::Process(mailbox) => MergeOfferResult::Handed(mailbox.merge(state)),
+        }
+    }
+
+    /// Restores a state.
+    async fn restore(self: &Arc<Self>, state: &AgentState) -> Result<(), String> {
+        match &self.body {
+            InstanceRuntime::Builtin(agent) => agent.restore(state),
+            #[cfg(unix)]
+            InstanceRuntime::Process(mailbox) => mailbox.restore(state).await,
+            InstanceRuntime::Endpoint(_) => Err(NO_STATE.to_owned()),
+        }
+    }
+}
+
+/// Suspends an instance and reports the result to the node.
+pub(crate) async fn suspend(host: Arc<HostInner>, instance: Arc<Instance>) {
+    #[cfg(unix)]
+    if let Some(folder) = &instance.folder {
+        return folder.hand_over(&instance);
+    }
+    let Some(handoff) = &instance.handoff else { return };
+    if let Some(result) = handoff.suspend(&instance).await {
+        let (name, epoch) = (instance.name.clone(), instance.epoch);
+        host.emit(HostEvent::Suspended { name, epoch, result }).await;
+    }
+}
+
+/// Offers an instance the state of one that lost to it, delivered like a call: the next exported
+/// state contains the merge, unless a suspension held it back.
+pub(crate) async fn merge(instance: Arc<Instance>, state: AgentState) {
+    let Some(handoff) = &instance.handoff else { return };
+    let deadline = Instant::now() + Duration::from_millis(instance.limits.handle_ms);
+    let merged = loop {
+        if let Err(error) = handoff.admit(&instance, deadline).await {
+            break Err(error.to_string());
+        }
+        if let Some(offered) = handoff.try_deliver(|| instance.offer(&state)) {
+            break offered.answer().await;
+        }
+    };
+    if let Err(reason) = merged {
+        tracing::debug!(agent = %instance.name, reason, "agent did not merge a state");
+    }
+}
+
+/// Stops an instance after a last export of its state, so that no answered call is lost.
+pub(crate) async fn stop(host: Arc<HostInner>, instance: Arc<Instance>, grace: Duration) {
+    #[cfg(unix)]
+    if instance.folder.is_some() {
+        // The state is that after the end of the program.
+        return instance.stop(grace);
+    }
+    let deadline = Instant::now() + grace;
+    if let Some(handoff) = &instance.handoff
+        && *handoff.intake.borrow() == CallIntake::Open
+        && let Ok(Some(Ok(state))) = timeout_at(deadline, handoff.suspend(&instance)).await
+    {
+        let (name, epoch) = (instance.name.clone(), instance.epoch);
+        host.emit(HostEvent::Snapshot { name, epoch, state }).await;
+    }
+    instance.stop(deadline.saturating_duration_since(Instant::now()));
+}
+
+/// Restores the state of a new instance, then exports checkpoints until the instance ends.
+pub(crate) async fn run_handoff(host: Arc<HostInner>, instance: Arc<Instance>) {
+    tokio::select! {
+        () = restore_and_checkpoint(&host, &instance) => {}
+        () = instance.ended() => {}
+    }
+}
+
+async fn restore_and_checkpoint(host: &HostInner, instance: &Arc<Instance>) {
+    let Some(handoff) = &instance.handoff else { return };
+    #[cfg(unix)]
+    if let Some(folder) = &instance.folder {
+        return super::data::follow_folder(host, instance, folder, handoff).await;
+    }
+    let (name, epoch) = (instance.name.clone(), instance.epoch);
+    handoff.ready().await;
+    host.emit(HostEvent::Warm { name: name.clone(), epoch }).await;
+    if let Some(state) = handoff.given_state().await
+        && let Err(error) = instance.restore(&state).await
+    {
+        let error = format!("its state could not be restored: {error}");
+        return instance.kill(ExitReason::NotStarted { error });
+    }
+    if !handoff.open() {
+        return;
+    }
+    host.emit(HostEvent::Started { name: name.clone(), epoch }).await;
+    let mut copied = 0;
+    loop {
+        sleep(handoff.checkpoint).await;
+        let done = handoff.done(instance);
+        if done == copied || *handoff.intake.borrow() != CallIntake::Open {
+            continue;
+        }
+        match instance.snapshot().await {
+            // The agent was suspended meanwhile: the exact export, or its stop, supersedes this
+            // checkpoint.
+            Ok(_) if *handoff.intake.borrow() != CallIntake::Open => {}
+            Ok(state) if state.len() <= AgentState::MAX_LEN => {
+                copied = done;
+                host.emit(HostEvent::Snapshot { name: name.clone(), epoch, state }).await;
+            }
+            Ok(state) => {
+                let bytes = state.len();
+                tracing::warn!(agent = %name, bytes, "state is too long to be copied");
+                copied = done;
+            }
+            Err(error) => {
+                tracing::warn!(agent = %name, error, "agent gave no state");
+                copied = done;
+            }
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! State of a host that all its instances share.
+
+#[cfg(unix)]
+use std::sync::atomic::Ordering;
+use std::{
+    collections::BTreeMap,
+    sync::atomic::AtomicBool,
+    time::{Duration, Instant},
+};
+
+#[cfg(unix)]
+use covey_types::agent::Port;
+use covey_types::{Name, NodeId, agent::ExitReason};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, mpsc, watch};
+
+use super::table::InstanceTable;
+use crate::{container_network::ContainerNetwork, event::HostEvent, log::AgentLogStore};
+
+/// State of a host that all its instances share.
+#[derive(Debug)]
+pub(crate) struct HostInner {
+    pub(crate) table: InstanceTable,
+    pub(crate) logs: AgentLogStore,
+    pub(crate) events: mpsc::Sender<HostEvent>,
+    pub(crate) node: NodeId,
+    /// Set by [`Host::stop_all`](crate::Host::stop_all).
+    pub(crate) closed: AtomicBool,
+    /// Unexpected exits per agent.
+    pub(crate) exits: ExitCounts,
+    /// Notified at the end of each instance.
+    pub(crate) ended: Notify,
+    /// Network in which the containers of this node reach it; `None` before the first one starts.
+    pub(crate) container_network: watch::Sender<Option<ContainerNetwork>>,
+    #[cfg(unix)]
+    pub(crate) programs: super::programs::Programs,
+}
+
+impl HostInner {
+    /// Waits until the agents that are stopping have released these ports.
+    #[cfg(unix)]
+    pub(crate) async fn ports_released(&self, wanted: &[Port]) {
+        if wanted.iter().all(|port| port.number.is_none()) {
+            return;
+        }
+        for instance in self.table.all() {
+            let numbers = instance.ports().iter().map(|port| Some(port.local.number));
+            let mut shared =
+                numbers.filter(|number| wanted.iter().any(|port| port.number == *number));
+            if instance.is_stopping() && shared.next().is_some() {
+                instance.ended().await;
+            }
+        }
+    }
+
+    /// Returns `true` once all agents have to stop.
+    #[cfg(unix)]
+    pub(crate) fn is_closed(&self) -> bool {
+        self.closed.load(Ordering::Acquire)
+    }
+
+    pub(crate) async fn emit(&self, event: HostEvent) {
+        let _driver_gone = self.events.send(event).await;
+    }
+}
+
+/// Counts unexpected exits per agent.
+#[derive(Debug, Default)]
+pub(crate) struct ExitCounts(Mutex<BTreeMap<Name, (u64, Instant)>>);
+
+impl ExitCounts {
+    /// Retention of the count after the last exit: the next instance may run elsewhere and come
+    /// back.
+    const MEMORY: Duration = Duration::from_mins(10);
+
+    pub(crate) fn note(&self, name: &Name, reason: &ExitReason) {
+        if matches!(reason, ExitReason::Stopped | ExitReason::StopTimeout { .. }) {
+            return;
+        }
+        let mut ends = self.0.lock();
+        ends.retain(|_, (_, last)| last.elapsed() < Self::MEMORY);
+        let (count, last) = ends.entry(name.clone()).or_insert((0, Instant::now()));
+        (*count, *last) = (*count + 1, Instant::now());
+    }
+
+    pub(crate) fn of(&self, name: &Name) -> u64 {
+        let ends = self.0.lock();
+        ends.get(name).map_or(0, |(count, _)| *count)
+    }
+}

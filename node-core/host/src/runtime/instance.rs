@@ -1,0 +1,211 @@
+//! An instance of an agent: its mailbox slots, its counters, and its termination.
+
+use std::{
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, AtomicU32, Ordering},
+    },
+    time::Duration,
+};
+
+use covey_types::{
+    Epoch, Name,
+    agent::{AgentLimits, AgentSpec, ExitReason},
+};
+use tokio::sync::{mpsc, watch};
+
+use super::{builtin::Builtins, handoff::HandOffState, local_port::LocalPort};
+use crate::{meter::InstanceMeter, node_api::AgentIdentity};
+
+/// One run of an agent, fenced by its epoch.
+#[derive(Debug)]
+pub(crate) struct Instance {
+    pub(crate) name: Name,
+    pub(crate) epoch: Epoch,
+    capabilities: Arc<[String]>,
+    /// Fencing token of an exclusive agent.
+    pub(crate) token: Option<u64>,
+    pub(crate) limits: AgentLimits,
+    pub(crate) body: InstanceRuntime,
+    pub(crate) meter: InstanceMeter,
+    /// State hand-off; `None` if the specification does not enable hand-offs.
+    pub(crate) handoff: Option<HandOffState>,
+    /// See [`AgentSpec::accepts_no_messages`].
+    pub(crate) accepts_no_messages: bool,
+    /// MCP server; `None` for other agents.
+    #[cfg(unix)]
+    pub(crate) mcp: Option<super::mcp::McpServer>,
+    /// Data folder; `None` if the specification has none.
+    #[cfg(unix)]
+    pub(crate) folder: Option<super::data::InstanceFolder>,
+    #[cfg(unix)]
+    ports: OnceLock<Vec<super::ports::AssignedPort>>,
+    stopping: AtomicBool,
+    orders: mpsc::Sender<TerminateOrder>,
+    /// Messages in the mailbox or in progress.
+    waiting: AtomicU32,
+    ended: watch::Sender<bool>,
+}
+
+/// Runtime that handles the calls of an instance.
+#[derive(Debug)]
+pub(crate) enum InstanceRuntime {
+    Builtin(Builtins),
+    #[cfg(unix)]
+    Process(super::program::mailbox::Mailbox),
+    /// Server that the host neither starts nor ends.
+    Endpoint(EndpointServer),
+}
+
+/// Server of an endpoint.
+#[derive(Debug)]
+pub(crate) enum EndpointServer {
+    /// Server at a port of this node.
+    Port(LocalPort),
+    /// API at a URL.
+    #[cfg(unix)]
+    Api(Arc<super::hosted_api::HostedApi>),
+}
+
+/// Order to terminate an instance.
+#[derive(Debug)]
+pub(crate) enum TerminateOrder {
+    /// Requests a graceful stop, and kills the instance after the grace period.
+    Stop(Duration),
+    /// Kills the instance for the given reason.
+    Kill(ExitReason),
+}
+
+/// Returns the exit reason of an instance that has nothing to end when `order` arrives.
+pub(crate) fn ended_by(order: Option<TerminateOrder>) -> ExitReason {
+    match order {
+        Some(TerminateOrder::Kill(reason)) => reason,
+        Some(TerminateOrder::Stop(_)) | None => ExitReason::Stopped,
+    }
+}
+
+/// Queued orders: a stop and each reason to kill may arrive together. The first kill counts.
+const ORDER_CAPACITY: usize = 8;
+
+impl Instance {
+    pub(crate) fn new(
+        spec: &AgentSpec,
+        (epoch, token): (Epoch, Option<u64>),
+        body: InstanceRuntime,
+    ) -> (Arc<Self>, mpsc::Receiver<TerminateOrder>) {
+        let (orders, ordered) = mpsc::channel(ORDER_CAPACITY);
+        let instance = Self {
+            name: spec.name.clone(),
+            epoch,
+            capabilities: spec.capabilities.clone().into(),
+            token,
+            limits: spec.limits,
+            body,
+            meter: InstanceMeter::new(),
+            handoff: HandOffState::new(spec),
+            accepts_no_messages: spec.accepts_no_messages(),
+            #[cfg(unix)]
+            mcp: super::mcp::McpServer::new(spec),
+            #[cfg(unix)]
+            folder: super::data::InstanceFolder::new(spec),
+            #[cfg(unix)]
+            ports: OnceLock::new(),
+            stopping: AtomicBool::new(false),
+            orders,
+            waiting: AtomicU32::new(0),
+            ended: watch::Sender::new(false),
+        };
+        (Arc::new(instance), ordered)
+    }
+
+    /// Returns the identity under which the agent calls its node.
+    pub(crate) fn identity(&self) -> AgentIdentity {
+        let (name, capabilities) = (self.name.clone(), Arc::clone(&self.capabilities));
+        AgentIdentity { name, epoch: self.epoch, capabilities }
+    }
+
+    /// Sets the ports of the program, once.
+    #[cfg(unix)]
+    pub(crate) fn set_ports(&self, ports: Vec<super::ports::AssignedPort>) {
+        let _set_before = self.ports.set(ports);
+    }
+
+    /// Returns the ports of the program; empty before its start.
+    #[cfg(unix)]
+    pub(crate) fn ports(&self) -> &[super::ports::AssignedPort] {
+        self.ports.get().map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the API at a URL that the instance stands for; `None` for other agents.
+    #[cfg(unix)]
+    pub(crate) fn api(&self) -> Option<&Arc<super::hosted_api::HostedApi>> {
+        match &self.body {
+            InstanceRuntime::Endpoint(EndpointServer::Api(api)) => Some(api),
+            InstanceRuntime::Endpoint(EndpointServer::Port(_))
+            | InstanceRuntime::Builtin(_)
+            | InstanceRuntime::Process(_) => None,
+        }
+    }
+
+    /// Requests a graceful stop, and rejects calls from then on.
+    pub(crate) fn stop(&self, grace: Duration) {
+        self.refuse_calls();
+        let _told_already = self.orders.try_send(TerminateOrder::Stop(grace));
+    }
+
+    /// Kills the instance, and rejects calls from then on.
+    pub(crate) fn kill(&self, reason: ExitReason) {
+        self.refuse_calls();
+        let _told_already = self.orders.try_send(TerminateOrder::Kill(reason));
+    }
+
+    /// Marks the instance as ended; pending calls get no answer.
+    pub(crate) fn end(&self) {
+        self.refuse_calls();
+        self.ended.send_replace(true);
+    }
+
+    /// Rejects calls from now on.
+    pub(crate) fn refuse_calls(&self) {
+        self.stopping.store(true, Ordering::Release);
+        if let Some(handoff) = &self.handoff {
+            handoff.close();
+        }
+    }
+
+    /// Returns the number of messages in the mailbox or in progress.
+    pub(crate) fn pending_messages(&self) -> u32 {
+        self.waiting.load(Ordering::Acquire)
+    }
+
+    /// Waits until the instance has ended.
+    pub(crate) async fn ended(&self) {
+        let mut ended = self.ended.subscribe();
+        // Cannot fail: the sender lives as long as `self`.
+        let _ended = ended.wait_for(|ended| *ended).await;
+    }
+
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.stopping.load(Ordering::Acquire)
+    }
+
+    /// Reserves a slot in the mailbox; `None` if the mailbox is full.
+    pub(crate) fn reserve_slot(self: &Arc<Self>) -> Option<MailboxSlot> {
+        let taken = self.waiting.fetch_add(1, Ordering::AcqRel);
+        let place = MailboxSlot(Arc::clone(self));
+        (taken < self.limits.mailbox).then_some(place)
+    }
+}
+
+/// Slot in the mailbox of an instance; released on drop.
+#[derive(Debug)]
+pub(crate) struct MailboxSlot(Arc<Instance>);
+
+impl Drop for MailboxSlot {
+    fn drop(&mut self) {
+        let before = self.0.waiting.fetch_sub(1, Ordering::AcqRel);
+        if let Some(handoff) = self.0.handoff.as_ref().filter(|_| before == 1) {
+            handoff.idle.notify_waiters();
+        }
+    }
+}

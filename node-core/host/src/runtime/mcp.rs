@@ -1,0 +1,353 @@
+//! MCP servers: one session with each server, which all clients share.
+//!
+//! Clients connect from any node, as [`serve`] describes. A client that closes its connection cancels
+//! its request. [`call_tool`] makes the tools methods of the agent.
+
+mod http;
+mod stdio;
+
+use std::{io, pin::pin, sync::Arc};
+
+use bytes::Bytes;
+use covey_types::{
+    agent::{AgentSpec, PortProtocol, Stdio},
+    mcp,
+};
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use tokio::{
+    io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, split},
+    sync::{broadcast, mpsc},
+    time::timeout_at,
+};
+
+use self::{http::HttpSession, stdio::StdioSession};
+use super::{
+    instance::{EndpointServer, Instance, InstanceRuntime},
+    lines::Lines,
+    message::{self, ProgramMessage},
+};
+use crate::{
+    call::{LocalCall, LocalCallError},
+    node_api::{NodeApiError, NodeApiResult},
+};
+
+pub(crate) use stdio::{read, write};
+
+/// MCP server of an instance.
+#[derive(Debug)]
+pub(crate) struct McpServer {
+    transport: McpTransport,
+    /// Notifications that concern no request, as lines.
+    notices: broadcast::Sender<Bytes>,
+}
+
+/// Connection of the node to an MCP server.
+#[derive(Debug)]
+enum McpTransport {
+    /// Standard streams of the program.
+    Stdio(StdioSession),
+    /// First port of the agent that speaks the protocol.
+    Http(HttpSession),
+}
+
+/// Request of a client.
+struct McpRequest<'a> {
+    method: &'a str,
+    /// Parameters as JSON; empty if absent.
+    params: &'a [u8],
+    /// Receives the notifications about the progress, as lines.
+    progress: mpsc::Sender<Vec<u8>>,
+}
+
+/// Maximum length of a message in bytes: images and documents are part of results. A WebSocket frame
+/// has room for 16 MiB.
+const MAX_MESSAGE_LEN: usize = 12 << 20;
+/// Code of a request whose server was lost, and may have executed the request. No revision of the
+/// protocol uses the code.
+const LOST: i64 = -32_099;
+/// Notifications that wait for a slow client, which misses further ones.
+const NOTICES: usize = 16;
+
+impl McpServer {
+    /// Creates the server of an instance; `None` if the agent is no MCP server.
+    pub(crate) fn new(spec: &AgentSpec) -> Option<Self> {
+        let transport = if spec.runtime.stdio() == Stdio::Mcp {
+            McpTransport::Stdio(StdioSession::default())
+        } else if spec.runtime.serves_mcp(&spec.ports) {
+            McpTransport::Http(HttpSession::default())
+        } else {
+            return None;
+        };
+        Some(Self { transport, notices: broadcast::Sender::new(NOTICES) })
+    }
+
+    /// Returns the result of `initialize` or `server/discover`.
+    async fn describe(&self, instance: &Instance) -> NodeApiResult {
+        match &self.transport {
+            McpTransport::Stdio(session) => session.description(),
+            McpTransport::Http(session) => session.description(port(instance)?).await,
+        }
+    }
+
+    /// Sends a request, and waits for the answer. Dropping the future cancels the request.
+    async fn request(&self, instance: &Instance, request: McpRequest<'_>) -> NodeApiResult {
+        match (&self.transport, &instance.body) {
+            (McpTransport::Stdio(session), InstanceRuntime::Process(mailbox)) => {
+                session.request(mailbox, request).await
+            }
+            (McpTransport::Stdio(_), _) => Err(starting()),
+            (McpTransport::Http(session), _) => session.request(port(instance)?, request).await,
+        }
+    }
+}
+
+/// Serves a client until either side closes the connection.
+///
+/// Messages are lines. The client first gets the answer to `initialize`, and then the notifications
+/// that concern no request. It may write one request, and gets the notifications about the progress,
+/// and the answer. The connection ends without an answer if the server does; an error without an id
+/// states that the server did not get the request.
+pub(crate) async fn serve(instance: Arc<Instance>, client: impl AsyncRead + AsyncWrite) {
+    // Either end may close at any time.
+    let _closed = serve_client(&instance, client).await;
+}
+
+async fn serve_client(instance: &Instance, client: impl AsyncRead + AsyncWrite) -> io::Result<()> {
+    let Some(server) = &instance.mcp else { return Ok(()) };
+    let (from, mut to) = split(client);
+    let mut notices = server.notices.subscribe();
+    to.write_all(&message::answer("0", server.describe(instance).await)).await?;
+    let mut lines = Lines::new(from, MAX_MESSAGE_LEN);
+    let line = {
+        let mut next = pin!(lines.next());
+        loop {
+            tokio::select! {
+                line = &mut next => break line?,
+                notice = notices.recv() => if let Ok(notice) = notice {
+                    to.write_all(&notice).await?;
+                },
+                () = instance.ended() => return refuse(&mut to).await,
+            }
+        }
+    };
+    let Some(line) = line else { return Ok(()) };
+    let ProgramMessage::Request { id, method, params } = message::parse(&line) else {
+        return Ok(());
+    };
+    if instance.is_stopping() {
+        return refuse(&mut to).await;
+    }
+    let (progress, mut notified) = mpsc::channel(NOTICES);
+    let request = McpRequest { method: &method, params: &params, progress };
+    let mut answer = pin!(server.request(instance, request));
+    let mut end = pin!(lines.next());
+    let answer = loop {
+        tokio::select! {
+            biased;
+            Some(line) = notified.recv() => to.write_all(&line).await?,
+            answer = &mut answer => break answer,
+            _ = &mut end => return Ok(()),
+            () = instance.ended() => return Ok(()),
+        }
+    };
+    if answer.as_ref().is_err_and(|error| is_loss(error, instance.is_stopping())) {
+        // The client learns that the server is lost, and repeats what it may.
+        return Ok(());
+    }
+    to.write_all(&message::answer(&id, answer)).await?;
+    to.shutdown().await
+}
+
+/// Ends the connection of a client whose request did not reach the server: the client may repeat it.
+async fn refuse(client: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+    client.write_all(&message::answer("null", Err(failure("the server is stopping")))).await?;
+    client.shutdown().await
+}
+
+/// Calls the tool that the method of a call names. The value is the structured content of the result,
+/// or its text, or else all of its content.
+pub(crate) async fn call_tool(
+    instance: &Instance,
+    call: &LocalCall,
+) -> Result<Bytes, LocalCallError> {
+    let Some(server) = &instance.mcp else { return Err(LocalCallError::Unknown) };
+    let arguments: &[u8] = if call.params.is_empty() { b"{}" } else { &call.params };
+    let arguments: Box<RawValue> =
+        serde_json::from_slice(arguments).ok().ok_or(LocalCallError::NotJson)?;
+    let params = mcp::object([("name", mcp::encode(&*call.method)), ("arguments", arguments)]);
+    let progress = mpsc::channel(1).0;
+    let request = McpRequest { method: "tools/call", params: params.get().as_bytes(), progress };
+    let deadline = call.begin();
+    let answer = async {
+        let answer = server.request(instance, request);
+        match deadline {
+            Some(deadline) => timeout_at(deadline, answer).await.ok(),
+            None => Some(answer.await),
+        }
+    };
+    let answer = tokio::select! {
+        answer = answer => answer.ok_or(LocalCallError::TimedOut)?,
+        () = instance.ended() => return Err(LocalCallError::Crashed),
+    };
+    call_result(answer, instance.is_stopping())
+}
+
+/// Returns the result of a call. The loss of the server is no error of the agent, which would state that
+/// the call had no effect.
+fn call_result(answer: NodeApiResult, is_stopping: bool) -> Result<Bytes, LocalCallError> {
+    match answer {
+        Ok(result) => tool_value(&result),
+        Err(error) if is_loss(&error, is_stopping) => Err(LocalCallError::Crashed),
+        Err(NodeApiError { code, message, data }) => {
+            Err(LocalCallError::Agent { code, message, data })
+        }
+    }
+}
+
+/// Returns `true` if an error reports the loss of the server. A server that is stopping may end its
+/// requests with any error.
+fn is_loss(error: &NodeApiError, is_stopping: bool) -> bool {
+    is_stopping || error.code == LOST
+}
+
+/// Result of a tool.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ToolResult {
+    structured_content: Option<Box<RawValue>>,
+    content: Option<Box<RawValue>>,
+    #[serde(default)]
+    is_error: bool,
+}
+
+/// Part of the content of a result; `text` is absent in images and other parts.
+#[derive(Deserialize)]
+struct ToolContent {
+    text: Option<String>,
+}
+
+fn tool_value(result: &[u8]) -> Result<Bytes, LocalCallError> {
+    let unusable = |error: serde_json::Error| {
+        let text = format!("the result of the tool cannot be read: {error}");
+        LocalCallError::agent(LocalCallError::INTERNAL_ERROR, text)
+    };
+    let ToolResult { structured_content, content, is_error } =
+        serde_json::from_slice(result).map_err(unusable)?;
+    let parts = content.as_ref().map(|content| serde_json::from_str(content.get()));
+    let parts: Vec<ToolContent> = parts.transpose().map_err(unusable)?.unwrap_or_default();
+    let texts: Option<Vec<String>> = parts.into_iter().map(|part| part.text).collect();
+    let text = texts.map(|texts| texts.join("\n"));
+    if is_error {
+        let text = text.unwrap_or_else(|| "the tool has failed".to_owned());
+        return Err(LocalCallError::agent(NodeApiError::FAILED, text));
+    }
+    let value = match (structured_content, text, content) {
+        (Some(value), ..) | (None, None, Some(value)) => value,
+        (None, text, _) => mcp::encode(&text),
+    };
+    Ok(Bytes::copy_from_slice(value.get().as_bytes()))
+}
+
+/// Returns the port of an HTTP server.
+fn port(instance: &Instance) -> Result<u16, NodeApiError> {
+    if let InstanceRuntime::Endpoint(EndpointServer::Port(port)) = &instance.body {
+        return Ok(port.number);
+    }
+    let mut ports = instance.ports().iter().map(|port| &port.local);
+    ports.find(|port| port.speaks == PortProtocol::Mcp).map(|port| port.number).ok_or_else(starting)
+}
+
+/// Answers a request of a server. It got no capabilities of a client, as it has several.
+fn answer_as_client(method: &str) -> NodeApiResult {
+    match method {
+        "ping" => Ok(Bytes::from_static(b"{}")),
+        method => Err(NodeApiError::unknown(method)),
+    }
+}
+
+fn starting() -> NodeApiError {
+    failure("the server is starting")
+}
+
+/// Creates the error of a request that the server did not answer.
+fn failure(message: &str) -> NodeApiError {
+    NodeApiError { code: NodeApiError::FAILED, message: message.to_owned(), data: Bytes::new() }
+}
+
+/// Converts an error of the server.
+fn api_error(error: LocalCallError) -> NodeApiError {
+    match error {
+        LocalCallError::Agent { code, message, data } => NodeApiError { code, message, data },
+        LocalCallError::TooBig { size, .. } => {
+            let max = MAX_MESSAGE_LEN;
+            failure(&format!("the answer has {size} bytes, more than the {max} of a message"))
+        }
+        LocalCallError::Unknown
+        | LocalCallError::StaleEpoch
+        | LocalCallError::Busy
+        | LocalCallError::Stopping
+        | LocalCallError::Crashed
+        | LocalCallError::TimedOut
+        | LocalCallError::NotJson => failure(&error.to_string()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use covey_types::{
+        Epoch, Name,
+        agent::{Program, Runtime},
+    };
+    use tokio::io::{AsyncReadExt as _, duplex};
+
+    use super::*;
+    use crate::runtime::program::mailbox::Mailbox;
+
+    #[tokio::test]
+    async fn request_to_a_stopping_server_may_be_repeated() {
+        let program = Program { stdio: Stdio::Mcp, ..Program::default() };
+        let spec = AgentSpec::new(Name::new("tools").unwrap(), Runtime::Program(program));
+        let body = InstanceRuntime::Process(Mailbox::new(&spec.limits));
+        let (instance, _orders) = Instance::new(&spec, (Epoch(1), None), body);
+        let (mut client, server) = duplex(1 << 10);
+        let request = "{\"jsonrpc\":\"2.0\",\"method\":\"tools/call\",\"id\":1}\n";
+        client.write_all(request.as_bytes()).await.unwrap();
+        instance.stop(Duration::ZERO);
+
+        serve(instance, server).await;
+
+        let mut answers = String::new();
+        client.read_to_string(&mut answers).await.unwrap();
+        assert!(answers.ends_with("\"id\":null}\n"), "{answers}");
+    }
+
+    #[test]
+    fn value_of_a_tool_is_its_structured_content_or_its_text() {
+        let value = |result: &str| {
+            tool_value(result.as_bytes()).map(|value| String::from_utf8(value.into()).unwrap())
+        };
+        let text = r#"{"type":"text","text":"a"}"#;
+        let image = r#"{"type":"image","data":"AA==","mimeType":"image/png"}"#;
+
+        let structured = format!(r#"{{"content":[{text}],"structuredContent":{{"b":1,"a":2}}}}"#);
+        assert_eq!(value(&structured).as_deref(), Ok(r#"{"b":1,"a":2}"#));
+        assert_eq!(value(&format!(r#"{{"content":[{text},{text}]}}"#)).as_deref(), Ok(r#""a\na""#));
+        let mixed = format!("[{text},{image}]");
+        assert_eq!(value(&format!(r#"{{"content":{mixed}}}"#)), Ok(mixed));
+        let failed = value(&format!(r#"{{"content":[{text}],"isError":true}}"#));
+        assert_eq!(failed, Err(LocalCallError::agent(NodeApiError::FAILED, "a".to_owned())));
+    }
+
+    #[test]
+    fn call_of_a_lost_server_may_have_had_its_effect() {
+        let lost = NodeApiError { code: LOST, ..failure("the connection broke") };
+
+        assert_eq!(call_result(Err(lost), false), Err(LocalCallError::Crashed));
+        assert_eq!(call_result(Err(failure("no")), true), Err(LocalCallError::Crashed));
+        let refused = LocalCallError::agent(NodeApiError::FAILED, "no".to_owned());
+        assert_eq!(call_result(Err(failure("no")), false), Err(refused));
+    }
+}

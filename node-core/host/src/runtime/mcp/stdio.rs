@@ -1,0 +1,240 @@
+//! Session with an MCP server on the standard streams of its program.
+
+use std::{collections::BTreeMap, io, sync::Arc};
+
+use bytes::Bytes;
+use covey_types::{
+    agent::{ExitReason, LogStream},
+    mcp::{self, McpLifecycle},
+};
+use parking_lot::Mutex;
+use serde::Deserialize;
+use serde_json::{json, value::RawValue};
+use tokio::{
+    io::{AsyncRead, AsyncWriteExt as _},
+    process::ChildStdin,
+    sync::{mpsc, oneshot},
+};
+
+use super::{
+    MAX_MESSAGE_LEN, McpRequest, McpServer, McpTransport, answer_as_client, api_error, failure,
+    starting,
+};
+use crate::{
+    call::LocalCallError,
+    log::InstanceLog,
+    node_api::{NodeApiError, NodeApiResult},
+    runtime::{
+        instance::{Instance, InstanceRuntime},
+        lines::Lines,
+        message::{self, ProgramMessage},
+        program::{
+            mailbox::{InputLine, Mailbox},
+            pipes::Signal,
+        },
+    },
+};
+
+/// Session with a server on standard streams.
+#[derive(Debug, Default)]
+pub(super) struct StdioSession(Mutex<StdioState>);
+
+#[derive(Debug, Default)]
+struct StdioState {
+    /// Description of the server; `None` until the session is open.
+    description: Option<Bytes>,
+    lifecycle: McpLifecycle,
+    last_id: u64,
+    requests: BTreeMap<u64, OpenRequest>,
+}
+
+/// Request without an answer.
+#[derive(Debug)]
+struct OpenRequest {
+    answer: oneshot::Sender<Result<Bytes, LocalCallError>>,
+    /// Progress token of the client, and the receiver of the notifications.
+    progress: Option<(Box<RawValue>, mpsc::Sender<Vec<u8>>)>,
+}
+
+/// Cancels a request on drop, unless it was answered.
+struct Cancellation<'a> {
+    session: &'a StdioSession,
+    mailbox: &'a Mailbox,
+    id: u64,
+}
+
+/// Parameters of a log message.
+#[derive(Deserialize)]
+struct LogMessage {
+    data: Box<RawValue>,
+}
+
+/// Writes lines until the mailbox closes, and then ends the input, which ends the server.
+pub(crate) async fn write(
+    mut to: ChildStdin,
+    mut lines: mpsc::Receiver<InputLine>,
+) -> io::Result<()> {
+    while let Some(line) = lines.recv().await {
+        to.write_all(&line.bytes).await?;
+    }
+    Ok(())
+}
+
+/// Opens the session, and reads the output of the server until its end. Lines that are no messages
+/// go to the log.
+pub(crate) async fn read(
+    from: impl AsyncRead + Unpin,
+    instance: Arc<Instance>,
+    log: InstanceLog,
+    signals: mpsc::Sender<Signal>,
+) {
+    let Some(McpServer { transport: McpTransport::Stdio(session), notices }) = &instance.mcp else {
+        return;
+    };
+    let InstanceRuntime::Process(mailbox) = &instance.body else { return };
+    mailbox.send_line(initialize());
+    let mut lines = Lines::new(from, MAX_MESSAGE_LEN);
+    while let Ok(Some(line)) = lines.next().await {
+        match message::parse(&line) {
+            ProgramMessage::Answer { id: Some(message::INITIALIZE), result } => {
+                if let Some(signal) = session.open(mailbox, result)
+                    && signals.send(signal).await.is_err()
+                {
+                    return;
+                }
+            }
+            ProgramMessage::Answer { id: Some(id), result } => session.answer(id, result),
+            ProgramMessage::Request { id, method, .. } => {
+                mailbox.send_line(message::answer(&id, answer_as_client(&method)));
+            }
+            ProgramMessage::Notification { method, params } => match &*method {
+                "notifications/progress" => session.report_progress(&params),
+                "notifications/message" => {
+                    if let Ok(LogMessage { data }) = serde_json::from_slice(&params) {
+                        let text = serde_json::from_str(data.get());
+                        let text = text.unwrap_or_else(|_no_text| data.get().to_owned());
+                        log.write(LogStream::Log, text);
+                    }
+                }
+                method => {
+                    let line = message::finish_notice(message::begin(method, &params));
+                    // Nobody may listen.
+                    let _unheard = notices.send(line.into());
+                }
+            },
+            ProgramMessage::Log(text) => {
+                text.lines().for_each(|line| log.write(LogStream::Log, line.to_owned()));
+            }
+            ProgramMessage::Answer { id: None, .. } | ProgramMessage::Unreadable { .. } => {
+                let text = String::from_utf8_lossy(&line.bytes);
+                log.write(LogStream::Host, format!("a message cannot be used: {text}"));
+            }
+            ProgramMessage::NotStarted(error) => {
+                let reason = ExitReason::CannotRun { error: log.masked(error) };
+                let _program_gone = signals.send(Signal::Over(reason)).await;
+                return;
+            }
+        }
+    }
+}
+
+/// Encodes the request that opens a session. It states no capabilities of the client, so the server
+/// has no questions, which could be meant for any of several clients.
+fn initialize() -> Vec<u8> {
+    let [revision, ..] = mcp::SESSION_REVISIONS;
+    let client = json!({ "name": "covey", "version": env!("CARGO_PKG_VERSION") });
+    let params = json!({ "protocolVersion": revision, "capabilities": {}, "clientInfo": client });
+    let line = message::begin("initialize", params.to_string().as_bytes());
+    message::finish(line, message::INITIALIZE)
+}
+
+impl StdioSession {
+    /// Handles the answer to the first request. A server without sessions refuses `initialize`, and is
+    /// asked for its description.
+    fn open(&self, mailbox: &Mailbox, result: Result<Bytes, LocalCallError>) -> Option<Signal> {
+        let mut state = self.0.lock();
+        match (result, state.lifecycle) {
+            _ if state.description.is_some() => None,
+            (Ok(description), lifecycle) => {
+                state.description = Some(description);
+                if lifecycle == McpLifecycle::Session {
+                    let line = message::begin("notifications/initialized", b"");
+                    mailbox.send_line(message::finish_notice(line));
+                }
+                Some(Signal::Ready)
+            }
+            (Err(_), McpLifecycle::Session) => {
+                state.lifecycle = McpLifecycle::Stateless;
+                let (params, _) = mcp::for_server(b"", state.lifecycle, 0).ok()?;
+                let line = message::begin("server/discover", params.as_bytes());
+                mailbox.send_line(message::finish(line, message::INITIALIZE));
+                None
+            }
+            (Err(error), McpLifecycle::Stateless) => {
+                let error = format!("it is no MCP server of a known revision: {error}");
+                Some(Signal::Over(ExitReason::NotStarted { error }))
+            }
+        }
+    }
+
+    pub(super) fn description(&self) -> NodeApiResult {
+        self.0.lock().description.clone().ok_or_else(starting)
+    }
+
+    /// Sends a request, and waits for the answer; see [`McpServer::request`].
+    pub(super) async fn request(
+        &self,
+        mailbox: &Mailbox,
+        request: McpRequest<'_>,
+    ) -> NodeApiResult {
+        let McpRequest { method, params, progress } = request;
+        let (id, lifecycle) = {
+            let mut state = self.0.lock();
+            state.last_id += 1;
+            (state.last_id, state.lifecycle)
+        };
+        let (params, token) = mcp::for_server(params, lifecycle, id)
+            .map_err(|error| NodeApiError::invalid_params(&error.to_string()))?;
+        let (answer, answered) = oneshot::channel();
+        let progress = token.map(|token| (token, progress));
+        self.0.lock().requests.insert(id, OpenRequest { answer, progress });
+        let _cancellation = Cancellation { session: self, mailbox, id };
+        let line = message::finish(message::begin(method, params.as_bytes()), id);
+        if !mailbox.send_line(line) {
+            return Err(failure("the server is stopping, or has too many requests"));
+        }
+        match answered.await {
+            Ok(result) => result.map_err(api_error),
+            Err(_ended) => Err(failure("the server has ended")),
+        }
+    }
+
+    fn answer(&self, id: u64, result: Result<Bytes, LocalCallError>) {
+        let request = self.0.lock().requests.remove(&id);
+        if let Some(request) = request {
+            let _client_gone = request.answer.send(result);
+        }
+    }
+
+    /// Passes a notification on to the client of its request, unless the client is too slow.
+    fn report_progress(&self, params: &[u8]) {
+        let Some((id, params)) = mcp::progress(params) else { return };
+        if let Some(OpenRequest { progress: Some((token, to)), .. }) =
+            self.0.lock().requests.get(&id)
+        {
+            let params = mcp::with_token(params, token);
+            let line = message::begin("notifications/progress", params.as_bytes());
+            let _lost = to.try_send(message::finish_notice(line));
+        }
+    }
+}
+
+impl Drop for Cancellation<'_> {
+    fn drop(&mut self) {
+        if self.session.0.lock().requests.remove(&self.id).is_some() {
+            let params = format!(r#"{{"requestId":{}}}"#, self.id);
+            let line = message::begin("notifications/cancelled", params.as_bytes());
+            self.mailbox.send_line(message::finish_notice(line));
+        }
+    }
+}

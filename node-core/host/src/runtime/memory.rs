@@ -1,0 +1,124 @@
+//! Resource usage of process groups: resident memory and processor time.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+    time::Duration,
+};
+
+#[cfg(target_os = "linux")]
+use super::program::tree;
+#[cfg(target_os = "linux")]
+use crate::sampler::proc::{self, kib_in, resident_in_status};
+
+/// Time between two samples.
+#[cfg(target_os = "linux")]
+pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
+/// Time between two samples; each sample starts a program.
+#[cfg(not(target_os = "linux"))]
+pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Resource usage of a process group.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct GroupUsage {
+    /// Resident KiB; shared pages count once per process.
+    pub(crate) kib: u64,
+    /// Processor time of the processes and of the children that they waited for; `None` if
+    /// unavailable.
+    pub(crate) cpu: Option<Duration>,
+}
+
+/// Returns the resource usage of each of `groups`, without processes that left their group.
+#[cfg(target_os = "linux")]
+pub(crate) fn used(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
+    use std::fs;
+
+    let mut used: BTreeMap<i32, GroupUsage> = BTreeMap::new();
+    for entry in fs::read_dir("/proc")?.flatten() {
+        let is_process = entry.file_name().to_str().is_some_and(|name| name.parse::<u32>().is_ok());
+        if !is_process {
+            continue;
+        }
+        // The process has ended meanwhile.
+        let Ok(stat) = fs::read_to_string(entry.path().join("stat")) else { continue };
+        let group = tree::state_in_stat(&stat).map(|(_, _, group)| group);
+        let Some(group) = group.filter(|group| groups.contains(group)) else { continue };
+        let Ok(status) = fs::read_to_string(entry.path().join("status")) else { continue };
+        let used = used.entry(group).or_default();
+        used.kib += resident_in_status(&status);
+        used.cpu = proc::cpu_in_stat(&stat).map(|cpu| cpu + used.cpu.unwrap_or_default());
+    }
+    Ok(used)
+}
+
+/// Returns the same by means of `ps`, except for processor time, which `ps` rounds to seconds.
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn used(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
+    let output =
+        std::process::Command::new("ps").args(["-A", "-o", "pgid=", "-o", "rss="]).output()?;
+    let mut used: BTreeMap<i32, GroupUsage> = BTreeMap::new();
+    for line in String::from_utf8_lossy(&output.stdout).lines() {
+        let mut columns = line.split_whitespace();
+        let group = columns.next().and_then(|group| group.parse().ok());
+        let kib = columns.next().and_then(|kib| kib.parse::<u64>().ok());
+        if let Some((group, kib)) = group.zip(kib).filter(|(group, _)| groups.contains(group)) {
+            used.entry(group).or_default().kib += kib;
+        }
+    }
+    Ok(used)
+}
+
+/// Returns the resident KiB of a process group, in which shared pages count once; `None` for a single
+/// process. The kernel reads the page tables for it, which takes milliseconds per GiB.
+#[cfg(target_os = "linux")]
+pub(crate) fn without_duplicates(group: i32) -> Option<u64> {
+    use std::fs;
+
+    let members = tree::members(group).ok().filter(|members| members.len() > 1)?;
+    let kib = |process: i32| {
+        let read = |file: &str| fs::read_to_string(format!("/proc/{process}/{file}"));
+        // Each process has its share of the pages. Those of other users do not report it.
+        let share = read("smaps_rollup").ok().and_then(|shares| kib_in(&shares, "Pss:"));
+        share.unwrap_or_else(|| read("status").map_or(0, |status| resident_in_status(&status)))
+    };
+    Some(members.into_iter().map(kib).sum())
+}
+
+/// The system does not report shared pages.
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn without_duplicates(_: i32) -> Option<u64> {
+    None
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::{
+        io::{BufRead as _, BufReader},
+        os::unix::process::CommandExt as _,
+        process::{Command, Stdio},
+    };
+
+    use rustix::process::{Pid, Signal, kill_process_group};
+
+    use super::*;
+
+    #[test]
+    fn memory_that_a_process_shares_with_its_child_counts_once() {
+        const PROGRAM: &str = "import os, time; hoard = bytearray(b'1') * (100 << 20); os.fork(); \
+                               print(flush=True); time.sleep(1000)";
+        let mut command = Command::new("python3");
+        command.args(["-c", PROGRAM]).process_group(0).stdout(Stdio::piped());
+        let mut program = command.spawn().unwrap();
+        let output = BufReader::new(program.stdout.take().unwrap());
+        assert_eq!(output.lines().take(2).count(), 2);
+        let group = Pid::from_child(&program);
+
+        let id = group.as_raw_pid();
+        let (all, once) = (used(&BTreeSet::from([id])).unwrap()[&id].kib, without_duplicates(id));
+        kill_process_group(group, Signal::KILL).unwrap();
+        program.wait().unwrap();
+
+        assert!(all > 200 << 10, "{all}");
+        assert!(once.is_some_and(|once| (100 << 10..150 << 10).contains(&once)), "{once:?}");
+    }
+}

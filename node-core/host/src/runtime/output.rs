@@ -1,0 +1,90 @@
+//! Log of a program's output, with line endings interpreted as by a terminal.
+
+use covey_types::agent::{LogLine, LogStream};
+use tokio::io::{AsyncRead, AsyncReadExt as _};
+
+use super::message;
+use crate::{guard::NOT_STARTED, log::InstanceLog};
+
+/// Buffer size of one read, in bytes.
+const READ_SIZE: usize = 8 << 10;
+
+/// Current, unterminated line of a program.
+#[derive(Debug)]
+pub(crate) struct UnfinishedLine {
+    stream: LogStream,
+    line: Vec<u8>,
+    /// Set after a carriage return: the next character restarts the line, as in progress bars.
+    restarts: bool,
+}
+
+/// Logs an output stream of a program, including unterminated lines.
+pub(crate) async fn log(mut from: impl AsyncRead + Unpin, stream: LogStream, log: InstanceLog) {
+    let mut output = UnfinishedLine::new(stream);
+    let mut bytes = vec![0; READ_SIZE];
+    while let Ok(length @ 1..) = from.read(&mut bytes).await {
+        output.append(bytes.get(..length).unwrap_or_default(), &log);
+    }
+}
+
+impl UnfinishedLine {
+    pub(crate) fn new(stream: LogStream) -> Self {
+        Self { stream, line: Vec::new(), restarts: false }
+    }
+
+    /// Appends output; each line end completes a line of the log.
+    pub(crate) fn append(&mut self, bytes: &[u8], log: &InstanceLog) {
+        for byte in bytes {
+            match byte {
+                b'\n' => {
+                    let text = self.text();
+                    // The guard reports in a message that it could not execute the program.
+                    let error = text.contains(NOT_STARTED).then(|| message::start_error(&text));
+                    log.write(self.stream, error.flatten().unwrap_or(text));
+                    *self = Self::new(self.stream);
+                }
+                b'\r' => self.restarts = true,
+                byte => {
+                    if std::mem::take(&mut self.restarts) {
+                        self.line.clear();
+                    }
+                    if self.line.len() < LogLine::MAX_LEN {
+                        self.line.push(*byte);
+                    }
+                }
+            }
+        }
+        if !self.line.is_empty() {
+            log.show(self.stream, self.text());
+        }
+    }
+
+    fn text(&self) -> String {
+        String::from_utf8_lossy(&self.line).into_owned()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{Name, NodeId, Wall};
+
+    use super::*;
+    use crate::log::AgentLogStore;
+
+    #[test]
+    fn output_without_a_line_end_is_shown_as_on_a_terminal() {
+        let folder = tempfile::tempdir().unwrap();
+        let logs = AgentLogStore::new(NodeId([7; 32]), || Wall(7), folder.path().join("logs"));
+        let name = Name::new("a").unwrap();
+        let (log, mut output) = (logs.open(&name), UnfinishedLine::new(LogStream::Stderr));
+        let mut shown = |written: &str| {
+            output.append(written.as_bytes(), &log);
+            logs.recent(&name, 10).into_iter().map(|line| line.text).collect::<Vec<_>>()
+        };
+
+        assert_eq!(shown("loading … "), ["loading … "]);
+        assert_eq!(shown("done\r\n10%\r20%\r"), ["loading … done", "20%"]);
+        assert_eq!(shown("100%"), ["loading … done", "100%"]);
+        assert_eq!(shown("\n\nend"), ["loading … done", "100%", "", "end"]);
+    }
+}

@@ -1,0 +1,181 @@
+//! Ports of a program or container: numbers, variables and checks.
+
+use std::{
+    collections::BTreeMap,
+    io,
+    net::{Ipv4Addr, TcpListener},
+    time::Duration,
+};
+
+use covey_types::agent::Port;
+use tokio::{
+    sync::mpsc,
+    time::{Instant, sleep},
+};
+
+use super::{
+    local_port::LocalPort,
+    program::{files::ProgramStartError, pipes::Signal},
+};
+
+/// Port with the number at which the program listens.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct AssignedPort {
+    pub(crate) local: LocalPort,
+    variable: String,
+    /// Number in the container, whose engine publishes the port; `None` for a program.
+    in_container: Option<u16>,
+}
+
+/// Time after which a program without ports counts as started: programs that cannot work end at
+/// once.
+const SETTLE_TIME: Duration = Duration::from_millis(200);
+/// Longest interval between the checks of a starting program.
+const START_INTERVAL: Duration = Duration::from_millis(200);
+/// Time for which a stated port may still be in use: killed processes of the last instance close
+/// their sockets a moment after its end.
+const RELEASE_TIME: Duration = Duration::from_millis(500);
+/// Interval between attempts to use a port that is in use.
+const RELEASE_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Selects the numbers of the ports: the stated ones, or free ones.
+pub(crate) async fn assign(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramStartError> {
+    // All ports stay open until the last is chosen, so that no number is chosen twice.
+    let mut open = Vec::new();
+    let mut assigned = Vec::new();
+    for port in ports {
+        let wanted = port.number.unwrap_or(0);
+        let listener = match bind(wanted).await {
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
+                return Err(ProgramStartError::CannotRun(format!(
+                    "port {wanted} is in use; end the other program, or let Covey choose a free \
+                     port, which the program gets as PORT"
+                )));
+            }
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+                return Err(ProgramStartError::CannotRun(format!(
+                    "port {wanted} needs more rights than the node has; use one above 1023"
+                )));
+            }
+            listener => listener?,
+        };
+        assigned.push(AssignedPort {
+            local: LocalPort::new(port, listener.local_addr()?.port()),
+            variable: port.variable(),
+            in_container: None,
+        });
+        open.push(listener);
+    }
+    Ok(assigned)
+}
+
+/// Listens at a port of loopback, once the last instance has released the port.
+async fn bind(number: u16) -> io::Result<TcpListener> {
+    let deadline = Instant::now() + RELEASE_TIME;
+    loop {
+        match TcpListener::bind((Ipv4Addr::LOCALHOST, number)) {
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse && Instant::now() < deadline => {
+                sleep(RELEASE_INTERVAL).await;
+            }
+            result => return result,
+        }
+    }
+}
+
+/// Selects the numbers at which the ports of a container are published: that of a TCP port is the
+/// same on every node, and HTTP ports get free ones. A port without a stated number has the same one
+/// in the container.
+pub(crate) async fn publish(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramStartError> {
+    let published = ports.iter().map(|port| Port { number: port.tcp_number(), ..port.clone() });
+    let mut assigned = assign(&published.collect::<Vec<_>>()).await?;
+    for (published, port) in assigned.iter_mut().zip(ports) {
+        published.in_container = Some(port.number.unwrap_or(published.local.number));
+        published.local.is_published = true;
+    }
+    Ok(assigned)
+}
+
+/// Returns the environment variables with the numbers of the ports.
+pub(crate) fn variables(ports: &[AssignedPort]) -> BTreeMap<&str, String> {
+    let first = ports.first().map(|port| ("PORT", port));
+    let named = ports.iter().map(|port| (&*port.variable, port));
+    first
+        .into_iter()
+        .chain(named)
+        .map(|(name, port)| (name, port.own_number().to_string()))
+        .collect()
+}
+
+/// Replaces `${PORT}` and `${PORT_NAME}` in an argument or a variable.
+pub(crate) fn expand(text: &str, variables: &BTreeMap<&str, String>) -> String {
+    variables
+        .iter()
+        .fold(text.to_owned(), |text, (name, value)| text.replace(&format!("${{{name}}}"), value))
+}
+
+/// Signals the start of a program that accepts no messages, once its ports have passed their checks.
+pub(crate) async fn watch_start(ports: Vec<AssignedPort>, signals: mpsc::Sender<Signal>) {
+    if ports.is_empty() {
+        sleep(SETTLE_TIME).await;
+    }
+    wait_until_healthy(&ports).await;
+    if signals.send(Signal::Ready).await.is_ok() {
+        watch(ports, signals).await;
+    }
+}
+
+/// Signals the end of a program when a port that was healthy has failed its check too often.
+pub(crate) async fn watch(ports: Vec<AssignedPort>, signals: mpsc::Sender<Signal>) {
+    wait_until_healthy(&ports).await;
+    if ports.is_empty() {
+        return;
+    }
+    let checks = ports.iter().map(|port| Box::pin(port.local.until_unhealthy()));
+    let (reason, ..) = futures::future::select_all(checks).await;
+    let _program_gone = signals.send(Signal::Over(reason)).await;
+}
+
+async fn wait_until_healthy(ports: &[AssignedPort]) {
+    for port in ports {
+        port.local.until_healthy(START_INTERVAL).await;
+    }
+}
+
+impl AssignedPort {
+    /// Returns the number at which the program listens, on loopback or in its container.
+    pub(crate) fn own_number(&self) -> u16 {
+        self.in_container.unwrap_or(self.local.number)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn port(name: &str, number: Option<u16>) -> Port {
+        Port { name: name.to_owned(), number, ..Port::default() }
+    }
+
+    #[tokio::test]
+    async fn ports_get_free_numbers_and_are_named_in_the_command() {
+        let ports = assign(&[port("web", None), port("admin-ui", None)]).await.unwrap();
+        let numbers = [0, 1].map(|place| ports[place].local.number);
+        let variables = variables(&ports);
+
+        assert_ne!(numbers[0], numbers[1]);
+        assert_eq!(variables["PORT"], numbers[0].to_string());
+        let expanded = expand("--port=${PORT} --ui=${PORT_ADMIN_UI} ${OTHER}", &variables);
+        assert_eq!(expanded, format!("--port={} --ui={} ${{OTHER}}", numbers[0], numbers[1]));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn port_of_another_program_is_refused_with_the_remedy() {
+        let other = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let taken = other.local_addr().unwrap().port();
+
+        let refused = assign(&[port("web", Some(taken))]).await;
+
+        let Err(ProgramStartError::CannotRun(why)) = refused else { panic!("{refused:?}") };
+        assert!(why.contains(&format!("port {taken} is in use")), "{why}");
+    }
+}

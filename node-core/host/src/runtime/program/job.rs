@@ -1,0 +1,132 @@
+//! Programs of jobs: one run in a separate process group, with the output in a spool.
+
+use std::{
+    ffi::OsStr,
+    fs::File,
+    io,
+    os::unix::{ffi::OsStrExt as _, process::ExitStatusExt as _},
+    path::Path,
+    process::Stdio,
+    time::Duration,
+};
+
+use covey_types::job::JobExit;
+use rustix::process::{Pid, Signal as Kill, kill_process_group};
+use tokio::{
+    io::{AsyncRead, AsyncReadExt as _},
+    time,
+};
+
+use super::{
+    files::ProgramStartError,
+    run::{TERM_GRACE, UNBUFFERED, ended, group_of, isolated, prepare, watch_end},
+    tree,
+};
+use crate::{
+    job::{JobError, JobProgram, JobSpool, JobStream},
+    mask::{SecretMask, StreamMask},
+    runtime::programs::Programs,
+};
+
+/// Buffer size of one read, in bytes: the capacity of a pipe on Linux.
+const READ_SIZE: usize = 64 << 10;
+/// Time for the remaining output to reach the disk, once every process of the group is dead: a busy
+/// disk takes seconds. A process that left its group may hold the pipe open forever.
+const OUTPUT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Process group of a job, killed on drop.
+#[derive(Debug)]
+struct JobGroup(Pid);
+
+impl Drop for JobGroup {
+    fn drop(&mut self) {
+        let _gone_already = kill_process_group(self.0, Kill::KILL);
+    }
+}
+
+impl From<ProgramStartError> for JobError {
+    fn from(error: ProgramStartError) -> Self {
+        match error {
+            ProgramStartError::CannotRun(text) => Self::CannotRun(text),
+            ProgramStartError::Io(error) => Self::Io(error),
+        }
+    }
+}
+
+/// Runs a program until its end. Once `stop` completes, the process group gets `SIGTERM`, and
+/// a second later `SIGKILL`, as do the processes that it has started in other groups.
+pub(crate) async fn run(
+    programs: &Programs,
+    job: JobProgram,
+    spool: &JobSpool,
+    stop: impl Future<Output = ()> + Send,
+) -> Result<JobExit, JobError> {
+    let secrets = programs.secrets(&job.secrets).await?;
+    let prepared = prepare(&job.program, Path::new("")).await?;
+    let input =
+        job.stdin.map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
+    let further = job.arguments.split_inclusive(|byte| *byte == 0);
+    let mut command = isolated(programs, &prepared);
+    command
+        .args(job.program.command.iter().skip(1))
+        .args(further.filter_map(|word| word.strip_suffix(&[0])).map(OsStr::from_bytes))
+        .envs(UNBUFFERED)
+        .envs(&job.program.env)
+        .envs(secrets.iter().map(|(name, value)| (name.as_str(), value.reveal())))
+        .stdin(input?);
+    let mut child = programs.spawner()?.spawn(command, None).await?;
+    let group = JobGroup(group_of(&child)?);
+    let number = group.0.as_raw_pid().unsigned_abs();
+    let missing = || io::Error::other("the program has no output");
+    let (stdout, stderr) = child.stdout.take().zip(child.stderr.take()).ok_or_else(missing)?;
+    let mask = SecretMask::new(&secrets);
+    let readers = [
+        tokio::spawn(store(stdout, JobStream::Stdout, mask.clone(), spool.clone())),
+        tokio::spawn(store(stderr, JobStream::Stderr, mask, spool.clone())),
+    ];
+    let end = watch_end(group.0);
+    tokio::select! {
+        () = ended(&mut child, end.as_ref()) => {}
+        () = stop => {
+            let _gone_already = kill_process_group(group.0, Kill::TERM);
+            let _late = time::timeout(TERM_GRACE, ended(&mut child, end.as_ref())).await;
+            // Only here: reading the table of all processes takes longer than a short job.
+            tree::kill(group.0).await;
+        }
+    }
+    drop(group);
+    programs.spawner()?.report_end(number).await;
+    let status = child.wait().await?;
+    for mut reader in readers {
+        match time::timeout(OUTPUT_TIMEOUT, &mut reader).await {
+            Ok(stored) => stored.map_err(io::Error::other)??,
+            Err(_) => reader.abort(),
+        }
+    }
+    Ok(match status.code() {
+        Some(code) => JobExit::Code(code),
+        None => JobExit::Signal(status.signal().unwrap_or_default()),
+    })
+}
+
+/// Appends a stream of a program to the spool until its end.
+async fn store(
+    mut from: impl AsyncRead + Unpin,
+    stream: JobStream,
+    mask: SecretMask,
+    spool: JobSpool,
+) -> io::Result<()> {
+    // Most jobs write little: the rest of the memory stays untouched.
+    let (mut mask, mut bytes) = (StreamMask::new(mask), Vec::<u8>::with_capacity(READ_SIZE));
+    loop {
+        bytes.clear();
+        let length = from.read_buf(&mut bytes).await?;
+        let shown = mask.apply(&bytes, length == 0);
+        if !shown.is_empty() {
+            spool.append(stream, &shown).await?;
+        }
+        if length == 0 {
+            return Ok(());
+        }
+    }
+}

@@ -1,0 +1,396 @@
+//! Mailbox of a program: queued messages, and calls in progress.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use bytes::Bytes;
+use covey_types::{
+    agent::{AgentLimits, AgentState, MessageQueue, MessageRank, TaskPriority},
+    trace::TraceContext,
+};
+use parking_lot::Mutex;
+use tokio::{
+    sync::{mpsc, oneshot, watch},
+    time::{sleep_until, timeout_at},
+};
+
+use crate::{
+    call::{LocalCall, LocalCallError},
+    node_api::NodeApiError,
+    runtime::{
+        instance::{Instance, InstanceRuntime, MailboxSlot},
+        message,
+    },
+};
+
+/// Pending answer to a delivered call. Dropping it withdraws the call, unless the program has begun
+/// it.
+#[derive(Debug)]
+pub(crate) struct PendingAnswer {
+    result: oneshot::Receiver<Result<Bytes, LocalCallError>>,
+    rank: MessageRank,
+    instance: Arc<Instance>,
+}
+
+/// Pending answer to an offered state.
+pub(crate) type PendingMerge = oneshot::Receiver<Result<Bytes, LocalCallError>>;
+
+/// Queue between callers and a program.
+#[derive(Debug)]
+pub(crate) struct Mailbox(Mutex<MailboxState>);
+
+#[derive(Debug)]
+struct MailboxState {
+    /// Lines to the program; `None` once closed.
+    lines: Option<mpsc::Sender<InputLine>>,
+    /// Receiving end of `lines`, until the program has started.
+    receiver: Option<mpsc::Receiver<InputLine>>,
+    /// Set once the program accepts messages.
+    open: bool,
+    /// Messages that the program has not begun.
+    queue: MessageQueue<QueuedMessage>,
+    last_id: u64,
+    /// Calls in progress.
+    in_progress: BTreeMap<u64, MailboxWaiter>,
+    unmatched: UnmatchedAnswers,
+    /// Time at which the current oldest call in progress became the oldest.
+    oldest_since: Instant,
+}
+
+/// Line for the program.
+#[derive(Debug)]
+pub(crate) struct InputLine {
+    pub(crate) bytes: Vec<u8>,
+    /// Mailbox slot of a notification, held until the line is written.
+    pub(crate) place: Option<MailboxSlot>,
+}
+
+/// Message that the program has not begun.
+#[derive(Debug)]
+enum QueuedMessage {
+    /// Request without its id and terminator, and the waiting caller.
+    Call(Vec<u8>, MailboxWaiter),
+    /// Complete line.
+    Notice(InputLine),
+}
+
+/// Answers without a usable id, and the calls that were in progress when they came.
+#[derive(Debug, Default)]
+struct UnmatchedAnswers {
+    results: VecDeque<Result<Bytes, LocalCallError>>,
+    calls: BTreeSet<u64>,
+}
+
+#[derive(Debug)]
+struct MailboxWaiter {
+    reply: oneshot::Sender<Result<Bytes, LocalCallError>>,
+    /// `None` for requests of the host itself.
+    place: Option<MailboxSlot>,
+    /// Set when the program begins the call.
+    begun: Option<watch::Sender<bool>>,
+    trace: Option<TraceContext>,
+}
+
+/// Additional capacity for lines that are no calls: answers to the program's requests, and
+/// rejections.
+const OTHER_LINES: usize = NodeApiError::MAX_CONCURRENT + 16;
+
+impl PendingAnswer {
+    /// Withdraws the call; returns `false` if the program has begun it.
+    fn withdraw(&self) -> bool {
+        match &self.instance.body {
+            InstanceRuntime::Process(mailbox) => {
+                mailbox.0.lock().queue.withdraw(self.rank).is_some()
+            }
+            InstanceRuntime::Builtin(_) | InstanceRuntime::Endpoint(_) => false,
+        }
+    }
+}
+
+impl Drop for PendingAnswer {
+    fn drop(&mut self) {
+        self.withdraw();
+    }
+}
+
+impl Mailbox {
+    pub(crate) fn new(limits: &AgentLimits) -> Self {
+        let capacity = usize::try_from(limits.mailbox).unwrap_or(usize::MAX / 2);
+        let (lines, written) = mpsc::channel(capacity.saturating_add(OTHER_LINES));
+        Self(Mutex::new(MailboxState {
+            lines: Some(lines),
+            receiver: Some(written),
+            open: false,
+            queue: MessageQueue::new(limits.concurrency),
+            last_id: message::INITIALIZE,
+            in_progress: BTreeMap::new(),
+            unmatched: UnmatchedAnswers::default(),
+            oldest_since: Instant::now(),
+        }))
+    }
+
+    /// Queues a call behind earlier calls of the same priority.
+    pub(crate) fn enqueue(
+        &self,
+        instance: &Arc<Instance>,
+        call: &LocalCall,
+    ) -> Result<PendingAnswer, LocalCallError> {
+        let line = message::begin_call(call);
+        let place = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
+        let (reply, result) = oneshot::channel();
+        let (place, begun, trace) = (Some(place), call.begun.clone(), call.trace);
+        let waiting = MailboxWaiter { reply, place, begun, trace };
+        let rank = self.queue(call.priority, true, QueuedMessage::Call(line, waiting))?;
+        Ok(PendingAnswer { result, rank, instance: Arc::clone(instance) })
+    }
+
+    /// Queues a notification behind earlier messages of the same priority.
+    pub(crate) fn notify(
+        &self,
+        instance: &Arc<Instance>,
+        call: &LocalCall,
+    ) -> Result<(), LocalCallError> {
+        let bytes = message::finish_notice(message::begin_call(call));
+        let place = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
+        let notice = QueuedMessage::Notice(InputLine { bytes, place: Some(place) });
+        self.queue(call.priority, false, notice).map(drop)
+    }
+
+    /// Waits for the answer to a delivered call.
+    pub(crate) async fn answer_of(
+        answer: Result<PendingAnswer, LocalCallError>,
+        call: &LocalCall,
+    ) -> Result<Bytes, LocalCallError> {
+        let mut answer = answer?;
+        let Some(begun) = &call.begun else {
+            return match timeout_at(call.deadline, &mut answer.result).await {
+                Ok(result) => result.unwrap_or(Err(LocalCallError::Crashed)),
+                Err(_elapsed) => Err(LocalCallError::TimedOut),
+            };
+        };
+        let mut begins = begun.subscribe();
+        tokio::select! {
+            biased;
+            result = &mut answer.result => return result.unwrap_or(Err(LocalCallError::Crashed)),
+            _begun = begins.wait_for(|begun| *begun) => {}
+            () = sleep_until(call.deadline) => if answer.withdraw() {
+                return Err(LocalCallError::Busy);
+            },
+        }
+        (&mut answer.result).await.unwrap_or(Err(LocalCallError::Crashed))
+    }
+
+    /// Requests the state of the program.
+    pub(crate) async fn snapshot(&self) -> Result<AgentState, String> {
+        let state = self.request(message::SNAPSHOT, &[]).await?;
+        Ok(Vec::from(state).into())
+    }
+
+    /// Restores a state in the program.
+    pub(crate) async fn restore(&self, state: &AgentState) -> Result<(), String> {
+        let params = [br#"{"state":"#, &*state.0, b"}"].concat();
+        self.request(message::RESTORE, &params).await.map(drop)
+    }
+
+    /// Offers the program the state of an instance that lost the name.
+    pub(crate) fn merge(&self, state: &AgentState) -> Result<PendingMerge, LocalCallError> {
+        let params = [br#"{"state":"#, &*state.0, b"}"].concat();
+        self.enqueue_priority(message::MERGE, &params)
+    }
+
+    /// Sends a request of the host; the time limit of a message applies.
+    async fn request(&self, method: &str, params: &[u8]) -> Result<Bytes, String> {
+        let answer = self.enqueue_priority(method, params).map_err(|error| error.to_string())?;
+        match answer.await {
+            Ok(result) => result.map_err(|error| error.to_string()),
+            Err(_ended) => Err(LocalCallError::Crashed.to_string()),
+        }
+    }
+
+    /// Queues a request of the host with high priority.
+    fn enqueue_priority(
+        &self,
+        method: &str,
+        params: &[u8],
+    ) -> Result<PendingMerge, LocalCallError> {
+        let (reply, answer) = oneshot::channel();
+        let waiting = MailboxWaiter { reply, place: None, begun: None, trace: None };
+        let asked = QueuedMessage::Call(message::begin(method, params), waiting);
+        self.queue(TaskPriority::High, true, asked)?;
+        Ok(answer)
+    }
+
+    fn queue(
+        &self,
+        priority: TaskPriority,
+        answered: bool,
+        message: QueuedMessage,
+    ) -> Result<MessageRank, LocalCallError> {
+        let mut state = self.0.lock();
+        if state.lines.is_none() {
+            return Err(LocalCallError::Stopping);
+        }
+        let rank = state.queue.push(priority, answered, message);
+        state.send_queued();
+        Ok(rank)
+    }
+
+    /// Queues a line that is no call. Returns `false` for a line that is dropped, as the queue is full
+    /// or closed.
+    pub(crate) fn send_line(&self, line: Vec<u8>) -> bool {
+        let line = InputLine { bytes: line, place: None };
+        self.0.lock().lines.as_ref().is_some_and(|lines| lines.try_send(line).is_ok())
+    }
+
+    /// Delivers an answer to its caller; dropped if nobody waits.
+    pub(crate) fn answer(&self, id: u64, result: Result<Bytes, LocalCallError>) {
+        self.deliver(id, result);
+        self.match_answers();
+    }
+
+    /// Delivers an answer without a usable id to the call that no other answer belongs to, once that
+    /// call is known. Returns `false` if no call is in progress.
+    pub(crate) fn answer_without_id(&self, result: Result<Bytes, LocalCallError>) -> bool {
+        let mut state = self.0.lock();
+        let calls: Vec<_> = state.in_progress.keys().copied().collect();
+        if calls.is_empty() {
+            return false;
+        }
+        state.unmatched.calls.extend(calls);
+        state.unmatched.results.push_back(result);
+        drop(state);
+        self.match_answers();
+        true
+    }
+
+    /// Delivers the answers without a usable id whose calls are known.
+    fn match_answers(&self) {
+        loop {
+            let next = self.0.lock().unmatched.next();
+            let Some((id, result)) = next else { return };
+            self.deliver(id, result);
+        }
+    }
+
+    /// Ends a call and hands over the next message.
+    fn deliver(&self, id: u64, result: Result<Bytes, LocalCallError>) {
+        let mut state = self.0.lock();
+        state.unmatched.calls.remove(&id);
+        let oldest = state.in_progress.first_key_value().map(|(id, _)| *id);
+        let Some(MailboxWaiter { reply, place, .. }) = state.in_progress.remove(&id) else {
+            return;
+        };
+        if oldest == Some(id) {
+            state.oldest_since = Instant::now();
+        }
+        state.queue.finish();
+        state.send_queued();
+        drop(state);
+        let size = result.as_ref().map_or_else(LocalCallError::size, Bytes::len);
+        let too_big = place.is_some() && size > LocalCall::MAX_SIZE;
+        drop(place);
+        let too_big = too_big.then_some(LocalCallError::TooBig { size, max: LocalCall::MAX_SIZE });
+        let _caller_gone = reply.send(too_big.map_or(result, Err));
+    }
+
+    /// Takes the receiving end of the lines to the program; succeeds once.
+    pub(crate) fn take_lines(&self) -> Option<mpsc::Receiver<InputLine>> {
+        self.0.lock().receiver.take()
+    }
+
+    /// Marks the program as ready for messages.
+    pub(crate) fn open(&self) {
+        let mut state = self.0.lock();
+        state.open = true;
+        state.send_queued();
+    }
+
+    /// Rejects further messages. Queued notifications are still delivered, and calls in progress
+    /// complete; queued calls fail with [`LocalCallError::Stopping`] and can be sent elsewhere.
+    pub(crate) fn close(&self) {
+        let mut state = self.0.lock();
+        let Some(lines) = state.lines.take() else { return };
+        let (open, waiting) = (state.open, state.queue.drain());
+        drop(state);
+        for message in waiting {
+            match message {
+                QueuedMessage::Notice(line) if open => {
+                    let _lost = lines.try_send(line);
+                }
+                QueuedMessage::Notice(_) => {}
+                QueuedMessage::Call(_, MailboxWaiter { reply, .. }) => {
+                    let _caller_gone = reply.send(Err(LocalCallError::Stopping));
+                }
+            }
+        }
+    }
+
+    /// Returns the trace context of the oldest call in progress.
+    pub(crate) fn trace(&self) -> Option<TraceContext> {
+        self.0.lock().in_progress.first_key_value().and_then(|(_, call)| call.trace)
+    }
+
+    /// Returns `true` if the oldest call in progress has exceeded `limit`.
+    ///
+    /// The time of a call starts when that call becomes the oldest one in progress, so a program
+    /// that answers out of order cannot leave a call unanswered forever.
+    pub(crate) fn is_overdue(&self, limit: Duration) -> bool {
+        let state = self.0.lock();
+        !state.in_progress.is_empty() && state.oldest_since.elapsed() > limit
+    }
+
+    /// Fails all calls in progress after the end of the program. Returns `true` if any belonged to
+    /// a caller.
+    pub(crate) fn fail_pending_calls(&self) -> bool {
+        self.close();
+        let mut state = self.0.lock();
+        state.receiver = None;
+        let begun = std::mem::take(&mut state.in_progress);
+        drop(state);
+        begun.into_values().any(|waiting| waiting.place.is_some())
+    }
+}
+
+impl UnmatchedAnswers {
+    /// Returns the next answer whose call is known: at most as many calls are left as answers.
+    fn next(&mut self) -> Option<(u64, Result<Bytes, LocalCallError>)> {
+        if self.calls.len() > self.results.len() {
+            return None;
+        }
+        let result = self.results.pop_front()?;
+        let Some(call) = self.calls.pop_first() else {
+            self.results.clear();
+            return None;
+        };
+        Some((call, result))
+    }
+}
+
+impl MailboxState {
+    /// Sends queued messages up to the concurrency limit of the program.
+    fn send_queued(&mut self) {
+        let Some(lines) = self.lines.as_ref().filter(|_| self.open) else { return };
+        while lines.capacity() > 0
+            && let Some(message) = self.queue.begin()
+        {
+            let line = match message {
+                QueuedMessage::Notice(line) => line,
+                QueuedMessage::Call(line, waiting) => {
+                    if let Some(begun) = &waiting.begun {
+                        begun.send_replace(true);
+                    }
+                    if self.in_progress.is_empty() {
+                        self.oldest_since = Instant::now();
+                    }
+                    self.last_id += 1;
+                    self.in_progress.insert(self.last_id, waiting);
+                    InputLine { bytes: message::finish(line, self.last_id), place: None }
+                }
+            };
+            let _there_is_room = lines.try_send(line);
+        }
+    }
+}

@@ -1,0 +1,208 @@
+//! Dedicated thread that starts programs.
+//!
+//! The kernel ties a program to the *thread* that started it, and kills the program when that
+//! thread ends (`prctl(2)`, `PR_SET_PDEATHSIG`). Runtime threads come and go; this thread lives as
+//! long as the host.
+
+use std::{
+    collections::BTreeMap,
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+    process::{self, ChildStdin},
+    thread,
+    time::Duration,
+};
+
+use covey_os::clock;
+use tokio::{
+    process::{Child, Command},
+    runtime::Handle,
+    sync::{mpsc, oneshot},
+};
+
+use crate::guard::GuardProgram;
+
+/// Capacity of the job queue; callers wait while the queue is full.
+const QUEUE_CAPACITY: usize = 64;
+
+/// Starts programs, each in a separate process group under the node's guard.
+#[derive(Debug)]
+pub(crate) struct Spawner(mpsc::Sender<SpawnJob>);
+
+#[derive(Debug)]
+enum SpawnJob {
+    Start {
+        command: Box<Command>,
+        /// End of the lease, in time since the machine booted; `None` if unlimited.
+        until: Option<Duration>,
+        reply: oneshot::Sender<io::Result<Child>>,
+    },
+    Prolong {
+        group: u32,
+        until: Duration,
+    },
+    Ended {
+        group: u32,
+    },
+    Container {
+        name: String,
+        /// Socket of the engine; `None` once the container has ended.
+        socket: Option<PathBuf>,
+    },
+}
+
+/// Guard process of the node, and the process groups and containers under watch.
+struct GuardWatch {
+    program: GuardProgram,
+    guard: Option<(process::Child, ChildStdin)>,
+    groups: BTreeMap<u32, Option<Duration>>,
+    /// Sockets of the engines, by the names of the containers.
+    containers: BTreeMap<String, PathBuf>,
+}
+
+impl Spawner {
+    pub(crate) fn start(guard: GuardProgram) -> io::Result<Self> {
+        let (jobs, mut queue) = mpsc::channel(QUEUE_CAPACITY);
+        let runtime = Handle::current();
+        let serve = move || {
+            let _context = runtime.enter();
+            let mut watch = GuardWatch {
+                program: guard,
+                guard: None,
+                groups: BTreeMap::new(),
+                containers: BTreeMap::new(),
+            };
+            while let Some(job) = queue.blocking_recv() {
+                match job {
+                    SpawnJob::Start { command, until, reply } => {
+                        let _life_gone = reply.send(watch.start(*command, until));
+                    }
+                    SpawnJob::Prolong { group, until } => watch.extend_lease(group, until),
+                    SpawnJob::Ended { group } => watch.forget(group),
+                    SpawnJob::Container { name, socket } => watch.guard_container(name, socket),
+                }
+            }
+        };
+        thread::Builder::new().name("covey-spawner".to_owned()).spawn(serve)?;
+        Ok(Self(jobs))
+    }
+
+    /// Starts a program; the guard kills it at `until`, if given.
+    pub(crate) async fn spawn(
+        &self,
+        command: Command,
+        until: Option<Duration>,
+    ) -> io::Result<Child> {
+        let (reply, answer) = oneshot::channel();
+        let gone = || io::Error::other("the thread that starts programs is gone");
+        let job = SpawnJob::Start { command: Box::new(command), until, reply };
+        self.0.send(job).await.map_err(|_gone| gone())?;
+        answer.await.unwrap_or_else(|_gone| Err(gone()))
+    }
+
+    /// Extends the lease of a process group.
+    pub(crate) async fn extend_lease(&self, group: u32, until: Duration) {
+        let _thread_gone = self.0.send(SpawnJob::Prolong { group, until }).await;
+    }
+
+    /// Reports the end of a process group, before the kernel can reuse its id.
+    pub(crate) async fn report_end(&self, group: u32) {
+        let _thread_gone = self.0.send(SpawnJob::Ended { group }).await;
+    }
+
+    /// Has the guard kill a container when the node dies, through the socket of its engine; with
+    /// `None`, reports the end of the container.
+    pub(crate) async fn guard_container(&self, name: String, socket: Option<PathBuf>) {
+        let _thread_gone = self.0.send(SpawnJob::Container { name, socket }).await;
+    }
+}
+
+impl GuardWatch {
+    fn start(&mut self, mut command: Command, until: Option<Duration>) -> io::Result<Child> {
+        self.ensure_guard()?;
+        if until.is_some_and(|until| until <= clock::uptime()) {
+            return Err(io::Error::other("the lease on it is over"));
+        }
+        let child = command.spawn()?;
+        if let Some(group) = child.id() {
+            self.groups.insert(group, until);
+            self.write_line(&guard_line(group, until))?;
+        }
+        Ok(child)
+    }
+
+    fn extend_lease(&mut self, group: u32, until: Duration) {
+        // The group may have ended, and its id may belong to another process.
+        if let Some(known) = self.groups.get_mut(&group) {
+            *known = Some(until);
+            self.write_or_warn(&guard_line(group, Some(until)));
+        }
+    }
+
+    fn forget(&mut self, group: u32) {
+        self.groups.remove(&group);
+        self.write_or_warn(&format!("-{group}\n"));
+    }
+
+    fn guard_container(&mut self, name: String, socket: Option<PathBuf>) {
+        let line = container_line(&name, socket.as_deref());
+        match socket {
+            Some(socket) => self.containers.insert(name, socket),
+            None => self.containers.remove(&name),
+        };
+        self.write_or_warn(&line);
+    }
+
+    fn write_or_warn(&mut self, line: &str) {
+        if let Err(error) = self.write_line(line) {
+            tracing::warn!(%error, "the guard of programs cannot be started again");
+        }
+    }
+
+    fn ensure_guard(&mut self) -> io::Result<()> {
+        if self.guard.is_some() {
+            return Ok(());
+        }
+        let mut guard = self.program.watch()?;
+        let mut input = guard.stdin.take().ok_or(io::ErrorKind::BrokenPipe)?;
+        let groups = self.groups.iter().map(|(group, until)| guard_line(*group, *until));
+        let containers =
+            self.containers.iter().map(|(name, socket)| container_line(name, Some(socket)));
+        let known: String = groups.chain(containers).collect();
+        input.write_all(known.as_bytes())?;
+        self.guard = Some((guard, input));
+        Ok(())
+    }
+
+    /// Writes a line to the guard; a killed guard is replaced and receives the full state.
+    fn write_line(&mut self, line: &str) -> io::Result<()> {
+        if let Some((_, input)) = &mut self.guard
+            && input.write_all(line.as_bytes()).is_ok()
+        {
+            return Ok(());
+        }
+        if let Some((mut guard, _)) = self.guard.take() {
+            let _status = guard.wait();
+        }
+        self.ensure_guard()
+    }
+}
+
+/// Formats the line that registers a process group with the guard.
+fn guard_line(group: u32, until: Option<Duration>) -> String {
+    until.map_or_else(|| format!("+{group}\n"), |at| format!("+{group} {}\n", at.as_millis()))
+}
+
+/// Formats the line that registers a container with the guard, or reports its end.
+fn container_line(name: &str, socket: Option<&Path>) -> String {
+    socket.map_or_else(|| format!("@{name}\n"), |at| format!("@{name} {}\n", at.display()))
+}
+
+impl Drop for GuardWatch {
+    fn drop(&mut self) {
+        if let Some((mut guard, input)) = self.guard.take() {
+            drop(input);
+            let _status = guard.wait();
+        }
+    }
+}

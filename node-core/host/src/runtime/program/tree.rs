@@ -1,0 +1,317 @@
+//! Processes that a program has started outside of its process group.
+//!
+//! Servers such as PostgreSQL place each of their processes in a separate group, which a signal to the
+//! group of the program does not reach. The parent of a daemon has ended; on Linux, a mark that the
+//! guard sets identifies its program.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+    path::Path,
+    sync::Arc,
+    thread,
+    time::{Duration, Instant},
+};
+
+use parking_lot::Mutex;
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use tokio::task;
+
+#[cfg(target_os = "linux")]
+use crate::guard::mark_of;
+
+/// Stopped processes outside of the group of their program; they continue on drop.
+#[derive(Debug, Default)]
+pub(crate) struct StoppedProcesses(BTreeSet<i32>);
+
+/// Process in the table of the system.
+#[derive(Clone, Copy, Debug)]
+struct ProcessEntry {
+    id: i32,
+    parent: i32,
+    group: i32,
+    /// Leader of the program whose mark the process inherited.
+    program: Option<i32>,
+}
+
+/// Table of the system that was read last, with the time at which the reading began.
+///
+/// All programs of a stopping node end at the same time, and each table takes two reads per process of
+/// the machine: without a common one, a thousand programs would take half a minute of processor time.
+#[derive(Debug)]
+struct ProcessTable(Mutex<Option<(Instant, Arc<[ProcessEntry]>)>>);
+
+/// Time limit until all processes stand still: a write to a busy disk takes some hundred milliseconds.
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
+/// Interval of the checks; a signal takes effect within a fraction of it.
+const CHECK_INTERVAL: Duration = Duration::from_millis(1);
+
+/// Stops the processes that a stopped `group` has started in other groups. Returns once they and the
+/// group stand still.
+pub(crate) async fn stop_others(group: Pid) -> io::Result<StoppedProcesses> {
+    let stop = move || {
+        let mut others = StoppedProcesses::default();
+        others.add_all(group).map(|()| others)
+    };
+    task::spawn_blocking(stop).await.map_err(io::Error::other)?
+}
+
+/// Kills a process group, and all processes that it has started in other groups.
+pub(crate) async fn kill(group: Pid) {
+    let kill = move || {
+        let mut others = StoppedProcesses::default();
+        // A stopped process starts no further ones.
+        let _gone_already = kill_process_group(group, Signal::STOP);
+        if let Err(error) = others.add_all(group) {
+            tracing::debug!(%group, %error, "processes are killed before they stand still");
+        }
+        let _gone_already = kill_process_group(group, Signal::KILL);
+        others.signal(Signal::KILL);
+    };
+    let _runtime_ends = task::spawn_blocking(kill).await;
+}
+
+/// Waits until the processes of a group whose leader has ended have ended as well.
+pub(crate) async fn group_ended(group: Pid) {
+    /// Interval of the checks, each of which reads the table of all processes.
+    const INTERVAL: Duration = Duration::from_millis(100);
+
+    let leader = group.as_raw_pid();
+    let has_members = move || {
+        let family = family(leader).unwrap_or_default();
+        family.into_iter().any(|(id, own)| own == leader && id != leader && !is_dead(id))
+    };
+    while task::spawn_blocking(has_members).await.unwrap_or(false) {
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+/// Continues the processes below `folder` that stood still for a copy when the node was killed.
+/// Servers then notice the loss of their parent, and end.
+#[cfg(target_os = "linux")]
+pub(crate) fn resume_below(folder: &Path) {
+    // Missing before the first agent that keeps data.
+    let Ok(folder) = folder.canonicalize() else { return };
+    for process in processes().unwrap_or_default() {
+        let place = std::fs::read_link(format!("/proc/{}/cwd", process.id));
+        if place.is_ok_and(|place| place.starts_with(&folder)) {
+            signal(process.id, Signal::CONT);
+        }
+    }
+}
+
+/// The system does not report the folders of processes.
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn resume_below(_: &Path) {}
+
+impl StoppedProcesses {
+    /// Stops the descendants of a stopped group, until no further one appears.
+    fn add_all(&mut self, group: Pid) -> io::Result<()> {
+        let (group, begun) = (group.as_raw_pid(), Instant::now());
+        loop {
+            let family = family(group)?;
+            let mut is_complete = family.keys().all(|id| is_stopped(*id));
+            for (id, _) in family.iter().filter(|(_, own)| **own != group) {
+                if self.0.insert(*id) {
+                    signal(*id, Signal::STOP);
+                    is_complete = false;
+                }
+            }
+            if is_complete {
+                return Ok(());
+            }
+            if begun.elapsed() > STOP_TIMEOUT {
+                let text = "a process of the program does not stand still";
+                return Err(io::Error::new(io::ErrorKind::TimedOut, text));
+            }
+            thread::sleep(CHECK_INTERVAL);
+        }
+    }
+
+    fn signal(&self, to_send: Signal) {
+        self.0.iter().for_each(|id| signal(*id, to_send));
+    }
+}
+
+impl ProcessTable {
+    /// Returns a table whose reading began at `time` or later.
+    fn since(&self, time: Instant) -> io::Result<Arc<[ProcessEntry]>> {
+        let mut last = self.0.lock();
+        if let Some((begun, table)) = &*last
+            && *begun >= time
+        {
+            return Ok(Arc::clone(table));
+        }
+        let begun = Instant::now();
+        let table: Arc<[ProcessEntry]> = processes()?.into();
+        *last = Some((begun, Arc::clone(&table)));
+        Ok(table)
+    }
+}
+
+impl Drop for StoppedProcesses {
+    fn drop(&mut self) {
+        self.signal(Signal::CONT);
+    }
+}
+
+fn signal(process: i32, signal: Signal) {
+    if let Some(process) = Pid::from_raw(process) {
+        let _gone_already = kill_process(process, signal);
+    }
+}
+
+/// Returns the processes of `group`.
+#[cfg(target_os = "linux")]
+pub(crate) fn members(group: i32) -> io::Result<Vec<i32>> {
+    let all = processes()?.into_iter();
+    Ok(all.filter(|process| process.group == group).map(|process| process.id).collect())
+}
+
+/// Returns the processes of `group`, their descendants and their daemons, each with its own group.
+fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
+    static TABLE: ProcessTable = ProcessTable(Mutex::new(None));
+
+    let all = TABLE.since(Instant::now())?;
+    let members =
+        all.iter().filter(|process| process.group == group || process.program == Some(group));
+    let mut family: BTreeMap<i32, i32> = members.map(|member| (member.id, member.group)).collect();
+    loop {
+        let known = family.len();
+        for process in &*all {
+            if family.contains_key(&process.parent) {
+                family.insert(process.id, process.group);
+            }
+        }
+        if family.len() == known {
+            return Ok(family);
+        }
+    }
+}
+
+/// Returns all processes of the system.
+#[cfg(target_os = "linux")]
+fn processes() -> io::Result<Vec<ProcessEntry>> {
+    let entry = |file: std::fs::DirEntry| {
+        let id = file.file_name().to_str()?.parse().ok()?;
+        // A process may have ended meanwhile.
+        let stat = std::fs::read_to_string(file.path().join("stat")).ok()?;
+        let (_, parent, group) = state_in_stat(&stat)?;
+        Some(ProcessEntry { id, parent, group, program: program_of(id) })
+    };
+    Ok(std::fs::read_dir("/proc")?.flatten().filter_map(entry).collect())
+}
+
+/// Returns the same by means of `ps`.
+#[cfg(not(target_os = "linux"))]
+fn processes() -> io::Result<Vec<ProcessEntry>> {
+    let columns = ["-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid="];
+    let output = std::process::Command::new("ps").args(columns).output()?;
+    let entry = |line: &str| {
+        let mut numbers = line.split_whitespace().map_while(|number| number.parse().ok());
+        let (id, parent, group) = (numbers.next()?, numbers.next()?, numbers.next()?);
+        // Only Linux has the mark.
+        Some(ProcessEntry { id, parent, group, program: None })
+    };
+    Ok(String::from_utf8_lossy(&output.stdout).lines().filter_map(entry).collect())
+}
+
+/// Returns the leader of the program whose mark a process inherited.
+#[cfg(target_os = "linux")]
+fn program_of(process: i32) -> Option<i32> {
+    let limits = std::fs::read_to_string(format!("/proc/{process}/limits")).ok()?;
+    let locks = limits.lines().find_map(|line| line.strip_prefix("Max file locks"))?;
+    let mark: u64 = locks.split_whitespace().next()?.parse().ok()?;
+    let program = mark.checked_sub(mark_of(std::process::id(), 0))?;
+    program.try_into().ok()
+}
+
+/// Returns `true` if no thread of a process runs.
+#[cfg(target_os = "linux")]
+fn is_stopped(process: i32) -> bool {
+    let threads = std::fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten();
+    let mut stats = threads
+        .flatten()
+        .filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
+    // Stopped, stopped by a debugger, or dead.
+    stats.all(|stat| state_in_stat(&stat).is_none_or(|(state, ..)| "TtZX".contains(state)))
+}
+
+/// Returns `true` for a process that has ended, even if its parent has not reaped it.
+#[cfg(target_os = "linux")]
+fn is_dead(process: i32) -> bool {
+    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
+    state_in_stat(&stat).is_none_or(|(state, ..)| "ZX".contains(state))
+}
+
+/// The system reaps processes without a parent at once.
+#[cfg(not(target_os = "linux"))]
+fn is_dead(_: i32) -> bool {
+    false
+}
+
+/// `ps` reports no threads, so that the time of a signal has to suffice.
+#[cfg(not(target_os = "linux"))]
+fn is_stopped(_: i32) -> bool {
+    true
+}
+
+/// Returns state, parent and group of a process: the third to the fifth field. The second is a name in
+/// brackets that may contain any character.
+#[cfg(target_os = "linux")]
+pub(crate) fn state_in_stat(stat: &str) -> Option<(&str, i32, i32)> {
+    let (_, fields) = stat.rsplit_once(')')?;
+    let mut fields = fields.split_whitespace();
+    Some((fields.next()?, fields.next()?.parse().ok()?, fields.next()?.parse().ok()?))
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::{
+        io::{BufRead as _, BufReader, Read as _},
+        os::unix::process::CommandExt as _,
+        process::{Command, Stdio},
+    };
+
+    use super::*;
+
+    #[test]
+    fn table_is_shared_by_all_that_asked_before_it_was_read() {
+        let (table, asked) = (ProcessTable(Mutex::new(None)), Instant::now());
+
+        let first = table.since(asked).unwrap();
+
+        assert!(Arc::ptr_eq(&first, &table.since(asked).unwrap()));
+        assert!(!Arc::ptr_eq(&first, &table.since(Instant::now()).unwrap()));
+    }
+
+    #[tokio::test]
+    async fn processes_of_other_groups_stand_still_and_end_with_their_program() {
+        let child = "setsid sh -c 'echo $$; exec sleep 1000' & exec sleep 1000".to_owned();
+        let node = mark_of(std::process::id(), 0);
+        let mark = format!("prlimit --pid $$ --locks=$(({node} + $$)):");
+        let daemon =
+            format!("{mark}; (setsid sh -c 'echo $$; exec sleep 1000' &); exec sleep 1000");
+
+        for script in [child, daemon] {
+            let mut command = Command::new("sh");
+            command.args(["-c", &script]).process_group(0).stdout(Stdio::piped());
+            let mut program = command.spawn().unwrap();
+            let mut output = BufReader::new(program.stdout.take().unwrap());
+            let mut line = String::new();
+            output.read_line(&mut line).unwrap();
+            let (group, other) = (Pid::from_child(&program), line.trim().parse().unwrap());
+
+            kill_process_group(group, Signal::STOP).unwrap();
+            let stopped = stop_others(group).await.unwrap();
+            assert!(is_stopped(other), "{script}");
+            drop(stopped);
+            assert!(!is_stopped(other), "{script}");
+
+            kill(group).await;
+            program.wait().unwrap();
+            // The end of the output is that of both processes.
+            assert_eq!(output.read_to_string(&mut line).unwrap(), 0, "{script}");
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! Table of the instances on this node, sharded by name to avoid a global lock.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering},
+};
+
+use covey_types::{Epoch, Name};
+use parking_lot::RwLock;
+
+use super::instance::Instance;
+use crate::sharded::{NameMap, Sharded};
+
+#[derive(Debug, Default)]
+pub(crate) struct InstanceTable(Sharded<InstanceShard>);
+
+#[derive(Debug, Default)]
+struct InstanceShard {
+    instances: RwLock<NameMap<Vec<Arc<Instance>>>>,
+    handled: AtomicU64,
+}
+
+/// Result of a lookup.
+#[derive(Debug)]
+pub(crate) enum InstanceLookup {
+    /// Requested instance.
+    Life(Arc<Instance>),
+    /// Another instance of the agent.
+    Other,
+    /// No instance of the agent.
+    Nothing,
+}
+
+impl InstanceTable {
+    pub(crate) fn find(&self, name: &Name, epoch: Epoch) -> InstanceLookup {
+        let instances = self.0.of(name).instances.read();
+        let Some(instances) = instances.get(name) else { return InstanceLookup::Nothing };
+        instances
+            .iter()
+            .find(|instance| instance.epoch == epoch)
+            .map_or(InstanceLookup::Other, |instance| InstanceLookup::Life(Arc::clone(instance)))
+    }
+
+    /// Adds an instance; fails with the latest epoch if the same or a later instance is here.
+    pub(crate) fn add(&self, instance: Arc<Instance>) -> Result<(), Epoch> {
+        let mut instances = self.0.of(&instance.name).instances.write();
+        let instances = instances.entry(instance.name.clone()).or_default();
+        match instances.iter().map(|other| other.epoch).max() {
+            Some(latest) if latest >= instance.epoch => Err(latest),
+            Some(_) | None => {
+                instances.push(instance);
+                Ok(())
+            }
+        }
+    }
+
+    pub(crate) fn remove(&self, name: &Name, epoch: Epoch) {
+        let mut shard = self.0.of(name).instances.write();
+        if let Some(instances) = shard.get_mut(name) {
+            instances.retain(|instance| instance.epoch != epoch);
+            if instances.is_empty() {
+                shard.remove(name);
+            }
+        }
+    }
+
+    /// Returns the latest instance of an agent.
+    pub(crate) fn latest(&self, name: &Name) -> Option<Arc<Instance>> {
+        let shard = self.0.of(name).instances.read();
+        shard.get(name)?.iter().max_by_key(|instance| instance.epoch).map(Arc::clone)
+    }
+
+    pub(crate) fn all(&self) -> Vec<Arc<Instance>> {
+        let of = |shard: &InstanceShard| -> Vec<_> {
+            let instances = shard.instances.read();
+            instances.values().flatten().map(Arc::clone).collect()
+        };
+        self.0.iter().flat_map(of).collect()
+    }
+
+    /// Counts a completed call.
+    pub(crate) fn count(&self, name: &Name) {
+        self.0.of(name).handled.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(crate) fn handled(&self) -> u64 {
+        self.0.iter().map(|shard| shard.handled.load(Ordering::Relaxed)).sum()
+    }
+}
