@@ -19,9 +19,9 @@ const ADDED: [(&str, &str, &str); 14] = [
         "    NodeStarted { version: String },\n    TideTurned { metres: u32 },\n",
     ),
     (
-        "node-core/cli/src/words.rs",
+        "node-core/node/src/observe/sentence/event.rs",
         "        EventKind::NodeStarted { version } =>",
-        "        EventKind::TideTurned { metres } => format!(\"the tide turned at {metres} m\"),
+        "        EventKind::TideTurned { metres } => format!(\"tide at {metres} m\").into(),
         EventKind::NodeStarted { version } =>",
     ),
     (

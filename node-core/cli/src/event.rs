@@ -8,13 +8,10 @@ mod trace;
 use std::time::Duration;
 
 use covey_node::control::{
-    CheckEvents, EventOrder, EventQuery, GetEvent, GetEventStatistics, ListNodes,
+    CheckEvents, EventOrder, EventQuery, EventView, GetEvent, GetEventStatistics, ListNodes,
 };
 use covey_os::clock;
-use covey_types::{
-    Wall,
-    event::{EventId, EventRecord},
-};
+use covey_types::{Wall, event::EventId};
 
 use super::{
     CliError, CliResult,
@@ -91,7 +88,7 @@ async fn show(client: &Client, out: &Out, event: EventId) -> CliResult<()> {
     let found = found
         .ok_or_else(|| CliError::Failed(format!("event {event} is not stored on this node")))?;
     let names = node::names_for(client, out).await?;
-    out.result(&*found, || line(&found, &names));
+    out.result(&found, || line(&found, &names));
     Ok(())
 }
 
@@ -143,7 +140,51 @@ async fn check(client: &Client, out: &Out) -> CliResult<()> {
     }
 }
 
-fn line(event: &EventRecord, names: &NodeNameTable) -> String {
-    let at = words::format_time(event.stamp.wall);
-    format!("{at}  {}  {}", words::source(event, names), words::event(event, names))
+/// Formats an event: time, source, sentence, and the data of an application event.
+fn line(event: &EventView, names: &NodeNameTable) -> String {
+    let source = if event.fact.is_cluster_change() { event.actor } else { Some(event.origin) };
+    let mut columns = vec![
+        words::format_time(event.stamp.wall),
+        source.map_or_else(|| "cluster".to_owned(), |node| names.of(node)),
+        names.render(&event.sentence),
+    ];
+    columns.extend(event.repeats.as_ref().map(|repeats| format!("({repeats})")));
+    if let Some(app_event) = event.report() {
+        columns.extend(app_event.correlation.as_ref().map(|id| format!("[{id}]")));
+        columns.push(app_event.body.to_string());
+    }
+    columns.join("  ")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use covey_types::{
+        NodeId,
+        event::{EventKind, EventRecord},
+        hlc::Stamp,
+    };
+
+    use super::*;
+
+    #[test]
+    fn line_has_the_sentence_with_repeats_or_body() {
+        let origin = NodeId([1; 32]);
+        let names = NodeNameTable([(origin, "attic".to_owned())].into());
+        let line_of = |json| {
+            let fact = EventKind::from_json(json).unwrap();
+            let stamp = Stamp { wall: Wall(60_000), counter: 0, node: origin };
+            line(&Arc::new(EventRecord { origin, seq: 1, stamp, actor: None, fact }).into(), &names)
+        };
+
+        assert_eq!(
+            line_of(r#"{"kind":"agent_started","name":"b","times":12,"since":0}"#),
+            "1970-01-01T00:01:00Z  attic  b runs on attic  (12 times in 1 min)"
+        );
+        assert_eq!(
+            line_of(r#"{"kind":"reported","type":"shop.paid","body":{"n":1},"correlation":"o-7"}"#),
+            r#"1970-01-01T00:01:00Z  attic  shop.paid  [o-7]  {"n":1}"#
+        );
+    }
 }

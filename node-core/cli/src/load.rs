@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use covey_core::monitor::{AlertState, AlertView, Metric, MetricUnit};
+use covey_core::monitor::{AlertState, Metric, MetricUnit};
 use covey_node::control::{
-    AcknowledgeAlert, AlertEpisode, AlertRuleRow, AlertTargetOutcome, ExportMetrics, GetMetrics,
-    GetMetricsNow, GetStatus, ListAlertRules, ListAlerts, ListMetrics, ListNodes, ListPastAlerts,
-    MetricsNow, MetricsRead, MuteAlert, TestAlertTargets, UnmuteAlert,
+    AcknowledgeAlert, AlertEpisode, AlertRow, AlertRuleRow, AlertTargetOutcome, ExportMetrics,
+    GetMetrics, GetMetricsNow, GetStatus, ListAlertRules, ListAlerts, ListMetrics, ListNodes,
+    ListPastAlerts, MetricsNow, MetricsRead, MuteAlert, TestAlertTargets, UnmuteAlert,
 };
 use covey_types::{
     Name, NodeId, Wall,
-    alert::{AlertRule, MetricSubject, Subject},
+    alert::{MetricSubject, Subject},
 };
 
 use super::{
@@ -254,11 +254,11 @@ fn outcome_table(outcomes: &[AlertTargetOutcome]) -> String {
     table(&["ADDRESS", "OUTCOME"], &outcomes.iter().map(row).collect::<Vec<_>>())
 }
 
-fn list(alerts: &[AlertView], names: &NodeNameTable) -> String {
+fn list(alerts: &[AlertRow], names: &NodeNameTable) -> String {
     if alerts.is_empty() {
         return "No alerts; `covey load alert rules` lists the rules.".to_owned();
     }
-    let row = |alert: &AlertView| {
+    let row = |AlertRow { alert, sentence }: &AlertRow| {
         let state = match alert.state {
             AlertState::Active => "active",
             AlertState::Acknowledged => "acknowledged",
@@ -268,19 +268,13 @@ fn list(alerts: &[AlertView], names: &NodeNameTable) -> String {
         vec![
             format!("{state}{muted}"),
             alert.rule.name().to_owned(),
-            words::subject(&alert.subject, names),
-            value(alert.rule, alert.value),
+            names.render(sentence),
             alert.times.to_string(),
             words::format_time(alert.raised),
         ]
     };
     let rows: Vec<_> = alerts.iter().map(row).collect();
-    table(&["STATE", "RULE", "SUBJECT", ">VALUE", ">TIMES", "RAISED"], &rows)
-}
-
-/// Formats the value of an alert, or a dash for none.
-fn value(rule: AlertRule, value: Option<i64>) -> String {
-    value.map_or_else(|| "-".to_owned(), |value| rule.amount(value).to_string())
+    table(&["STATE", "RULE", "ALERT", ">TIMES", "RAISED"], &rows)
 }
 
 fn history(past: &[AlertEpisode], names: &NodeNameTable) -> String {
@@ -289,13 +283,12 @@ fn history(past: &[AlertEpisode], names: &NodeNameTable) -> String {
             words::format_time(alert.raised),
             alert.cleared.map_or_else(|| "-".to_owned(), words::format_time),
             alert.rule.name().to_owned(),
-            words::subject(&alert.subject, names),
-            value(alert.rule, alert.value),
+            names.render(&alert.sentence),
             alert.times.to_string(),
         ]
     };
     let rows: Vec<_> = past.iter().map(row).collect();
-    table(&["RAISED", "CLEARED", "RULE", "SUBJECT", ">VALUE", ">TIMES"], &rows)
+    table(&["RAISED", "CLEARED", "RULE", "ALERT", ">TIMES"], &rows)
 }
 
 fn rules_text(rules: &[AlertRuleRow]) -> String {

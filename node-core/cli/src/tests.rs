@@ -17,8 +17,6 @@ use covey_types::{
     ClusterId, Name, NodeId, Wall,
     agent::{AgentExit, ExitReason, Program, RestartPolicy, Runtime},
     certificate::Role,
-    event::{EventKind, EventRecord, Repeats},
-    hlc::Stamp,
     node_summary::RequestView,
 };
 use tokio::{
@@ -36,8 +34,7 @@ use super::{
     node::status_text,
     out::{Out, clean, clean_lines, table},
     pairing::{find_request, requests_text},
-    run, spec,
-    words::{self, NodeNameTable},
+    run, spec, words,
 };
 
 #[test]
@@ -55,25 +52,6 @@ fn profile_of_the_command_line_precedes_the_folder_of_the_environment() {
     assert_eq!(folder(&["--profile", "second"]), None);
     assert_eq!(folder(&["--data", "/option"]), Some("/option".into()));
     assert_eq!(folder(&[]), Some("/variable".into()));
-}
-
-#[test]
-fn event_that_stands_for_several_says_how_many() {
-    let origin = NodeId([1; 32]);
-    let name = |text| Name::new(text).unwrap();
-    let stamp = Stamp { wall: Wall(60_000), counter: 0, node: origin };
-    let line = |times, names| {
-        let repeats = Repeats { times, since: Wall(0), names };
-        let fact = EventKind::AgentStarted { name: name("b") }.repeated(&repeats);
-        words::event(
-            &EventRecord { origin, seq: 1, stamp, actor: None, fact },
-            &NodeNameTable::default(),
-        )
-    };
-
-    assert_eq!(line(12, Vec::new()), "b is running (12 times since 1970-01-01T00:00:00Z)");
-    let both = line(3, vec![name("a"), name("b")]);
-    assert_eq!(both, "b is running (3 times since 1970-01-01T00:00:00Z, 2 agents)");
 }
 
 #[test]

@@ -129,7 +129,10 @@ fn kill_after_the_stop_timeout_is_an_event() {
     node.read(&["stop", "saver"]);
 
     eventually("the kill is reported", || {
-        node.read(&["event", "query"]).contains("saver ended: killed after 100ms")
+        let events = node.read(&["event", "query"]);
+        events
+            .lines()
+            .any(|line| line.contains("saver stopped") && line.contains("killed after 100ms"))
     });
 }
 

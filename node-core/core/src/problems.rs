@@ -20,5 +20,5 @@ mod watch;
 pub use covey_types::alert::{ProblemKind, ProblemSeverity};
 pub use remedy::{Remedy, RemedyAction};
 pub use stake::{DataAtStake, Operation};
-pub use view::{ProblemView, alert_title};
+pub use view::{ProblemView, rule_title};
 pub use watch::ProblemWatch;

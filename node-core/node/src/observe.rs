@@ -4,4 +4,5 @@ pub(crate) mod change_events;
 pub mod doctor;
 pub(crate) mod log_copies;
 pub mod monitor;
+pub mod sentence;
 pub mod traces;

@@ -31,7 +31,7 @@ pub(super) async fn run(
         let page = client.request(&query).await?;
         for event in &page.events {
             match format {
-                EventExportFormat::Ndjson => out.json_line(event),
+                EventExportFormat::Ndjson => out.json_line(&event.record),
                 EventExportFormat::Csv => out.text(&row(event)),
             }
         }

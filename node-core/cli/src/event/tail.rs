@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use covey_node::control::{EventQuery, FollowEvents, Topic};
-use covey_types::event::EventRecord;
+use covey_node::control::{EventQuery, EventView, FollowEvents, Topic};
 
 use super::line;
 use crate::{
@@ -82,7 +81,7 @@ async fn watch(client: &Client, out: &Out, lines: usize) -> CliResult<()> {
                 out.json_line(&row);
                 continue;
             }
-            let event: EventRecord = serde_json::from_value(row).ok().ok_or(CliError::Garbled)?;
+            let event: EventView = serde_json::from_value(row).ok().ok_or(CliError::Garbled)?;
             if !event.fact.is_cluster_change() && !names.0.contains_key(&event.origin) {
                 names = node::names(client).await?;
             }

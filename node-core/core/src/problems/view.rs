@@ -59,7 +59,7 @@ impl ProblemView {
             Severity::Warning => ProblemSeverity::Warning,
         };
         let amount = alert.value.map(|value| format!(": {}", alert.rule.with_unit(value)));
-        let text = format!("{}{}", alert_title(alert.rule, name), amount.unwrap_or_default());
+        let text = format!("{} on {name}{}", rule_title(alert.rule), amount.unwrap_or_default());
         let problem = Self::new(ProblemKind::Threshold, alert.subject.clone(), text);
         Self { severity, rule: Some(alert.rule), ..problem }
             .since(alert.raised)
@@ -104,13 +104,12 @@ impl ProblemView {
     }
 }
 
-/// Returns the title of an alert whose subject has this name.
+/// Returns the name of a rule for people.
 #[must_use]
-pub fn alert_title(rule: AlertRule, name: &str) -> String {
-    let condition = match &rule {
-        AlertRule::NodeLost => return format!("{name} is offline"),
-        AlertRule::NoQuorum => return "No majority of voters".to_owned(),
-        AlertRule::Problem(kind) => return format!("{}: {name}", kind.name().replace('_', " ")),
+pub fn rule_title(rule: AlertRule) -> String {
+    let title = match &rule {
+        AlertRule::NodeLost => "Offline",
+        AlertRule::NoQuorum => "No majority of voters",
         AlertRule::Cpu => "High CPU",
         AlertRule::Memory => "High memory",
         AlertRule::Disk => "Disk almost full",
@@ -119,6 +118,10 @@ pub fn alert_title(rule: AlertRule, name: &str) -> String {
         AlertRule::Mailbox => "Mailbox almost full",
         AlertRule::ClockSkew => "Clock out of sync",
         AlertRule::Own(name) => name.as_str(),
+        AlertRule::Problem(kind) => {
+            let (initial, rest) = kind.name().split_at(1);
+            return format!("{}{}", initial.to_uppercase(), rest.replace('_', " "));
+        }
     };
-    format!("{condition} on {name}")
+    title.to_owned()
 }

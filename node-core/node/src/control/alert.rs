@@ -7,6 +7,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use covey_core::{
     Command,
     monitor::{AlertCommand, AlertThresholds, AlertView},
+    problems::rule_title,
 };
 use covey_os::clock;
 use covey_types::{
@@ -23,11 +24,31 @@ use super::{
     ApiResult, Control, EventQuery, ListAlertRules, ListAlerts, core::up_to, event,
     requests::requests_with,
 };
+use crate::observe::sentence::{Sentence, alert_raised, threshold_condition};
+
+/// Latest alert of a rule and a subject, with its description for people.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AlertRow {
+    #[serde(flatten)]
+    pub alert: AlertView,
+    /// Description of the condition that raised the alert.
+    pub sentence: Sentence,
+}
+
+impl From<AlertView> for AlertRow {
+    fn from(alert: AlertView) -> Self {
+        Self { sentence: alert_raised(alert.rule, &alert.subject, alert.value), alert }
+    }
+}
 
 /// Alert rule.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
 pub struct AlertRuleRow {
     pub rule: AlertRule,
+    /// Name of the rule for people.
+    pub title: String,
+    /// Sentence that states when the rule raises and resolves an alert.
+    pub condition: String,
     pub subject_kind: MetricSubject,
     pub severity: Severity,
     /// Threshold to raise an alert: percent, exits within five minutes, milliseconds, or in the unit of
@@ -77,6 +98,8 @@ pub struct AlertEpisode {
     pub cleared: Option<Wall>,
     /// Number of times raised until then, if the events stand for several alerts.
     pub times: u64,
+    /// Description of the condition that raised the alert.
+    pub sentence: Sentence,
 }
 
 /// Mutes the alerts of a rule and a subject.
@@ -104,8 +127,8 @@ requests_with! {
     AcknowledgeAlert
 }
 
-pub(super) async fn list(control: &Control, _: ListAlerts) -> ApiResult<Vec<AlertView>> {
-    Ok(control.node.alerts().await?)
+pub(super) async fn list(control: &Control, _: ListAlerts) -> ApiResult<Vec<AlertRow>> {
+    Ok(control.node.alerts().await?.into_iter().map(AlertRow::from).collect())
 }
 
 pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec<AlertRuleRow>> {
@@ -120,6 +143,8 @@ pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec
         let raise_after = raise_after.or(band.map(|band| band.raise_after)).unwrap_or_default();
         Some(AlertRuleRow {
             rule,
+            title: rule_title(rule),
+            condition: threshold_condition(rule, band, raise_after),
             subject_kind,
             severity: rule.severity(),
             raise: band.map(|band| band.raise),
@@ -133,6 +158,8 @@ pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec
     };
     let own = values.alert_rules.iter().map(|rule| AlertRuleRow {
         rule: AlertRule::Own(rule.name),
+        title: rule_title(AlertRule::Own(rule.name)),
+        condition: rule.to_string(),
         subject_kind: rule.subject_kind(),
         severity: AlertRule::Own(rule.name).severity(),
         raise: Some(rule.limit),
@@ -158,7 +185,7 @@ pub(super) async fn history(
         ..EventQuery::default()
     };
     let page = event::query(control, query).await?;
-    let mut episodes = episodes(page.events);
+    let mut episodes = episodes(page.events.into_iter().map(|event| event.record));
     // The clearance of a repeated alert may be recorded with a delay.
     for alert in control.node.alerts().await? {
         let mut past = episodes.iter_mut();
@@ -184,6 +211,7 @@ fn episodes(events: impl IntoIterator<Item = Arc<EventRecord>>) -> Vec<AlertEpis
             let fresh = || episode_of((*rule, subject), (*severity, at));
             let held = found.entry(key).or_insert_with(fresh);
             held.value = *value;
+            held.sentence = alert_raised(*rule, subject, *value);
             held.raised = held.raised.min(at);
             held.times = held.times.max(times);
         } else if let EventKind::AlertCleared { rule, subject, raised, episode } =
@@ -205,8 +233,9 @@ fn episode_of(
     (rule, subject): (AlertRule, &Subject),
     (severity, raised): (Severity, Wall),
 ) -> AlertEpisode {
+    let sentence = alert_raised(rule, subject, None);
     let (subject, value, cleared, times) = (subject.clone(), None, None, 1);
-    AlertEpisode { rule, subject, severity, value, raised, cleared, times }
+    AlertEpisode { rule, subject, severity, value, raised, cleared, times, sentence }
 }
 
 pub(super) async fn mute(control: &Control, request: MuteAlert) -> ApiResult<()> {
@@ -262,6 +291,7 @@ mod tests {
                 raised: Wall(50),
                 cleared: Some(Wall(90)),
                 times: 2,
+                sentence: alert_raised(AlertRule::NodeLost, &subject, None),
             }]
         );
     }

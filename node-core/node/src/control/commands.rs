@@ -6,11 +6,8 @@
 
 #![expect(unused_qualifications, reason = "a row names the module of its handler")]
 
-use std::sync::Arc;
-
 use covey_core::{
     migration::{PlanView, RebalancePreview},
-    monitor::AlertView,
     node::{AgentView, FailoverTargetView, NodeView, PlacementView, StatusView},
     pairing::PairingView,
     registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
@@ -29,7 +26,7 @@ use covey_state::{
     settings::{SettingEdit, SettingsVersionView},
     workflows::{WorkflowRow, WorkflowView},
 };
-use covey_types::{agent::AgentSpec, certificate::Role, event::EventRecord};
+use covey_types::{agent::AgentSpec, certificate::Role};
 use serde_json::Value;
 use ts_rs::{Config, TS as _, TypeVisitor};
 
@@ -487,7 +484,7 @@ commands! {
     "event.query" event::query: EventQuery => EventPage,
         Observer T0 "Search events" "Search the events of the cluster, newest or oldest first."
         ["history", "audit", "log"];
-    "event.get" event::get: GetEvent => Option<Arc<EventRecord>>,
+    "event.get" event::get: GetEvent => Option<EventView>,
         Observer T0 "Show an event" "Show one event by its id." ["show", "read"];
     "event.trace" event::trace: TraceEvents => EventTrace,
         Observer T0 "Trace a correlation" "List the events of one correlation id, each after its \
@@ -584,7 +581,7 @@ commands! {
     "metrics.export" metrics::export: ExportMetrics => MetricsExport,
         Observer T0 "Export metrics" "Export the metrics of every node as CSV or JSON."
         ["csv", "json", "download"];
-    "alert.list" alert::list: ListAlerts => Vec<AlertView>,
+    "alert.list" alert::list: ListAlerts => Vec<AlertRow>,
         Observer T0 "Show alerts" "List active and recent alerts." ["alarm", "problem", "warning"];
     "alert.rules" alert::rules: ListAlertRules => Vec<AlertRuleRow>,
         Observer T0 "Show alert rules" "List the alert rules with their thresholds."

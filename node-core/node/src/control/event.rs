@@ -5,6 +5,7 @@ mod subscription;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Deref,
     sync::Arc,
     time::Duration,
 };
@@ -27,6 +28,34 @@ use super::{
     caller::Caller,
     core::{unexpected, up_to},
 };
+use crate::observe::sentence::{Sentence, describe_event, describe_repeats};
+
+/// Stored event, with its description for people.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[ts(optional_fields)]
+pub struct EventView {
+    #[serde(flatten)]
+    pub record: Arc<EventRecord>,
+    /// Description of one occurrence, without the body of an application event.
+    pub sentence: Sentence,
+    /// Remark for an event that stands for several occurrences, such as `12 times in 5 min`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeats: Option<String>,
+}
+
+impl From<Arc<EventRecord>> for EventView {
+    fn from(record: Arc<EventRecord>) -> Self {
+        Self { sentence: describe_event(&record), repeats: describe_repeats(&record), record }
+    }
+}
+
+impl Deref for EventView {
+    type Target = EventRecord;
+
+    fn deref(&self) -> &EventRecord {
+        &self.record
+    }
+}
 
 /// Appends application events, all or none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -102,7 +131,7 @@ pub struct EventQuery {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct EventPage {
     /// Events in the requested order.
-    pub events: Vec<Arc<EventRecord>>,
+    pub events: Vec<EventView>,
     /// Cursor of the last event, for `before` or `after` of the next page; `None` on the last page.
     pub next: Option<String>,
 }
@@ -126,7 +155,7 @@ pub struct TraceEvents {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct EventTrace {
     /// Events, at most 1,000: parents before children, otherwise ordered by timestamp.
-    pub events: Vec<Arc<EventRecord>>,
+    pub events: Vec<EventView>,
     /// `true` if more events exist.
     pub more: bool,
 }
@@ -151,7 +180,7 @@ pub struct FollowEvents {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct EventsFollowed {
     /// Events, each exactly once, in order for each node.
-    pub events: Vec<Arc<EventRecord>>,
+    pub events: Vec<EventView>,
     /// Ranges of events that were deleted by retention.
     pub gaps: Vec<EventGap>,
     /// Position to continue from, valid on every node.
@@ -215,15 +244,14 @@ pub(super) async fn query(control: &Control, query: EventQuery) -> ApiResult<Eve
     check_limit(query.limit)?;
     query.kinds.iter().flatten().try_for_each(|kind| check_kind(kind))?;
     let page = control.node.query_events(&query.stored()?).await?;
-    Ok(EventPage { events: page.events, next: page.next.map(|next| next.to_string()) })
+    let events = page.events.into_iter().map(EventView::from).collect();
+    Ok(EventPage { events, next: page.next.map(|next| next.to_string()) })
 }
 
-pub(super) async fn get(
-    control: &Control,
-    request: GetEvent,
-) -> ApiResult<Option<Arc<EventRecord>>> {
+pub(super) async fn get(control: &Control, request: GetEvent) -> ApiResult<Option<EventView>> {
     let EventId { origin, seq } = request.event;
-    Ok(control.caller.store.load_events(origin, seq, 1).await?.into_iter().next())
+    let records = control.caller.store.load_events(origin, seq, 1).await?;
+    Ok(records.into_iter().next().map(EventView::from))
 }
 
 pub(super) async fn trace(control: &Control, request: TraceEvents) -> ApiResult<EventTrace> {
@@ -263,7 +291,7 @@ fn check_kind(kind: &str) -> ApiResult<()> {
 }
 
 /// Returns the id of an event, and the id of its parent.
-fn links(event: &Arc<EventRecord>) -> (EventId, Option<EventId>) {
+fn links(event: &EventView) -> (EventId, Option<EventId>) {
     (event.id(), event.report().and_then(|report| report.parent))
 }
 
@@ -309,13 +337,24 @@ mod tests {
     }
 
     #[test]
+    fn view_is_the_record_with_a_sentence_beside_its_fields() {
+        let view = event(3, None);
+
+        let json = serde_json::to_value(&view).unwrap();
+
+        assert_eq!(json["seq"], 3);
+        assert_eq!(json["sentence"], serde_json::json!(["shop.order"]));
+        assert_eq!(serde_json::from_value::<EventView>(json).unwrap(), view);
+    }
+
+    #[test]
     fn parent_that_is_not_among_them_keeps_nobody_back() {
         let order = causal(vec![event(3, Some(1)), event(4, None)], links);
 
         assert_eq!(order.iter().map(|event| event.seq).collect::<Vec<_>>(), [3, 4]);
     }
 
-    fn event(seq: u64, parent: Option<u64>) -> Arc<EventRecord> {
+    fn event(seq: u64, parent: Option<u64>) -> EventView {
         let origin = NodeId([1; 32]);
         let report = AppEvent {
             kind: EventType::new("shop.order").unwrap(),
@@ -327,6 +366,7 @@ mod tests {
             source: None,
         };
         let stamp = Stamp { wall: Wall(seq), counter: 0, node: origin };
-        Arc::new(EventRecord { origin, seq, stamp, actor: None, fact: EventKind::Reported(report) })
+        let fact = EventKind::Reported(report);
+        Arc::new(EventRecord { origin, seq, stamp, actor: None, fact }).into()
     }
 }

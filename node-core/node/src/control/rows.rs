@@ -20,10 +20,9 @@ use covey_types::{
     alert::{AlertRule, Subject},
     event::{EventId, EventRecord},
 };
-use serde::Serialize;
 use serde_json::Value;
 
-use super::{Topic, command};
+use super::{AlertRow, EventView, Topic, command};
 use crate::{Views, handle::TrafficView};
 
 /// Difference between two views.
@@ -68,15 +67,18 @@ pub(super) fn changes(topic: &Topic, before: Option<&Views>, now: &Views) -> Row
 }
 
 /// View that is a row of a topic.
-pub(super) trait TopicRow: Serialize + PartialEq {
+pub(super) trait TopicRow: PartialEq {
     type Key: Ord + Display;
 
     fn key(&self) -> Self::Key;
+
+    /// Serialises the fields that subscribers receive.
+    fn to_json(&self) -> Value;
 }
 
 /// Serialises a row with its `id`.
 pub(super) fn row<R: TopicRow>(row: &R) -> Value {
-    let mut value = command::write(row);
+    let mut value = row.to_json();
     if let Some(fields) = value.as_object_mut() {
         fields.insert("id".to_owned(), Value::String(row.key().to_string()));
     }
@@ -155,14 +157,21 @@ fn stream<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
     }
 }
 
+/// Implements [`TopicRow`]; a row `as` another type is converted only when it is sent.
 macro_rules! keys {
-    ($($row:ty, $key:ty: |$view:ident| $value:expr;)*) => {$(
+    ($($row:ty $(as $sent:ty)?, $key:ty: |$view:ident| $value:expr;)*) => {$(
         impl TopicRow for $row {
             type Key = $key;
 
             fn key(&self) -> $key {
                 let $view = self;
                 $value
+            }
+
+            fn to_json(&self) -> Value {
+                let row = self;
+                $(let row = &<$sent>::from(row.clone());)?
+                command::write(row)
             }
         }
     )*};
@@ -174,8 +183,8 @@ keys! {
     NodeView, NodeId: |view| view.id;
     AgentView, Name: |view| view.id.clone();
     TrafficView, NodeId: |view| view.id;
-    AlertView, AlertKey: |view| AlertKey(view.rule, view.subject.clone());
-    Arc<EventRecord>, EventId: |event| event.id();
+    AlertView as AlertRow, AlertKey: |view| AlertKey(view.rule, view.subject.clone());
+    Arc<EventRecord> as EventView, EventId: |event| event.id();
     ChangeView, u64: |change| change.seq;
     SettingsVersionView, u64: |view| view.version;
     LogLine, String: |line| {

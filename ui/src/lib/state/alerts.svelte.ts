@@ -1,6 +1,6 @@
 // Live alerts of the cluster, and the rules while a page shows them.
 
-import type { AlertRuleRow, AlertView, Subject } from "$lib/ipc/bindings";
+import type { AlertRow, AlertRuleRow, Subject } from "$lib/ipc/bindings";
 
 import { ask, runCommand, type Result } from "./commands";
 import { settings } from "./settings.svelte";
@@ -79,7 +79,7 @@ class Alerts {
   }
 }
 
-type Of = { rule: AlertView["rule"]; subject: Subject };
+type Of = { rule: AlertRow["rule"]; subject: Subject };
 /** Maps the current rules to the new rules. */
 export type RulesEdit = (own: readonly string[]) => readonly string[];
 

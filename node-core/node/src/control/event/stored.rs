@@ -3,7 +3,7 @@
 use covey_store::{Edge, FollowPosition, Followed};
 use tokio::time::{Instant, timeout_at};
 
-use super::{EventQuery, EventStatistics, EventsFollowed, FollowEvents, check_limit};
+use super::{EventQuery, EventStatistics, EventView, EventsFollowed, FollowEvents, check_limit};
 use crate::control::{ApiResult, Control, ErrorCode, GetEventStatistics, core::wait_time};
 
 impl EventQuery {
@@ -72,6 +72,7 @@ fn position(text: &str) -> ApiResult<FollowPosition> {
 
 fn followed_view(followed: Followed) -> EventsFollowed {
     let Followed { events, gaps, position, more } = followed;
+    let events = events.into_iter().map(EventView::from).collect();
     EventsFollowed { events, gaps, position: position.to_string(), more }
 }
 

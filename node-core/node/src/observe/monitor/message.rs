@@ -2,11 +2,13 @@
 
 use covey_core::{
     monitor::{AlertNotice, AlertView},
-    problems::{ProblemView, alert_title},
+    problems::ProblemView,
     records::AlertChange,
 };
 use covey_types::{Wall, alert::Severity};
 use serde_json::{Value, json};
+
+use crate::observe::sentence::{alert_raised, alert_resolved};
 
 /// Notification about a change of an alert, or a test.
 #[derive(Clone, Debug, PartialEq)]
@@ -55,17 +57,19 @@ impl AlertMessage {
     /// Describes a change of an alert whose subject has this name; `problems` are the open ones.
     pub(super) fn new(notice: &AlertNotice, name: &str, problems: &[ProblemView]) -> Self {
         let AlertView { rule, subject, severity, value, raised, cleared, .. } = &notice.alert;
-        let (title, id) = (alert_title(*rule, name), id_of(notice));
+        let id = id_of(notice);
+        let node_name = |_| name.to_owned();
         let problem = problems.iter().find(|problem| problem.is_reported_by(&notice.alert));
         let (level, text) = match notice.change {
-            AlertChange::Cleared => (MessageLevel::Resolved, format!("Resolved: {title}")),
+            AlertChange::Cleared => {
+                (MessageLevel::Resolved, alert_resolved(*rule, subject).to_text(node_name))
+            }
             AlertChange::Raised => {
                 let level = match severity {
                     Severity::Critical => MessageLevel::Critical,
                     Severity::Warning => MessageLevel::Warning,
                 };
-                let amount = value.map(|value| format!(": {}", rule.with_unit(value)));
-                let of_rule = || format!("{title}{}", amount.unwrap_or_default());
+                let of_rule = || alert_raised(*rule, subject, *value).to_text(node_name);
                 (level, problem.map_or_else(of_rule, |problem| problem.text.clone()))
             }
         };
@@ -105,7 +109,10 @@ fn word(change: AlertChange) -> &'static str {
 #[cfg(test)]
 mod tests {
     use covey_core::monitor::AlertState;
-    use covey_types::alert::{AlertRule, Subject};
+    use covey_types::{
+        NodeId,
+        alert::{AlertRule, Subject},
+    };
 
     use super::*;
 
@@ -139,8 +146,9 @@ mod tests {
         let again = AlertView { raised: Wall(9), ..alert.clone() };
         let again = AlertNotice { alert: again, ..notice(AlertChange::Raised) };
         assert_ne!(id_of(&again), raised.id, "the same episode is raised again");
-        let forged =
-            AlertMessage::new(&notice(AlertChange::Raised), "worker\nBcc: ann@example.org", &[]);
+        let of_node = AlertView { subject: Subject::Node(NodeId([1; 32])), ..alert.clone() };
+        let of_node = AlertNotice { alert: of_node, ..notice(AlertChange::Raised) };
+        let forged = AlertMessage::new(&of_node, "attic\nBcc: ann@example.org", &[]);
         assert!(!forged.text.contains('\n'), "{}", forged.text);
     }
 }

@@ -1,0 +1,478 @@
+//! Sentences of events.
+
+use covey_types::{
+    Name, NodeId,
+    account::Account,
+    agent::{AgentPhase, ExitReason},
+    certificate::Role,
+    event::{
+        BarrierBreak, BarrierOutcome, BreakerTransition, DownCause, EventKind, EventRecord,
+        Excerpt, PlacedFor, PlanPhase, ReleaseReason, Repeats, SessionOutcome, SettingLayer,
+    },
+    lease::{LeaseHolder, LockKey, LockKind},
+    name_claim::{NameBackend, Precedence},
+    scope::ReplicationScope,
+};
+
+use super::{
+    Sentence,
+    SentencePart::{Auction, Schedule, Session},
+    agent,
+    alert::{alert_raised, alert_resolved, alert_title},
+    counted, duration,
+};
+
+/// Describes the repeats of an event that stands for several, or the delay of a single occurrence
+/// that was recorded late.
+pub(crate) fn describe_repeats(event: &EventRecord) -> Option<String> {
+    let Repeats { times, since, names } = event.fact.repeats()?;
+    let span = duration(event.stamp.wall.0.saturating_sub(since.0));
+    Some(match (times, names.len()) {
+        (1, _) => format!("{span} earlier"),
+        (_, 0) => format!("{times} times in {span}"),
+        (_, agents) => format!("{times} times in {span}, {agents} agents"),
+    })
+}
+
+/// Describes one occurrence of an event. The body of an application event is left to the client.
+#[expect(clippy::too_many_lines, reason = "one arm for each kind of event")]
+pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
+    let origin = &event.origin;
+    match event.fact.known() {
+        EventKind::NodeStarted { version } => {
+            sentence![origin, format!(" started, version {version}")]
+        }
+        EventKind::NodeRenamed { old, new } => {
+            sentence![origin, format!(" was renamed from {old} to {new}")]
+        }
+        EventKind::ProgramsAllowed { cluster: true } => {
+            sentence![origin, " accepts agents from other computers"]
+        }
+        EventKind::ProgramsAllowed { cluster: false } => {
+            sentence![origin, " accepts only its own agents"]
+        }
+        EventKind::LabelsSet { labels } if labels.is_empty() => {
+            sentence![origin, " removed its labels"]
+        }
+        EventKind::LabelsSet { labels } => {
+            sentence![origin, " set its labels to ", labels.join(", ")]
+        }
+        EventKind::MemberAdmitted { node, role, .. } => {
+            sentence![origin, " admitted ", node, " as ", role_name(*role)]
+        }
+        EventKind::RoleChanged { node, role } => {
+            sentence![origin, " changed the role of ", node, " to ", role_name(*role)]
+        }
+        EventKind::MemberRevoked { node } => {
+            sentence![origin, " removed ", node, " from the cluster"]
+        }
+        EventKind::MemberUp { node } => sentence![node, " is online, reports ", origin],
+        EventKind::MemberSuspected { node } => {
+            sentence![node, " is slow to respond, reports ", origin]
+        }
+        EventKind::MemberDown { node, cause } => {
+            let cause = match cause {
+                DownCause::Refused => "process exited",
+                DownCause::Silent => "no response",
+                DownCause::Left => "shut down",
+            };
+            sentence![node, format!(" went offline: {cause}, reports "), origin]
+        }
+        EventKind::MemberLeft { node } => sentence![node, " shut down"],
+        EventKind::MemberSleeping { node } => sentence![node, " went to sleep"],
+        EventKind::ClockAhead { node } => {
+            sentence!["The clock of ", node, " is ahead, reports ", origin]
+        }
+        EventKind::JoinRequested { name, code, .. } => {
+            sentence![format!("Join request from {name} on "), origin, format!(", code {code}")]
+        }
+        EventKind::JoinRefused { node } => sentence![origin, " declined the request of ", node],
+        EventKind::InviteCreated { role } => {
+            sentence![origin, " created an invite for one ", role_name(*role)]
+        }
+        EventKind::ClusterEntered { from, agents } => {
+            let with = match agents {
+                0 => String::new(),
+                _ => format!(" with {}", counted(*agents, "agent")),
+            };
+            sentence![
+                origin,
+                format!(" joined from the cluster {from}{with}; other data is archived")
+            ]
+        }
+        EventKind::AgentConflicted { name } => {
+            sentence![origin, " could not bring ", agent(name), ": the name is in use"]
+        }
+
+        EventKind::AgentStartRequested { name } => sentence![origin, " started ", agent(name)],
+        EventKind::AgentStopRequested { name } => sentence![origin, " stopped ", agent(name)],
+        EventKind::AgentRestartRequested { name } => sentence![origin, " restarted ", agent(name)],
+        EventKind::AgentMoveRequested { name, to } => {
+            sentence![origin, " requested a move of ", agent(name), " to ", to]
+        }
+        EventKind::AgentRemoved { name } => sentence![origin, " removed ", agent(name)],
+        EventKind::AgentPlaced { name, reason } => {
+            let reason = match reason {
+                PlacedFor::Unplaced => "not running",
+                PlacedFor::NodeDown => "its computer went offline",
+                PlacedFor::Restart => "restart",
+                PlacedFor::Requested => "requested",
+                PlacedFor::Relation => "a related agent stopped",
+            };
+            sentence![agent(name), " scheduled on ", origin, ": ", reason]
+        }
+        EventKind::AgentStarted { name } => sentence![agent(name), " runs on ", origin],
+        EventKind::AgentExited { name, reason, next } => agent_exited(name, origin, reason, *next),
+        EventKind::AgentHandedOver { name, to } => {
+            sentence![agent(name), " moved from ", origin, " to ", to]
+        }
+        EventKind::HandOverFailed { name, to, reason } => {
+            sentence![agent(name), " could not move from ", origin, " to ", to, detail(reason)]
+        }
+        EventKind::StateRestored { name, keeper } => {
+            sentence![agent(name), " restored on ", origin, " from the snapshot on ", keeper]
+        }
+        EventKind::StateLost { name, keeper } => sentence![
+            agent(name),
+            " restarted without its state on ",
+            origin,
+            ": no connection to the snapshot on ",
+            keeper
+        ],
+        EventKind::ClaimLost { name, winner, reason, .. } => {
+            let reason = match reason {
+                Precedence::Epoch => "newer instance",
+                Precedence::Earlier => "claimed first",
+                Precedence::SmallerId => "claimed at the same time, lower key",
+            };
+            let stopped = sentence![origin, " stopped its duplicate of ", agent(name)];
+            sentence![stopped, ", which stays on ", winner, detail(reason)]
+        }
+        EventKind::BreakerChanged { name, to } => {
+            let verb = match to {
+                BreakerTransition::Opened => "opened",
+                BreakerTransition::HalfOpen => "tests",
+                BreakerTransition::Closed => "closed",
+                BreakerTransition::Reset => "reset",
+            };
+            sentence![origin, format!(" {verb} the circuit breaker of "), agent(name)]
+        }
+
+        EventKind::DataRestored { name, node, age_ms } => {
+            let data = format!(" with its data as of {} earlier", duration(*age_ms));
+            sentence![agent(name), " continues on ", origin, data, ", from a snapshot of ", node]
+        }
+        EventKind::DataConflicted { name, snapshot } => {
+            let kept = format!(" keeps them as the snapshot {}", snapshot.short());
+            sentence![agent(name), " continued without some changes: ", origin, kept]
+        }
+        EventKind::DataDiscarded { name, snapshot } => {
+            let discarded = format!(" discarded the snapshot {} of ", snapshot.short());
+            sentence![origin, discarded, agent(name)]
+        }
+        EventKind::DataLossAccepted { name, node } => {
+            sentence![origin, " let ", agent(name), " continue without the data on ", node]
+        }
+
+        EventKind::NodeCordoned { node, cordoned: true } => sentence![origin, " cordoned ", node],
+        EventKind::NodeCordoned { node, cordoned: false } => {
+            sentence![origin, " uncordoned ", node]
+        }
+        EventKind::DrainRequested { node, until } => {
+            sentence![origin, " started to drain ", node, ", deadline ", until]
+        }
+        EventKind::Drained { moved } => {
+            sentence![origin, " drained: ", counted(*moved, "agent"), " moved"]
+        }
+        EventKind::RebalanceSet { phase, moves } => {
+            let verb = match phase {
+                PlanPhase::Running => "started",
+                PlanPhase::Paused => "paused",
+                PlanPhase::Aborted => "stopped",
+            };
+            sentence![origin, format!(" {verb} a rebalance of "), counted(*moves, "move")]
+        }
+        EventKind::PlacementFrozen { frozen: true } => {
+            sentence![origin, " froze the placement of agents"]
+        }
+        EventKind::PlacementFrozen { frozen: false } => {
+            sentence![origin, " resumed the placement of agents"]
+        }
+        EventKind::NamespaceSet { namespace, backend } => {
+            let backend = match backend {
+                NameBackend::Local => "local",
+                NameBackend::Replicated => "replicated",
+                NameBackend::Consensus => "consensus",
+            };
+            sentence![origin, format!(" set the namespace {namespace} to {backend}")]
+        }
+        EventKind::NamespaceCleaned { namespace } => {
+            sentence![origin, format!(" removed all names and agents of {namespace}")]
+        }
+
+        EventKind::SettingChanged { key, layer, node, old, new, .. } => {
+            let change = match new {
+                Some(new) => format!(" set {key} to {new}"),
+                None => format!(" unset {key}"),
+            };
+            let scope = match (layer, node) {
+                (SettingLayer::Runtime, _) => sentence![" until its restart"],
+                (_, Some(node)) => sentence![" for ", node],
+                (_, None) => sentence![" for all computers"],
+            };
+            let old = old.as_ref().map(|old| format!(" (was {old})"));
+            sentence![origin, change, scope, old.unwrap_or_default()]
+        }
+        EventKind::SettingsQueued { change } => {
+            sentence![origin, " queued a change until a majority is reachable", detail(change)]
+        }
+        EventKind::SettingsDropped { change, reason } => {
+            sentence![origin, format!(" dropped a queued change: {change}; {reason}")]
+        }
+        EventKind::SecretSet { name } => sentence![origin, format!(" set the secret {name}")],
+        EventKind::SecretRemoved { name } => {
+            sentence![origin, format!(" removed the secret {name}")]
+        }
+        EventKind::RateReset { operation, actor } => {
+            let actor = actor.as_ref().map(|actor| format!(" for {actor}")).unwrap_or_default();
+            sentence![origin, format!(" reset the rate limit of {operation}{actor}")]
+        }
+
+        EventKind::StoreQuarantined { path } => sentence![
+            origin,
+            format!(" quarantined a damaged store as {path}; other computers restore it")
+        ],
+        EventKind::EventsLost { from, to } => {
+            sentence![origin, format!(" lost its disk and its unreplicated events {from} to {to}")]
+        }
+        EventKind::GroupRecovered { revision } => {
+            sentence![origin, " forced a recovery with ", counted(*revision, "change")]
+        }
+        EventKind::EventsOmitted { name, count } => {
+            sentence![origin, " omitted ", omitted("event", name.as_ref(), *count)]
+        }
+        EventKind::ChangesOmitted { name, count } => {
+            sentence!["Omitted ", omitted("change", name.as_ref(), *count)]
+        }
+
+        EventKind::LeaseGranted { lock, holder, token } if lock.kind == LockKind::Election => {
+            sentence![session_on_node(holder), format!(" leads {} in term {token}", lock.name)]
+        }
+        EventKind::LeaseGranted { lock, holder, token } => lease(holder, "acquired", lock, *token),
+        EventKind::LeaseEnded { lock, holder, token, how } => {
+            let (verb, cause) = match how {
+                ReleaseReason::Released => ("released", ""),
+                ReleaseReason::Expired => ("lost", "lease expired"),
+                ReleaseReason::Revoked => ("lost", "revoked"),
+            };
+            sentence![lease(holder, verb, lock, *token), detail(cause)]
+        }
+        EventKind::BarrierEnded { barrier, parties, outcome: BarrierOutcome::Opened, .. } => {
+            sentence![format!("Barrier {barrier} opened for {parties}")]
+        }
+        EventKind::BarrierEnded {
+            barrier, outcome: BarrierOutcome::Broken { by, cause }, ..
+        } => {
+            let cause = match cause {
+                BarrierBreak::TimedOut => " timed out",
+                BarrierBreak::Left => " left",
+                BarrierBreak::NodeLost => " went offline",
+                BarrierBreak::Interrupted => " broke it",
+            };
+            sentence![format!("Barrier {barrier} broke: "), session_on_node(by), cause]
+        }
+        EventKind::CounterCreated { counter } => sentence![format!("Counter {counter} created")],
+        EventKind::CounterRemoved { counter, value } => {
+            sentence![format!("Counter {counter} removed at {value}")]
+        }
+        EventKind::CounterChanged { counter, by, value } => {
+            sentence![origin, format!(" added {by} to {counter} (now {value})")]
+        }
+        EventKind::VariableChanged { variable, old, new: None, .. } => {
+            sentence![format!("Variable {variable} removed"), former(old.as_ref())]
+        }
+        EventKind::VariableChanged { variable, old, new: Some(new), version, .. } => {
+            let change = format!("Variable {variable} set to {}", new.as_str());
+            sentence![change, former(old.as_ref()), format!(", version {version}")]
+        }
+        EventKind::VariableWritten {
+            variable, scope: ReplicationScope::Local, removed, ..
+        } => {
+            let verb = if *removed { "removed" } else { "set" };
+            sentence![origin, format!(" {verb} its local variable {variable}")]
+        }
+        EventKind::VariableWritten { variable, old, removed: true, .. } => {
+            sentence![origin, format!(" removed the variable {variable}"), former(old.as_ref())]
+        }
+        EventKind::VariableWritten { variable, old, new, .. } => {
+            let value = new.as_ref().map_or("conflicting values", Excerpt::as_str);
+            let change = format!(" set the variable {variable} to {value}");
+            sentence![origin, change, former(old.as_ref())]
+        }
+        EventKind::QuestionSettled { question, answer } => {
+            sentence![format!("Decision on {question}: {}", answer.as_str())]
+        }
+        EventKind::QuestionReopened { question, answer } => {
+            sentence![format!("Decision on {question} reopened"), former(Some(answer))]
+        }
+
+        EventKind::CreditsIssued { to, amount } => {
+            sentence![account(to), " received ", counted(amount.get(), "credit")]
+        }
+        EventKind::AgentUnpaid { name, reason } => {
+            sentence![agent(name), " stopped, hosting fee not paid", detail(reason.as_str())]
+        }
+        EventKind::AuctionOpened { auction, auction_kind, lot, seller } => {
+            let lot = format!("{} ({})", lot.as_str(), auction_kind.replace('_', " "));
+            sentence!["Auction ", Auction(*auction), " started: ", lot, " by ", account(seller)]
+        }
+        EventKind::AuctionClosed { auction, lot, winner: None, .. } => {
+            sentence!["Auction ", Auction(*auction), " ended: ", lot.as_str(), " not sold"]
+        }
+        EventKind::AuctionClosed { auction, lot, winner: Some(winner), price, seller, .. } => {
+            let price = counted(price.unwrap_or_default().get(), "credit");
+            let sale = format!(" bought {} for {price} from ", lot.as_str());
+            sentence!["Auction ", Auction(*auction), ": ", account(winner), sale, account(seller)]
+        }
+        EventKind::AuctionCancelled { auction, lot, reason, .. } => {
+            let cancelled = format!(" of {} cancelled", lot.as_str());
+            sentence!["Auction ", Auction(*auction), cancelled, detail(reason.as_str())]
+        }
+
+        EventKind::SessionStarted { session, protocol, participants, subject } => {
+            let agents = counted(*participants, "agent");
+            let started = format!(" started, {} with {agents}", protocol.replace('_', " "));
+            sentence!["Session ", Session(*session), started, detail(subject.as_str())]
+        }
+        EventKind::SessionEnded { session, outcome, summary, .. } => {
+            let outcome = match outcome {
+                SessionOutcome::Settled => " completed",
+                SessionOutcome::Unsettled => " ended without a result",
+                SessionOutcome::NoQuorum => " had no quorum",
+                SessionOutcome::Aborted => " was aborted",
+                SessionOutcome::OverBudget => " exceeded its budget",
+                SessionOutcome::Expired => " timed out",
+                SessionOutcome::Cancelled => " was cancelled",
+            };
+            sentence!["Session ", Session(*session), outcome, detail(summary.as_str())]
+        }
+        EventKind::PersonAsked { question, text, agent: asker } => {
+            let asker = asker.as_ref().map_or(sentence!["A program"], |name| agent(name).into());
+            sentence![asker, format!(" asked people, question {question}"), detail(text.as_str())]
+        }
+        EventKind::PersonAnswered { question, answer, in_time } => {
+            let outcome = if *in_time { "answered" } else { "not answered in time" };
+            let answer = answer.as_ref().map_or("", Excerpt::as_str);
+            sentence![format!("Question {question} {outcome}"), detail(answer)]
+        }
+
+        EventKind::ScheduleFailed { schedule, planned, task, reason } => {
+            let task = task.map(|task| format!(" (task {task})")).unwrap_or_default();
+            let run = sentence!["Schedule ", Schedule(schedule.clone()), ": the run of ", planned];
+            sentence![run, task, " failed", detail(reason.as_str())]
+        }
+        EventKind::ScheduleMissed { schedule, planned, count } => {
+            let missed = format!(": {} missed, the latest at ", counted(*count, "run"));
+            sentence!["Schedule ", Schedule(schedule.clone()), missed, planned]
+        }
+        EventKind::WorkflowDone { workflow } => sentence![format!("Workflow {workflow} is done")],
+        EventKind::WorkflowFailed { workflow, reason } => {
+            sentence![format!("Workflow {workflow} failed"), detail(reason.as_str())]
+        }
+
+        EventKind::AlertRaised { rule, subject, value, .. } => alert_raised(*rule, subject, *value),
+        EventKind::AlertCleared { rule, subject, .. } => alert_resolved(*rule, subject),
+        EventKind::AlertMuted { rule, subject, until } => {
+            let until = until.as_ref().map(|until| sentence![", until ", until]);
+            sentence!["Alert silenced: ", alert_title(*rule, subject), until.unwrap_or_default()]
+        }
+        EventKind::AlertUnmuted { rule, subject } => {
+            sentence!["Alert no longer silenced: ", alert_title(*rule, subject)]
+        }
+        EventKind::AlertAcknowledged { rule, subject } => {
+            sentence!["Acknowledged: ", alert_title(*rule, subject)]
+        }
+
+        EventKind::Reported(app_event) => {
+            let source = app_event.source.as_ref().map(|name| sentence![agent(name), ": "]);
+            sentence![source.unwrap_or_default(), app_event.kind.as_str()]
+        }
+        EventKind::Extended(unknown) => {
+            sentence![origin, " recorded an event of a later version: ", unknown.text()]
+        }
+    }
+}
+
+/// Describes the cause of an exit and its consequence.
+fn agent_exited(name: &Name, node: &NodeId, reason: &ExitReason, next: AgentPhase) -> Sentence {
+    // A remedy may follow the cause after a semicolon; the page of the agent shows it.
+    let cause = |text: &str| detail(text.split_once("; ").map_or(text, |(cause, _)| cause));
+    if let ExitReason::CannotRun { error } = reason {
+        return sentence![agent(name), " cannot run on ", node, cause(error)];
+    }
+    let cause =
+        if *reason == ExitReason::Stopped { String::new() } else { cause(&reason.to_string()) };
+    let consequence = match next {
+        AgentPhase::Starting => ", restarting",
+        AgentPhase::Running => ", running again",
+        AgentPhase::BackingOff => ", restarting after a delay",
+        AgentPhase::Finished => ", finished",
+        AgentPhase::Failed => ", restart limit reached",
+        AgentPhase::Migrating | AgentPhase::Arriving | AgentPhase::Stopping => "",
+    };
+    sentence![agent(name), " stopped on ", node, cause, consequence]
+}
+
+/// Describes the start or the end of a lease. Leases of agents and names are held by the node.
+fn lease(holder: &LeaseHolder, verb: &str, lock: &LockKey, token: u64) -> Sentence {
+    let change = match lock.kind {
+        LockKind::Agent => {
+            sentence![&holder.node, format!(" {verb} the lease of the agent {}", lock.name)]
+        }
+        LockKind::Names => sentence![&holder.node, format!(" {verb} the lease on its names")],
+        LockKind::Lock | LockKind::Election | LockKind::Semaphore => {
+            sentence![session_on_node(holder), format!(" {verb} {lock}")]
+        }
+    };
+    sentence![change, format!(", token {token}")]
+}
+
+fn session_on_node(holder: &LeaseHolder) -> Sentence {
+    sentence![format!("{} on ", holder.session), &holder.node]
+}
+
+fn account(account: &Account) -> Sentence {
+    match account {
+        Account::Owner(node) => node.into(),
+        Account::Agent(name) => agent(name).into(),
+        Account::Issue | Account::Fees | Account::Escrow => account.to_string().into(),
+    }
+}
+
+fn role_name(role: Role) -> &'static str {
+    match role {
+        Role::Observer => "observer",
+        Role::Worker => "worker",
+        Role::Operator => "operator",
+        Role::Admin => "admin",
+    }
+}
+
+/// Names what a rate limit dropped; `count` is `None` until the minute has ended.
+fn omitted(noun: &str, name: Option<&Name>, count: Option<u64>) -> String {
+    let of_name = name.map(|name| format!(" of {name}")).unwrap_or_default();
+    match count {
+        Some(count) => format!("{}{of_name} within a minute", counted(count, noun)),
+        None => format!("further {noun}s{of_name} in this minute: there are too many"),
+    }
+}
+
+/// Formats the value that a change replaced.
+fn former(value: Option<&Excerpt>) -> String {
+    value.map_or_else(|| " (new)".to_owned(), |value| format!(" (was {})", value.as_str()))
+}
+
+/// Puts a colon before `text`, unless it is empty.
+fn detail(text: &str) -> String {
+    if text.is_empty() { String::new() } else { format!(": {text}") }
+}

@@ -1,0 +1,108 @@
+//! Wording of events and alerts, and its encoding.
+
+use covey_types::{
+    alert::{AlertRule, ProblemKind, Subject},
+    event::{EventKind, EventRecord},
+    hlc::Stamp,
+};
+use serde_json::{Value, json};
+
+use super::*;
+
+const ORIGIN: NodeId = NodeId([1; 32]);
+
+#[test]
+fn references_are_objects_between_plain_text() {
+    let event = event(&json!({
+        "kind": "auction_closed", "auction": 4, "auction_kind": "english", "lot": "GPU hour",
+        "seller": format!("owner/{ORIGIN}"), "winner": "agent/trader", "price": 30,
+    }));
+
+    let sentence = describe_event(&event);
+
+    let parts = json!([
+        "Auction ", { "auction": 4 }, ": ", { "agent": "trader" },
+        " bought GPU hour for 30 credits from ", { "node": ORIGIN },
+    ]);
+    assert_eq!(json!(sentence), parts);
+    assert_eq!(serde_json::from_value::<Sentence>(parts).unwrap(), sentence);
+}
+
+#[test]
+fn time_is_left_to_the_client_and_is_utc_in_plain_text() {
+    let missed =
+        json!({ "kind": "schedule_missed", "schedule": "backup", "planned": 1_000, "count": 1 });
+
+    assert_eq!(describe_event(&event(&missed)).0.last(), Some(&SentencePart::Time(Wall(1_000))));
+    assert_eq!(text(&missed), "Schedule backup: 1 run missed, the latest at 1970-01-01T00:00:01Z");
+}
+
+#[test]
+fn exit_names_cause_and_consequence_without_the_remedy() {
+    let exited = |reason: Value| {
+        text(&json!({ "kind": "agent_exited", "name": "web", "reason": reason, "next": "failed" }))
+    };
+
+    assert_eq!(
+        exited(json!({ "kind": "exited", "code": 1 })),
+        "web stopped on studio: exited with code 1, restart limit reached"
+    );
+    assert_eq!(
+        exited(json!({ "kind": "cannot_run", "error": "port 5432 is in use; end the program" })),
+        "web cannot run on studio: port 5432 is in use"
+    );
+}
+
+#[test]
+fn repeated_event_states_its_count_and_its_agents() {
+    let started = |times: u64, names: &[&str]| json!({ "kind": "agent_started", "name": "b", "times": times, "since": 52_000, "names": names });
+    let repeats = |times, names| describe_repeats(&event(&started(times, names))).unwrap();
+
+    assert_eq!(text(&started(12, &[])), "b runs on studio");
+    assert_eq!(repeats(12, &[]), "12 times in 8 s");
+    assert_eq!(repeats(3, &["a", "b"]), "3 times in 8 s, 2 agents");
+    assert_eq!(repeats(1, &[]), "8 s earlier");
+    assert_eq!(describe_repeats(&event(&json!({ "kind": "agent_started", "name": "b" }))), None);
+}
+
+#[test]
+fn event_of_a_later_version_is_shown_verbatim() {
+    assert_eq!(
+        text(&json!({ "kind": "agent_cloned" })),
+        r#"studio recorded an event of a later version: {"kind":"agent_cloned"}"#
+    );
+}
+
+#[test]
+fn alert_is_named_after_its_rule_or_its_problem() {
+    let raised = |rule, subject, value| alert_raised(rule, &subject, value).to_text(studio);
+    let name = |text| Name::new(text).unwrap();
+    let late = AlertRule::Own("late".parse().unwrap());
+    let failed = AlertRule::Problem(ProblemKind::ScheduleFailed);
+
+    assert_eq!(raised(AlertRule::Cpu, Subject::Node(ORIGIN), Some(97)), "High CPU on studio: 97 %");
+    assert_eq!(raised(AlertRule::NodeLost, Subject::Node(ORIGIN), None), "studio is offline");
+    assert_eq!(raised(late, Subject::Agent(name("worker")), None), "late on worker");
+    assert_eq!(raised(failed, Subject::Schedule(name("backup")), None), "Schedule failed: backup");
+}
+
+#[test]
+fn duration_has_seconds_only_below_ten_minutes() {
+    let durations = [4_900, 120_000, 200_000, 3_599_000, 90_000_000].map(duration);
+
+    assert_eq!(durations, ["4 s", "2 min", "3 min 20 s", "59 min", "1 d"]);
+}
+
+fn event(kind: &Value) -> EventRecord {
+    let fact = EventKind::from_json(&kind.to_string()).unwrap();
+    let stamp = Stamp { wall: Wall(60_000), counter: 0, node: ORIGIN };
+    EventRecord { origin: ORIGIN, seq: 1, stamp, actor: None, fact }
+}
+
+fn text(kind: &Value) -> String {
+    describe_event(&event(kind)).to_text(studio)
+}
+
+fn studio(_: NodeId) -> String {
+    "studio".to_owned()
+}
