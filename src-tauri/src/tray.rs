@@ -207,7 +207,7 @@ fn icon(standing: TrayState) -> Image<'static> {
 fn peers(status: Option<&Status>) -> String {
     match status {
         None => "Not running".to_owned(),
-        Some(status) => format!("Nodes: {} of {}", status.nodes_alive, status.nodes_known),
+        Some(status) => format!("Computers: {} of {}", status.nodes_alive, status.nodes_known),
     }
 }
 
@@ -239,7 +239,7 @@ mod tests {
     fn menu_counts_nodes_and_problems() {
         let lost = Status::example(1, 3, 2);
 
-        assert_eq!(peers(Some(&lost)), "Nodes: 1 of 3");
+        assert_eq!(peers(Some(&lost)), "Computers: 1 of 3");
         assert_eq!(problems(Some(&lost)), "2 things to look at");
         assert_eq!(peers(None), "Not running");
     }

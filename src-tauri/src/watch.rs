@@ -119,7 +119,7 @@ impl Status {
     /// Tooltip of the icon.
     pub(crate) fn sentence(&self) -> String {
         let Self { name, cluster_name, nodes_alive, nodes_known, .. } = self;
-        format!("Covey: {name} in {cluster_name}, {nodes_alive} of {nodes_known} nodes")
+        format!("Covey: {name} in {cluster_name}, {nodes_alive} of {nodes_known} computers")
     }
 
     /// Adds a nearby node, if it offers this one the membership.
@@ -382,6 +382,6 @@ mod tests {
         let status: Status = serde_json::from_value(row).unwrap();
 
         assert_eq!(status.open_issues(), 1);
-        assert_eq!(status.sentence(), "Covey: wren in home, 1 of 2 nodes");
+        assert_eq!(status.sentence(), "Covey: wren in home, 1 of 2 computers");
     }
 }
