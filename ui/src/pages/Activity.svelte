@@ -10,7 +10,7 @@
   import EventInspector from "$features/events/EventInspector.svelte";
   import EventsTable from "$features/events/EventsTable.svelte";
   import { toCsv, toNdjson } from "$lib/format/export";
-  import { eventKey } from "$lib/format/fact";
+  import { eventKey } from "$lib/format/event";
   import { severityOf } from "$lib/format/facets";
   import { foldEvents, foldOf, lineOf } from "$lib/format/fold";
   import { count } from "$lib/format/number";

@@ -5,7 +5,7 @@
   import Section from "$design/Section.svelte";
   import { type AgentGroup, isSet } from "$features/agents/rows";
   import RecentEvents from "$features/events/RecentEvents.svelte";
-  import { mentions } from "$lib/format/fact";
+  import { mentions } from "$lib/format/event";
   import { foldEvents } from "$lib/format/fold";
   import { now } from "$lib/state/clock.svelte";
   import { Past } from "$lib/state/past.svelte";

@@ -10,7 +10,7 @@
   import NodeInspector from "$features/nodes/NodeInspector.svelte";
   import NodeLog from "$features/nodes/NodeLog.svelte";
   import Rebalance from "$features/rebalance/Rebalance.svelte";
-  import { mentions } from "$lib/format/fact";
+  import { mentions } from "$lib/format/event";
   import { foldOf } from "$lib/format/fold";
   import { canWake } from "$lib/format/node";
   import { operatorReason, perform } from "$lib/state/actions";

@@ -4,13 +4,13 @@
   import Segments from "$design/Segments.svelte";
   import Alerts from "$features/alerts/Alerts.svelte";
   import OwnRules from "$features/alerts/OwnRules.svelte";
+  import Sentence from "$features/events/Sentence.svelte";
   import Trace from "$features/traces/Trace.svelte";
   import { operatorReason } from "$lib/state/actions";
   import { alerts } from "$lib/state/alerts.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import type { Subject } from "$lib/state/load.svelte";
-  import { agentHref, nodeHref, pageHref, route, setQuery } from "$lib/state/route.svelte";
+  import { route, setQuery } from "$lib/state/route.svelte";
 
   import Charts from "./Charts.svelte";
   import Strategies from "./Strategies.svelte";
@@ -31,12 +31,6 @@
     agent: cluster.agents.map(({ id }) => id),
     node: cluster.nodes.map(({ id, name }) => (/\s/.test(name) ? id.slice(0, 8) : name)),
   });
-
-  function hrefOf(of: Subject): string {
-    if ("node" in of) return nodeHref(of.node);
-    if ("agent" in of) return agentHref(of.agent);
-    return "schedule" in of ? pageHref("load", { tab: "tasks" }) : pageHref("home");
-  }
 
   $effect(() => void alerts.loadRules());
 </script>
@@ -64,14 +58,17 @@
           rules={alerts.rules}
           now={now()}
           nodeName={(id) => cluster.nodeName(id)}
-          {hrefOf}
           reason={operatorReason()}
           actions={{
             acknowledge: (alert) => void alerts.acknowledge(alert),
             mute: (alert, forMs) => void alerts.mute(alert, forMs),
             unmute: (alert) => void alerts.unmute(alert),
           }}
-        />
+        >
+          {#snippet sentence(parts)}
+            <Sentence {parts} nodeName={(id) => cluster.nodeName(id)} />
+          {/snippet}
+        </Alerts>
       {:else}
         <p class="quiet" role="status">{alerts.fault ?? "Loading…"}</p>
       {/if}

@@ -2,7 +2,7 @@
 
 import type { EventRecord } from "$lib/ipc/bindings";
 import { exitCause } from "$lib/format/agent";
-import { eachAgent } from "$lib/format/fact";
+import { eachAgent } from "$lib/format/event";
 
 /** Time for which a removed agent is listed. */
 const GRACE_MS = 60_000;

@@ -1,44 +1,37 @@
 <!-- @component Active alerts, cleared alerts, and the rules. -->
 <script lang="ts">
+  import type { Snippet } from "svelte";
+
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
-  import type { AlertRuleRow, AlertView, Subject } from "$lib/ipc/bindings";
-  import {
-    alertValue,
-    ruleKey,
-    ruleSentence,
-    ruleWords,
-    SEVERITIES,
-    subjectKey,
-    subjectName,
-  } from "$lib/format/alert";
+  import type { AlertRow, AlertRuleRow, Sentence } from "$lib/ipc/bindings";
+  import { ruleKey, SEVERITIES, subjectKey } from "$lib/format/alert";
   import { count } from "$lib/format/number";
   import { ago, moment, span } from "$lib/format/time";
   import { pageHref } from "$lib/state/route.svelte";
 
   export type AlertActions = {
-    acknowledge: (alert: AlertView) => void;
-    mute: (alert: AlertView, forMs: number | null) => void;
-    unmute: (alert: AlertView) => void;
+    acknowledge: (alert: AlertRow) => void;
+    mute: (alert: AlertRow, forMs: number | null) => void;
+    unmute: (alert: AlertRow) => void;
   };
   type Props = {
-    active: readonly AlertView[];
-    over: readonly AlertView[];
+    active: readonly AlertRow[];
+    over: readonly AlertRow[];
     rules: readonly AlertRuleRow[];
     now: number;
     nodeName: (id: string) => string;
-    hrefOf: (subject: Subject) => string;
+    sentence: Snippet<[Sentence]>;
     /** Reason why the actions are disabled, or null. */
     reason: string | null;
     actions: AlertActions;
   };
-  const { active, over, rules, now, nodeName, hrefOf, reason, actions }: Props = $props();
+  const { active, over, rules, now, nodeName, sentence, reason, actions }: Props = $props();
 
   const HOUR = 3_600_000;
   /** Maximum number of cleared alerts shown. */
   const SHOWN = 8;
-  const nameOf = (subject: Subject) => subjectName(subject, nodeName);
 </script>
 
 {#if active.length === 0}
@@ -55,13 +48,7 @@
             tone={alert.state === "acknowledged" || alert.muted !== null ? "idle" : severity.tone}
             label={severity.label}
           />
-          <span>
-            {ruleWords(alert.rule).name}:
-            <a href={hrefOf(alert.subject)}>{nameOf(alert.subject)}</a>
-            {#if alert.value !== null}<span class="number"
-                >({alertValue(alert.rule, alert.value)})</span
-              >{/if}
-          </span>
+          <span>{@render sentence(alert.sentence)}</span>
         </div>
         <div class="quiet small">
           <time title={moment(alert.raised)}>{ago(alert.raised, now)}</time>
@@ -118,8 +105,7 @@
       {#each over.slice(0, SHOWN) as alert (`${ruleKey(alert.rule)} ${subjectKey(alert.subject)}`)}
         <tr>
           <th scope="row" class="wrap">
-            {ruleWords(alert.rule).name}:
-            <a href={hrefOf(alert.subject)}>{nameOf(alert.subject)}</a>
+            {@render sentence(alert.sentence)}
             {#if alert.times > 1}<span class="quiet">{count(alert.times)} times</span>{/if}
           </th>
           <td><time title={moment(alert.raised)}>{ago(alert.raised, now)}</time></td>
@@ -135,11 +121,11 @@
   <dl>
     {#each rules as rule (ruleKey(rule.rule))}
       <dt>
-        {ruleWords(rule.rule).name}
+        {rule.title}
         <span class="quiet">{rule.subject_kind}</span>
       </dt>
       <dd>
-        {ruleSentence(rule)}
+        {rule.condition}
         {#if rule.setting !== null}
           <a href={pageHref("settings", { tab: "cluster", q: rule.setting })}>{rule.setting}</a>
         {/if}
@@ -150,9 +136,7 @@
 
 <style>
   /* Within text, colour alone does not identify a link. */
-  .what a,
-  dd a,
-  th a {
+  dd a {
     text-decoration: underline;
   }
 

@@ -5,7 +5,7 @@
 -->
 <script lang="ts">
   import type { EventRecord } from "$lib/ipc/bindings";
-  import { factWord } from "$lib/format/fact";
+  import { eventLabel } from "$lib/format/event";
   import { count } from "$lib/format/number";
   import { moment, timeOfDay } from "$lib/format/time";
 
@@ -61,7 +61,7 @@
         </circle>
         <text x={x(shown.lanes.length - 1) + 20} y={y(place) + 4}>
           {timeOfDay(event.stamp.wall)}
-          {factWord(event.fact)}
+          {eventLabel(event)}
         </text>
       {/each}
     </svg>

@@ -1,6 +1,6 @@
 <!-- @component Event filters: type, node, severity and trigger. -->
 <script lang="ts">
-  import type { EventRecord, NodeView } from "$lib/ipc/bindings";
+  import type { EventView, NodeView } from "$lib/ipc/bindings";
   import { EVENT_SEVERITIES, kindFacets, nodeCounts } from "$lib/format/facets";
   import { count } from "$lib/format/number";
   import type { Filter } from "$lib/state/history.svelte";
@@ -8,7 +8,7 @@
 
   type Props = {
     /** Events to choose from. */
-    events: readonly EventRecord[];
+    events: readonly EventView[];
     nodes: readonly NodeView[];
     filter: Filter;
     severity: string;

@@ -5,9 +5,16 @@
   import Inspector from "$design/Inspector.svelte";
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import type { EventRecord } from "$lib/ipc/bindings";
+  import type { EventView } from "$lib/ipc/bindings";
   import { exitSentence } from "$lib/format/agent";
-  import { correlationOf, factTone, factWord, isAgreed, sentence } from "$lib/format/fact";
+  import {
+    correlationOf,
+    eventLabel,
+    eventSentence,
+    eventTone,
+    isClusterChange,
+    recordOf,
+  } from "$lib/format/event";
   import { foldOf } from "$lib/format/fold";
   import { ago, moment, period } from "$lib/format/time";
   import { correlationHref, eventHref, nodeHref } from "$lib/state/route.svelte";
@@ -17,26 +24,26 @@
   import Sentence from "./Sentence.svelte";
 
   type Props = {
-    event: EventRecord;
-    related: readonly EventRecord[];
+    event: EventView;
+    related: readonly EventView[];
     /** Event that records the result of the action. */
-    result: EventRecord | undefined;
+    result: EventView | undefined;
     now: number;
     nodeName: (id: string) => string;
     onclose: () => void;
   };
   const { event, related, result, now, nodeName, onclose }: Props = $props();
 
-  const correlation = $derived(correlationOf(event.fact));
+  const correlation = $derived(correlationOf(event));
   const parent = $derived(event.fact.kind === "reported" ? event.fact.parent : undefined);
-  const json = $derived(JSON.stringify(event, null, 2));
+  const json = $derived(JSON.stringify(recordOf(event), null, 2));
 </script>
 
-<Inspector title={factWord(event.fact)} kind="Event" {onclose}>
+<Inspector title={eventLabel(event)} kind="Event" {onclose}>
   <Section title="Summary">
     <p class="sentence">
-      <StatusMark tone={factTone(event.fact)} label={factWord(event.fact)} bare />
-      <span><Sentence parts={sentence(event)} {nodeName} /></span>
+      <StatusMark tone={eventTone(event)} label={eventLabel(event)} bare />
+      <span><Sentence parts={eventSentence(event)} {nodeName} /></span>
     </p>
     <Properties>
       <dt>Time</dt>
@@ -45,8 +52,8 @@
       </dd>
       <dt>Source</dt>
       <dd>
-        {#if isAgreed(event.fact)}
-          All nodes, log entry {event.seq}
+        {#if isClusterChange(event)}
+          All computers, log entry {event.seq}
         {:else}
           <a href={nodeHref(event.origin)}>{nodeName(event.origin)}</a>, event {event.seq}
         {/if}
@@ -62,7 +69,7 @@
       {#if result}
         <dt>Result</dt>
         <dd>
-          <Sentence parts={sentence(result)} {nodeName} />
+          <Sentence parts={eventSentence(result)} {nodeName} />
           <span class="quiet">after {period(result.stamp.wall - event.stamp.wall)}</span>
         </dd>
       {/if}

@@ -3,10 +3,11 @@
   import DataGrid from "$design/DataGrid.svelte";
   import type { Column } from "$design/grid";
   import StatusMark from "$design/StatusMark.svelte";
-  import { FACT_GROUPS, factGroup, partsText, seenBy } from "$lib/format/fact";
+  import { eventCategory, eventSource } from "$lib/format/event";
   import { EVENT_SEVERITIES, severityOf } from "$lib/format/facets";
   import { type Fold, foldOf, lineOf } from "$lib/format/fold";
   import { count } from "$lib/format/number";
+  import { sentenceText } from "$lib/format/sentence";
   import { ago, moment, formatTime } from "$lib/format/time";
 
   import Sentence from "./Sentence.svelte";
@@ -22,8 +23,8 @@
   const { folds, selected, now, absolute, nodeName, onselect }: Props = $props();
 
   const severity = (fold: Fold) => EVENT_SEVERITIES[severityOf(lineOf(fold).tone)];
-  const group = ({ events: [event] }: Fold) => FACT_GROUPS[factGroup(event.fact.kind)];
-  const source = ({ events }: Fold) => (events.length > 1 ? "" : seenBy(events[0], nodeName));
+  const group = ({ events: [event] }: Fold) => eventCategory(event);
+  const source = ({ events }: Fold) => (events.length > 1 ? "" : eventSource(events[0], nodeName));
 
   const columns: Column<Fold>[] = [
     { key: "tone", title: "", width: "12px" },
@@ -38,7 +39,7 @@
       key: "text",
       title: "Event",
       width: "minmax(0, 1fr)",
-      plain: (fold) => partsText(lineOf(fold).parts, nodeName),
+      plain: (fold) => sentenceText(lineOf(fold).parts, nodeName),
     },
     { key: "severity", title: "Severity", width: "64px", from: 900, plain: severity },
     { key: "group", title: "Category", width: "76px", from: 620, plain: group },

@@ -1,17 +1,29 @@
-<!-- @component Sentence about an event, with links to the objects that it names. -->
+<!-- @component A sentence of the node, whose references are links. -->
 <script lang="ts">
-  import type { Part } from "$lib/format/fact";
-  import { agentHref, nodeHref } from "$lib/state/route.svelte";
+  import type { Sentence, SentencePart } from "$lib/ipc/bindings";
+  import { partText } from "$lib/format/sentence";
+  import { formatRoute } from "$lib/state/address";
+  import { agentHref, nodeHref, pageHref } from "$lib/state/route.svelte";
 
-  type Props = { parts: readonly Part[]; nodeName: (id: string) => string; plain?: boolean };
+  type Props = { parts: Sentence; nodeName: (id: string) => string; plain?: boolean };
   const { parts, nodeName, plain = false }: Props = $props();
+
+  function hrefOf(part: SentencePart): string | undefined {
+    if (typeof part === "string" || "time" in part) return undefined;
+    if ("node" in part) return nodeHref(part.node);
+    if ("agent" in part) return agentHref(part.agent);
+    if ("session" in part) return formatRoute({ page: "sessions", id: String(part.session) });
+    if ("auction" in part) return formatRoute({ page: "auctions", id: String(part.auction) });
+    return pageHref("load", { tab: "tasks" });
+  }
 </script>
 
-{#each parts as part, i (i)}{#if typeof part === "string"}{part}{:else if plain}<strong
-      >{"node" in part ? nodeName(part.node) : part.agent}</strong
-    >{:else if "node" in part}<a href={nodeHref(part.node)}>{nodeName(part.node)}</a>{:else}<a
-      href={agentHref(part.agent)}>{part.agent}</a
-    >{/if}{/each}
+{#each parts as part, i (i)}
+  {@const text = partText(part, nodeName)}
+  {@const href = hrefOf(part)}
+  {#if href === undefined}{text}{:else if plain}<strong>{text}</strong>{:else}<a {href}>{text}</a
+    >{/if}
+{/each}
 
 <style>
   strong {

@@ -1,7 +1,7 @@
 // Events of one correlation as a sequence: a lane for each source, and the cause of each event.
 
 import type { EventRecord } from "$lib/ipc/bindings";
-import { eventKey, seenBy } from "$lib/format/fact";
+import { eventKey, eventSource } from "$lib/format/event";
 
 export type Step = {
   event: EventRecord;
@@ -16,7 +16,8 @@ export function sequenceOf(
   nodeName: (id: string) => string,
 ): { lanes: readonly string[]; steps: readonly Step[] } {
   const source = (event: EventRecord): string =>
-    (event.fact.kind === "reported" ? event.fact.source : undefined) ?? seenBy(event, nodeName);
+    (event.fact.kind === "reported" ? event.fact.source : undefined) ??
+    eventSource(event, nodeName);
   const lanes = [...new Set(events.map(source))];
   const places = new Map(events.map((event, place) => [eventKey(event), place]));
   const steps = events.map((event) => {

@@ -4,7 +4,7 @@
 -->
 <script lang="ts">
   import type { AgentView, EventRecord, NodeView, TrafficView } from "$lib/ipc/bindings";
-  import { factTone } from "$lib/format/fact";
+  import { eventTone } from "$lib/format/event";
   import { counted } from "$lib/format/number";
   import { appearance, moving } from "$lib/state/appearance.svelte";
 
@@ -87,7 +87,7 @@
 
   $effect(() => {
     if (newest !== undefined && seen !== undefined && newest !== seen && moving()) {
-      motion.ripple(newest.origin, factTone(newest.fact), performance.now());
+      motion.ripple(newest.origin, eventTone(newest), performance.now());
       start();
     }
     seen = newest;

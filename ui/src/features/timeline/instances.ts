@@ -1,8 +1,8 @@
 // Rebuilds the instances of agents from events: node, start, end, and the reason for each move.
 
-import type { AgentView, EventRecord, EventKind, NodeView } from "$lib/ipc/bindings";
+import type { AgentView, EventRecord, EventKind, NodeView, PlacedFor } from "$lib/ipc/bindings";
 import { exitCause } from "$lib/format/agent";
-import { eachAgent, PLACED } from "$lib/format/fact";
+import { eachAgent } from "$lib/format/event";
 
 /** Kinds of events about instances, and about cordoned or unreachable nodes. */
 export const INSTANCE_KINDS = [
@@ -18,6 +18,15 @@ export const INSTANCE_KINDS = [
   "node_cordoned",
   "drain_requested",
 ] as const satisfies readonly EventKind["kind"][];
+
+/** Labels of the arrows between two instances. */
+const PLACEMENT_REASONS = {
+  unplaced: "not running",
+  node_down: "its node went offline",
+  restart: "restart",
+  requested: "requested",
+  relation: "a related agent stopped",
+} as const satisfies Record<PlacedFor, string>;
 
 /** Outcome of an instance; `runs` until it ends. */
 export type End = "runs" | "ended" | "failed" | "lost" | "moved";
@@ -89,7 +98,7 @@ class Book {
     const at = fact.times === 1 ? first : stamp.wall;
     switch (fact.kind) {
       case "agent_placed":
-        this.#reasons.set(`${origin} ${fact.name}`, PLACED[fact.reason]);
+        this.#reasons.set(`${origin} ${fact.name}`, PLACEMENT_REASONS[fact.reason]);
         this.#placed.set(`${origin} ${fact.name}`, first);
         return;
       case "agent_started":

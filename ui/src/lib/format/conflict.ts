@@ -1,15 +1,8 @@
 // Formatting of a conflict between two claims on one name.
 
-import type { EventKind, Precedence } from "$lib/ipc/bindings";
+import type { EventKind } from "$lib/ipc/bindings";
 
 export type ClaimLost = Extract<EventKind, { kind: "claim_lost" }>;
-
-/** Reasons why one claim wins over another. */
-export const PRECEDENCES = {
-  epoch: "newer instance",
-  earlier: "claimed first",
-  smaller_id: "claimed at the same time, lower node key",
-} as const satisfies Record<Precedence, string>;
 
 type ClaimFields = Record<string, string | string[]>;
 

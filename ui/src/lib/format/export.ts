@@ -2,11 +2,13 @@
 
 import type { EventRecord } from "$lib/ipc/bindings";
 
+import { recordOf } from "./event";
+
 const HEAD = ["origin", "seq", "time", "kind", "type", "correlation", "parent", "fact"];
 
 /** Serializes events as JSON, one on each line. */
 export function toNdjson(events: readonly EventRecord[]): string {
-  return events.map((event) => `${JSON.stringify(event)}\n`).join("");
+  return events.map((event) => `${JSON.stringify(recordOf(event))}\n`).join("");
 }
 
 /** Serializes events as CSV, one in each row. */

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { EventRecord, EventKind } from "$lib/ipc/bindings";
 
 import { csvOf, jsonOf, toCsv, toNdjson } from "./export";
-import { factTone } from "./fact";
+import { eventTone } from "./event";
 import { histogram, kindFacets, severityOf } from "./facets";
 
 test("facets count kinds and types, the most frequent first", () => {
@@ -17,8 +17,10 @@ test("facets count kinds and types, the most frequent first", () => {
 });
 
 test("severity tells a loss from a start", () => {
-  expect(severityOf(factTone({ kind: "member_down", node: "a", cause: "silent" }))).toBe("error");
-  expect(severityOf(factTone({ kind: "agent_started", name: "a" }))).toBe("info");
+  const down = event(1, { kind: "member_down", node: "a", cause: "silent" });
+
+  expect(severityOf(eventTone(down))).toBe("error");
+  expect(severityOf(eventTone(event(1, { kind: "agent_started", name: "a" })))).toBe("info");
 });
 
 test("histogram holds every event once, the last one too", () => {

@@ -1,9 +1,9 @@
 // Facets and histogram of a list of events.
 
-import type { EventRecord } from "$lib/ipc/bindings";
+import type { EventRecord, EventView } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { factKey, mentions } from "./fact";
+import { eventType, mentions } from "./event";
 
 export const EVENT_SEVERITIES = { error: "Error", warning: "Warning", info: "Info" } as const;
 
@@ -17,11 +17,11 @@ export type Facet = { key: string; label: string; count: number };
 
 /** Counts the events of each kind and type, the most frequent first. */
 export function kindFacets(events: readonly EventRecord[]): Facet[] {
-  return counted(events.map((event) => factKey(event.fact)));
+  return counted(events.map(eventType));
 }
 
 /** Counts the events that mention each node. */
-export function nodeCounts(events: readonly EventRecord[]): ReadonlyMap<string, number> {
+export function nodeCounts(events: readonly EventView[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const event of events)
     for (const node of mentions(event).nodes) counts.set(node, (counts.get(node) ?? 0) + 1);

@@ -13,9 +13,9 @@ test("refusal names computers, and shows no key", () => {
     next: "",
   });
 
-  const told = faultSentence(fault, (id) => (id === key ? "studio" : id));
+  const sentence = faultSentence(fault, (id) => (id === key ? "studio" : id));
 
-  expect(told).toBe("No bid was made. The balance of studio is 0 credits, and 5 are needed.");
+  expect(sentence).toBe("No bid was made. The balance of studio is 0 credits, and 5 are needed.");
   expect(faultSentence(fault)).not.toContain(key);
 
   const lost = new CommandFault("interrupted", "", {
@@ -26,7 +26,7 @@ test("refusal names computers, and shows no key", () => {
   );
 });
 
-test("fault in JSON is a place and not the words of an engine", () => {
+test("syntax error in JSON is reported by its position", () => {
   const error = new SyntaxError("Expected ',' or '}' after property value in JSON at position 9");
   expect(jsonFault('{"a": 1\n "b": 2}', error)).toBe(
     "Invalid JSON at line 2, column 2. Check its quotes, commas and brackets.",

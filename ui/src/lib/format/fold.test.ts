@@ -1,13 +1,24 @@
 import { expect, test } from "vitest";
 
-import type { EventRecord, EventKind } from "$lib/ipc/bindings";
+import type { EventKind, EventView, Sentence } from "$lib/ipc/bindings";
 
 import { type Fold, foldEvents, lineOf } from "./fold";
+import { sentenceText } from "./sentence";
 
 let seq = 0;
-function event(origin: string, seconds: number, fact: EventRecord["fact"]): EventRecord {
+function event(origin: string, seconds: number, fact: EventView["fact"]): EventView {
   const stamp = { wall: seconds * 1_000, counter: 0, node: origin };
-  return { origin, seq: (seq += 1), stamp, actor: null, fact };
+  return { origin, seq: (seq += 1), stamp, actor: null, fact, sentence: sentenceOf(fact) };
+}
+
+/** Stand-in for the sentence of the node. */
+function sentenceOf(fact: EventKind): Sentence {
+  if (fact.kind === "reported") return [fact.type];
+  if ((fact.kind === "alert_raised" || fact.kind === "alert_cleared") && "node" in fact.subject) {
+    return [`${fact.kind} on `, fact.subject, ": value"];
+  }
+  if (fact.kind === "agent_exited") return [`${fact.name} ${fact.next}`];
+  return "name" in fact ? [`${fact.kind} ${fact.name}`] : [fact.kind];
 }
 
 const member = (kind: "member_up" | "member_suspected", node: string): EventKind => ({
@@ -21,17 +32,12 @@ const lost = (kind: "alert_raised" | "alert_cleared", node: string): EventKind =
     : { kind, rule: "node_lost", subject: { node }, raised: 0, episode: 1 };
 const names = (many: number) => Array.from({ length: many }, (_, i) => `worker.${i}`);
 
-const text = (fold: Fold): string =>
-  lineOf(fold)
-    .parts.map((part) =>
-      typeof part === "string" ? part : "node" in part ? part.node : part.agent,
-    )
-    .join("");
-const told = (events: EventRecord[]) =>
+const text = (fold: Fold): string => sentenceText(lineOf(fold).parts, (id) => id);
+const lines = (events: EventView[]) =>
   foldEvents(events.toSorted((a, b) => b.stamp.wall - a.stamp.wall)).map(text);
 
 /** Returns the events that three nodes record when `c` is unplugged for half a minute. */
-function outage(many: number): { before: EventRecord[]; after: EventRecord[] } {
+function outage(many: number): { before: EventView[]; after: EventView[] } {
   const pairs = [
     ["a", "c"],
     ["b", "c"],
@@ -69,11 +75,11 @@ function outage(many: number): { before: EventRecord[]; after: EventRecord[] } {
 test("cable that is out for half a minute is two lines, with 311 agents", () => {
   const { before, after } = outage(311);
 
-  expect(told(before)).toEqual([
+  expect(lines(before)).toEqual([
     "c went offline",
     "311 agents restarted on other computers: theirs went offline",
   ]);
-  expect(told([...before, ...after])).toEqual([
+  expect(lines([...before, ...after])).toEqual([
     "c was offline for 30 s",
     "311 agents ran twice during a network split. Duplicates were stopped.",
   ]);
@@ -81,9 +87,9 @@ test("cable that is out for half a minute is two lines, with 311 agents", () => 
 
 test("node that lost all others at once is cut off, and two that lost each other are told together", () => {
   const alone = [event("c", 6, down("a")), event("c", 6, down("b"))];
-  expect(told(alone)).toEqual(["c was cut off"]);
+  expect(lines(alone)).toEqual(["c was cut off"]);
   const pair = [event("a", 6, down("b")), event("b", 7, down("a"))];
-  expect(told(pair)).toEqual(["a and b were disconnected"]);
+  expect(lines(pair)).toEqual(["a and b were disconnected"]);
 });
 
 test("each of a few agents has a line with its last event", () => {
@@ -92,16 +98,16 @@ test("each of a few agents has a line with its last event", () => {
     event("a", at + 1, { kind: "agent_placed", name, reason: "unplaced" }),
     event("a", at + 2, { kind: "agent_started", name }),
   ];
-  expect(told([...started("greeter", 1), ...started("cache", 10)])).toEqual([
-    "cache runs on a",
-    "greeter runs on a",
+  expect(lines([...started("greeter", 1), ...started("cache", 10)])).toEqual([
+    "agent_started cache",
+    "agent_started greeter",
   ]);
   const crowd = names(5).flatMap((name) => started(name, 1));
-  expect(told([...crowd, ...started("greeter", 20)])).toEqual([
-    "greeter runs on a",
+  expect(lines([...crowd, ...started("greeter", 20)])).toEqual([
+    "agent_started greeter",
     "5 agents started",
   ]);
-  expect(told(names(5).flatMap((name) => started(name, 1)))).toEqual(["5 agents started"]);
+  expect(lines(names(5).flatMap((name) => started(name, 1)))).toEqual(["5 agents started"]);
 });
 
 test("what led to the failure of an agent is part of its line alone", () => {
@@ -116,12 +122,9 @@ test("what led to the failure of an agent is part of its line alone", () => {
     exited(2, "backing_off"),
     exited(9, "failed"),
   ];
-  expect(told(events)).toEqual([
-    "crashy stopped on a: exited with code 3, restart limit reached",
-    "4 agents started",
-  ]);
+  expect(lines(events)).toEqual(["crashy failed", "4 agents started"]);
   const started = event("a", 2, { kind: "agent_started", name: "worker.0" });
-  expect(told([...names(4).map(placed), started])).toEqual(["4 agents: 1 started, 3 starting"]);
+  expect(lines([...names(4).map(placed), started])).toEqual(["4 agents: 1 started, 3 starting"]);
 });
 
 test("alerts of one rule are one line, and name each node once", () => {
@@ -129,11 +132,11 @@ test("alerts of one rule are one line, and name each node once", () => {
   const raised = (node: string, at: number) =>
     event("a", at, { kind: "alert_raised", ...about(node), severity: "warning", value: 100 });
   const cleared = event("a", 9, { kind: "alert_cleared", ...about("b"), raised: 0 });
-  expect(told([raised("a", 1), raised("b", 2), raised("a", 3), cleared])).toEqual([
-    "Resolved: high CPU on b",
-    "High CPU on a and b",
+  expect(lines([raised("a", 1), raised("b", 2), raised("a", 3), cleared])).toEqual([
+    "alert_cleared on b: value",
+    "alert_raised on a and b",
   ]);
-  expect(told([raised("a", 1)])).toEqual(["High CPU on a: 100 %"]);
+  expect(lines([raised("a", 1)])).toEqual(["alert_raised on a: value"]);
 });
 
 test("events that stand for several count for as many", () => {
@@ -143,13 +146,15 @@ test("events that stand for several count for as many", () => {
       times: 12,
       since: 1,
     });
-  expect(told([flapped("member_down", 600), flapped("member_up", 601)])).toEqual([
+  expect(lines([flapped("member_down", 600), flapped("member_up", 601)])).toEqual([
     "c was offline 12 times",
   ]);
   const started = { kind: "agent_started", name: "worker.1", times: 9, since: 1 } as const;
-  expect(told([event("a", 9, started)])).toEqual(["worker.1 runs on a (9 times in 8 s)"]);
+  expect(lines([{ ...event("a", 9, started), repeats: "9 times in 8 s" }])).toEqual([
+    "agent_started worker.1 (9 times in 8 s)",
+  ]);
   const all = { ...started, names: names(9) };
-  expect(told([event("a", 9, all), event("a", 8, { kind: "agent_started", name: "x" })])).toEqual([
+  expect(lines([event("a", 9, all), event("a", 8, { kind: "agent_started", name: "x" })])).toEqual([
     "10 agents started",
   ]);
 });
@@ -157,7 +162,7 @@ test("events that stand for several count for as many", () => {
 test("equal events are one line with a count, and a pause begins another", () => {
   const paid = (at: number) =>
     event("a", at, { kind: "reported", type: "shop.paid", body: {}, class: "local" });
-  expect(told([paid(1), paid(2), paid(3), paid(200)])).toEqual([
+  expect(lines([paid(1), paid(2), paid(3), paid(200)])).toEqual([
     "shop.paid",
     "shop.paid (3 times)",
   ]);

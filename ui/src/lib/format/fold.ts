@@ -1,24 +1,24 @@
 // Folding of events: events with one cause become one line with a count.
 
-import type { EventRecord, Subject } from "$lib/ipc/bindings";
+import type { EventRecord, EventView, Sentence, SentencePart } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { alertsCleared, alertsRaised, ruleKey, subjectKey } from "./alert";
-import { eachAgent, eventKey, factTone, factWord, onceSentence, type Part, sentence } from "./fact";
+import { ruleKey, subjectKey } from "./alert";
+import { eachAgent, eventKey, eventLabel, eventSentence, eventTone } from "./event";
 import { count } from "./number";
 import { span } from "./time";
-import { grouped, listed } from "./words";
+import { grouped, listed, several } from "./words";
 
 /** One event, or several of one cause. */
 export type Fold = {
   /** Stays the same as events are added. */
   key: string;
   /** Newest first; never empty. */
-  events: readonly [EventRecord, ...EventRecord[]];
+  events: readonly [EventView, ...EventView[]];
 };
 
 /** Display form of a fold. */
-export type Line = { tone: Tone; label: string; parts: Part[] };
+export type Line = { tone: Tone; label: string; parts: Sentence };
 
 /**
  * Maximum gap between events of one cause. A node is declared down within seconds, and duplicates
@@ -29,10 +29,10 @@ const PAUSE_MS = 60_000;
 const BREATH_MS = 5_000;
 
 /** Wraps a single event. */
-export const foldOf = (event: EventRecord): Fold => ({ key: eventKey(event), events: [event] });
+export const foldOf = (event: EventView): Fold => ({ key: eventKey(event), events: [event] });
 
 /** Folds `events`, newest first, into at most `most` lines. */
-export function foldEvents(events: Iterable<EventRecord>, most = Infinity): Fold[] {
+export function foldEvents(events: Iterable<EventView>, most = Infinity): Fold[] {
   const bursts: Burst[] = [];
   const open = new Map<string, Burst>();
   /** Bursts with a failure, by the agent that failed. Earlier events belong to the failure. */
@@ -59,7 +59,7 @@ export function foldEvents(events: Iterable<EventRecord>, most = Infinity): Fold
     .slice(0, most);
 }
 
-type Burst = [EventRecord, ...EventRecord[]];
+type Burst = [EventView, ...EventView[]];
 
 function isNear(burst: Burst, event: EventRecord): boolean {
   const last = burst.at(-1) ?? burst[0];
@@ -116,7 +116,7 @@ function folded(events: Burst): Fold {
 }
 
 /** Groups events by agent. Every event about an agent has a name. */
-const byAgent = (events: readonly EventRecord[]): Burst[] => [
+const byAgent = (events: readonly EventView[]): Burst[] => [
   ...grouped(events.flatMap(eachAgent), ({ fact }) => ("name" in fact ? fact.name : null)).values(),
 ];
 
@@ -153,37 +153,45 @@ function topicOf({ origin, fact }: EventRecord): string {
 export function lineOf({ events }: Fold): Line {
   const [newest] = events;
   const { fact } = newest;
-  const line = { tone: factTone(fact), label: factWord(fact), parts: sentence(newest) };
+  const line = singleLine(newest);
   if (events.length === 1 && fact.names === undefined) return line;
   if (topicOf(newest) === "connection") return connection(newest, events);
   if (fact.kind === "alert_raised" || fact.kind === "alert_cleared") {
-    const [first, ...others] = subjectsOf(events);
-    if (first && others.length > 0) {
-      const say = fact.kind === "alert_raised" ? alertsRaised : alertsCleared;
-      return { ...line, parts: say(fact.rule, [first, ...others]) };
+    const subjects = subjectsOf(events);
+    if (subjects.length > 1) {
+      // The sentence of an alert is its title, its subject, and then its value.
+      const title = newest.sentence.slice(0, 1);
+      const noun = "node" in fact.subject ? "computer" : Object.keys(fact.subject).join();
+      return { ...line, parts: [...title, ...several(subjects, noun)] };
     }
   }
   if (fact.kind === "node_started") {
     const nodes = [...new Set(events.map(({ origin }) => origin))];
-    const names = listed(nodes.map((node): Part => ({ node })));
+    const names = listed(nodes.map((node): SentencePart => ({ node })));
     const subject = nodes.length > FEW ? [`${count(nodes.length)} computers`] : names;
     if (nodes.length > 1)
       return { ...line, parts: [...subject, ` started, version ${fact.version}`] };
   }
   if (!isAboutAgents(newest)) {
-    const what = fact.kind === "reported" ? [fact.type] : onceSentence(newest);
+    const what = fact.kind === "reported" ? [fact.type] : newest.sentence;
     return { ...line, parts: [...what, ` (${count(timesOf(events))} times)`] };
   }
   const agents = byAgent(events);
   return agents.length === 1 ? line : crowd(topicOf(newest) === "failed", agents);
 }
 
-/** Nodes or agents of alerts, each once. */
-function subjectsOf(events: readonly EventRecord[]): Subject[] {
+function singleLine(event: EventView): Line {
+  return { tone: eventTone(event), label: eventLabel(event), parts: eventSentence(event) };
+}
+
+/** Nodes, agents or schedules of alerts, each once. */
+function subjectsOf(events: readonly EventRecord[]): SentencePart[] {
   const all = events.flatMap(({ fact }) =>
     fact.kind === "alert_raised" || fact.kind === "alert_cleared" ? [fact.subject] : [],
   );
-  return [...grouped(all, subjectKey).values()].map(([subject]) => subject);
+  return [...grouped(all, subjectKey).values()].flatMap(([subject]) =>
+    "cluster" in subject ? [] : [subject],
+  );
 }
 
 /** Counts the occurrences that `events` stand for. */
@@ -226,7 +234,7 @@ function crowd(failed: boolean, agents: readonly Burst[]): Line {
  * Returns one line for all reports of an outage, naming their common node, if any. The line states
  * the past, and not the current state: repeats are recorded minutes later.
  */
-function connection(newest: EventRecord, events: readonly EventRecord[]): Line {
+function connection(newest: EventView, events: readonly EventRecord[]): Line {
   const reports: { by: string; of: string }[] = [];
   const up = new Set<string>();
   let lost = false;
@@ -249,10 +257,8 @@ function connection(newest: EventRecord, events: readonly EventRecord[]): Line {
   }
   const [first] = reports;
   if (first === undefined) {
-    if (up.size === 0) {
-      return { tone: factTone(newest.fact), label: factWord(newest.fact), parts: sentence(newest) };
-    }
-    const nodes = [...up].map((node): Part => ({ node }));
+    if (up.size === 0) return singleLine(newest);
+    const nodes = [...up].map((node): SentencePart => ({ node }));
     const are = up.size === 1 ? " is online" : " are online";
     return { tone: "ok", label: "Online", parts: [...listed(nodes), are] };
   }
@@ -267,11 +273,14 @@ function connection(newest: EventRecord, events: readonly EventRecord[]): Line {
     reports.every(({ by, of }) => by === node || of === node),
   );
   const [node] = common;
-  let parts: Part[];
+  let parts: Sentence;
   if (node === undefined) {
     parts = [`The network was split${time}`];
   } else if (common.length === 2 && subjects.size === 2) {
-    parts = [...listed(common.map((node): Part => ({ node }))), ` were disconnected${time}`];
+    parts = [
+      ...listed(common.map((node): SentencePart => ({ node }))),
+      ` were disconnected${time}`,
+    ];
   } else {
     const state = lost ? (subjects.has(node) ? "offline" : "cut off") : "slow to respond";
     parts = [

@@ -1,9 +1,8 @@
 import { expect, test } from "vitest";
 
-import type { EventKind, ExitReason, Port } from "$lib/ipc/bindings";
+import type { Port } from "$lib/ipc/bindings";
 
 import { addressOf, exitSentence, lanAddressOf, statusOf } from "./agent";
-import { FACT_KINDS, factGroup, factTone, factWord, mentions, sentence } from "./fact";
 import { codeDigits, fingerprint, nameFault } from "./id";
 import { bytes, counted, memory, took } from "./number";
 import { folded } from "./problem";
@@ -96,48 +95,6 @@ test("address of an agent has the port of the panel, and copies share one", () =
 test("agent that failed its health check says why", () => {
   const reason = { kind: "unhealthy", port: "web", error: "status 503" } as const;
   expect(exitSentence(reason)).toBe("failed the health check of port web: status 503");
-});
-
-test("end of an agent is told with its reason and what follows, without a remedy", () => {
-  const told = (reason: ExitReason) =>
-    sentence({
-      origin: "n1",
-      seq: 1,
-      stamp: { wall: 0, counter: 0, node: "n1" },
-      actor: null,
-      fact: { kind: "agent_exited", name: "planner", reason, next: "failed" },
-    });
-
-  expect(told({ kind: "exited", code: 1 })).toEqual([
-    { agent: "planner" },
-    " stopped on ",
-    { node: "n1" },
-    ": exited with code 1, restart limit reached",
-  ]);
-  expect(told({ kind: "cannot_run", error: "port 5432 is in use; end the program" })).toEqual([
-    { agent: "planner" },
-    " cannot run on ",
-    { node: "n1" },
-    ": port 5432 is in use",
-  ]);
-});
-
-test("every kind of fact has a sentence", () => {
-  expect(FACT_KINDS).toHaveLength(83);
-});
-
-test.each(["agent_cloned", "constructor"])("fact %s of a newer node is told plainly", (kind) => {
-  const fact = { kind, name: "planner", copies: 2 } as unknown as EventKind;
-  const event = { origin: "n1", seq: 1, stamp: { wall: 0, counter: 0, node: "n1" }, actor: null };
-
-  const label = kind.replace("_", " ");
-  expect(sentence({ ...event, fact })).toEqual([
-    { node: "n1" },
-    `: ${label}  {"name":"planner","copies":2}`,
-  ]);
-  expect(factWord(fact)).toBe(label);
-  expect([factGroup(fact.kind), factTone(fact)]).toEqual(["nodes", "idle"]);
-  expect(mentions({ ...event, fact })).toEqual({ nodes: ["n1"], agents: [] });
 });
 
 test("many problems of a kind are folded, and hide no other kind", () => {

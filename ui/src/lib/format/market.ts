@@ -10,16 +10,14 @@ import type {
   BidState,
   CostPurpose,
   CostView,
-  EventKind,
   OfferTaken,
   StatementLine,
 } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import type { Part } from "./fact";
 import { count, counted } from "./number";
 import { span } from "./time";
-import { several, spaced } from "./words";
+import { several } from "./words";
 
 export const PHASES = {
   open: { label: "Open", tone: "active" },
@@ -204,36 +202,4 @@ export function optionValue(option: AuctionOptionView, text: string): number | n
   const value = Number(text);
   const whole = text.trim() !== "" && Number.isSafeInteger(value);
   return whole && value >= option.min && value <= option.max ? value : null;
-}
-
-type Of<K extends EventKind["kind"]> = Omit<Extract<EventKind, { kind: K }>, "kind">;
-
-function party(account: Account): Part {
-  const [sort, ...rest] = account.split("/");
-  if (sort === "owner") return { node: rest.join("/") };
-  return sort === "agent" ? { agent: rest.join("/") } : account;
-}
-
-export function creditsIssued({ to, amount }: Of<"credits_issued">): Part[] {
-  return [party(to), ` received ${formatCredits(amount)}`];
-}
-
-export function agentUnpaid({ name, reason }: Of<"agent_unpaid">): Part[] {
-  return [{ agent: name }, ` stopped, hosting fee not paid: ${reason}`];
-}
-
-export function auctionOpened(fact: Of<"auction_opened">): Part[] {
-  const kind = spaced(fact.auction_kind);
-  return [`Auction ${fact.auction} started: ${fact.lot} (${kind}) by `, party(fact.seller)];
-}
-
-export function auctionClosed(fact: Of<"auction_closed">): Part[] {
-  const { auction, lot, winner, price, seller } = fact;
-  if (winner === null) return [`Auction ${auction} ended: ${lot} not sold`];
-  const paid = ` bought ${lot} for ${formatCredits(price ?? 0)} from `;
-  return [`Auction ${auction}: `, party(winner), paid, party(seller)];
-}
-
-export function auctionCancelled({ auction, lot, reason }: Of<"auction_cancelled">): Part[] {
-  return [`Auction ${auction} cancelled: ${lot}${reason === "" ? "" : `, ${reason}`}`];
 }

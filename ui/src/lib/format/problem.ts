@@ -5,7 +5,7 @@ import type { ProblemKind, ProblemView, Remedy } from "$lib/ipc/bindings";
 import { formatTime } from "./time";
 import { grouped } from "./words";
 
-/** Problems of one kind that are shown before the rest is folded. */
+/** Number of problems of one kind that are shown before the rest is folded. */
 const SHOWN = 3;
 
 export const isNotice = ({ severity }: Pick<ProblemView, "severity">): boolean =>
@@ -16,7 +16,7 @@ export const remedyLabel = ({ label, snapshot_taken }: Remedy, now: number): str
     ? label
     : `${label} from the snapshot of ${formatTime(snapshot_taken, now)}`;
 
-/** Problems by kind; `more` counts those of a kind that is not in `unfolded`, and has many. */
+/** Groups problems by kind. A large group is cut unless it is `unfolded`; `more` counts the rest. */
 export function folded<P extends Pick<ProblemView, "kind" | "severity">>(
   problems: readonly P[],
   unfolded: readonly ProblemKind[],

@@ -1,6 +1,6 @@
 // Formatting of questions to people, and the fields of their forms.
 
-import type { EventKind, QuestionView } from "$lib/ipc/bindings";
+import type { QuestionView } from "$lib/ipc/bindings";
 
 import { titled } from "./words";
 
@@ -67,16 +67,4 @@ export function askerOf({ agent, by }: QuestionView, nodeName: (id: string) => s
 /** Describes what happens at the deadline without an answer. */
 export function describeDefault({ default: answer }: QuestionView): string {
   return answer === null ? "no answer" : formatAnswer(answer);
-}
-
-type Of<K extends EventKind["kind"]> = Extract<EventKind, { kind: K }>;
-
-export function personAsked({ question, text, agent }: Of<"person_asked">): [string] {
-  return [`${agent ?? "A program"} asked people, question ${question}: ${text}`];
-}
-
-export function personAnswered(fact: Of<"person_answered">): [string] {
-  const answer = fact.answer === null ? "" : `: ${fact.answer}`;
-  const how = fact.in_time ? "answered" : "not answered in time";
-  return [`Question ${fact.question} ${how}${answer}`];
 }

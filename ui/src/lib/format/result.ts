@@ -25,10 +25,7 @@ const ENDINGS: Partial<Record<Kind, Ending>> = {
 
 /** Result of `action` among `events`, oldest first; undefined if none is known, or if another action
  * on the same subject came before. */
-export function resultOf(
-  action: EventRecord,
-  events: readonly EventRecord[],
-): EventRecord | undefined {
+export function resultOf<E extends EventRecord>(action: E, events: readonly E[]): E | undefined {
   const ending = ENDINGS[action.fact.kind];
   if (ending === undefined) return undefined;
   const { by, kinds } = ending;

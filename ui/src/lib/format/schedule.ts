@@ -1,9 +1,9 @@
 // Formatting of schedules and their runs.
 
-import type { EventKind, RunState, ScheduledRun } from "$lib/ipc/bindings";
+import type { RunState, ScheduledRun } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { count, counted } from "./number";
+import { count } from "./number";
 import { formatTime } from "./time";
 
 const RUNS = {
@@ -25,14 +25,4 @@ export function runMark({ state, count: times }: ScheduledRun): { tone: Tone; la
 export function describeRun(run: ScheduledRun, now: number): string {
   const reason = run.reason === null ? "" : `: ${run.reason}`;
   return `${formatTime(run.planned, now)}, ${runMark(run).label.toLowerCase()}${reason}`;
-}
-
-type Of<K extends EventKind["kind"]> = Extract<EventKind, { kind: K }>;
-
-export function scheduleFailed({ schedule, reason }: Of<"schedule_failed">): [string] {
-  return [`Schedule ${schedule}: run failed, ${reason}`];
-}
-
-export function scheduleMissed({ schedule, count: times }: Of<"schedule_missed">): [string] {
-  return [`Schedule ${schedule}: ${counted(times, "run")} missed`];
 }

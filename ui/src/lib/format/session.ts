@@ -2,11 +2,9 @@
 
 import type {
   AgentView,
-  EventKind,
   NoteView,
   ParticipantRecordView,
   ParticipantState,
-  SessionOutcome,
   SessionNoteKind,
   SessionRow,
   SessionState,
@@ -16,7 +14,7 @@ import type {
 import { acceptsMessages, type Tone } from "./agent";
 import { count, percent } from "./number";
 import { span } from "./time";
-import { spaced, titled } from "./words";
+import { titled } from "./words";
 
 type Mark = { label: string; tone: Tone };
 
@@ -194,27 +192,4 @@ function verdictOf(text: string): boolean | undefined {
   } catch {
     return undefined;
   }
-}
-
-type Started = Extract<EventKind, { kind: "session_started" }>;
-type Ended = Extract<EventKind, { kind: "session_ended" }>;
-
-export function sessionStarted({ session, protocol, participants, subject }: Started): [string] {
-  const about = subject === "" ? "" : `: ${subject}`;
-  const by = `${spaced(protocol)} with ${count(participants)} agents`;
-  return [`Session ${session} started, ${by}${about}`];
-}
-
-const OUTCOMES = {
-  settled: "completed",
-  unsettled: "ended without a result",
-  no_quorum: "had no quorum",
-  aborted: "was aborted",
-  over_budget: "exceeded its budget",
-  expired: "timed out",
-  cancelled: "was cancelled",
-} as const satisfies Record<SessionOutcome, string>;
-
-export function sessionEnded({ session, outcome, summary }: Ended): [string] {
-  return [`Session ${session} ${OUTCOMES[outcome]}${summary === "" ? "" : `: ${summary}`}`];
 }

@@ -1,6 +1,6 @@
 // Labels and tones for workflows and their steps.
 
-import type { EventKind, StepState, StepView, WorkflowPhase, WorkflowRow } from "$lib/ipc/bindings";
+import type { StepState, StepView, WorkflowPhase, WorkflowRow } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
 import { count } from "./number";
@@ -32,13 +32,3 @@ export function stepMark({ state, ended, total }: StepView): Mark {
 }
 
 export const workflowMark = ({ state }: WorkflowRow): Mark => WORKFLOWS[state];
-
-type Of<K extends EventKind["kind"]> = Extract<EventKind, { kind: K }>;
-
-export function workflowDone({ workflow }: Of<"workflow_done">): [string] {
-  return [`Workflow ${workflow}: done`];
-}
-
-export function workflowFailed({ workflow, reason }: Of<"workflow_failed">): [string] {
-  return [`Workflow ${workflow}: failed, ${reason}`];
-}

@@ -1,16 +1,16 @@
 // Events on the page Activity: live events, older pages, and a pause for reading.
 
-import type { EventRecord } from "$lib/ipc/bindings";
+import type { EventView } from "$lib/ipc/bindings";
 import {
   correlationOf,
   eventKey,
-  factKey,
-  factWord,
+  eventLabel,
+  eventSentence,
+  eventType,
   mentions,
-  partsText,
-  sentence,
-} from "$lib/format/fact";
+} from "$lib/format/event";
 import { bytes } from "$lib/format/number";
+import { sentenceText } from "$lib/format/sentence";
 import { span } from "$lib/format/time";
 
 import { byStamp } from "./cluster.svelte";
@@ -32,12 +32,12 @@ export type Filter = {
 };
 
 export function fits(
-  event: EventRecord,
+  event: EventView,
   { text, kind, node, correlation, by }: Filter,
   nodeName: (id: string) => string,
 ): boolean {
-  if (kind !== "" && factKey(event.fact) !== kind) return false;
-  if (correlation !== "" && correlationOf(event.fact) !== correlation) return false;
+  if (kind !== "" && eventType(event) !== kind) return false;
+  if (correlation !== "" && correlationOf(event) !== correlation) return false;
   if (by !== "" && by !== event.actor && by !== (event.actor === null ? "automatic" : "people")) {
     return false;
   }
@@ -45,14 +45,11 @@ export function fits(
   return text === "" || plainText(event, nodeName).includes(text);
 }
 
-function plainText(event: EventRecord, nodeName: (id: string) => string): string {
-  return `${partsText(sentence(event), nodeName)} ${factWord(event.fact)}`.toLowerCase();
+function plainText(event: EventView, nodeName: (id: string) => string): string {
+  return `${sentenceText(eventSentence(event), nodeName)} ${eventLabel(event)}`.toLowerCase();
 }
 
-function without(
-  events: readonly EventRecord[],
-  others: readonly EventRecord[],
-): readonly EventRecord[] {
+function without(events: readonly EventView[], others: readonly EventView[]): readonly EventView[] {
   const known = new Set(others.map(eventKey));
   return events.filter((event) => !known.has(eventKey(event)));
 }
@@ -65,11 +62,11 @@ export class EventHistory {
   kept = $state("");
 
   #filled = false;
-  #older = $state.raw<readonly EventRecord[]>([]);
-  #held = $state.raw<readonly EventRecord[]>();
+  #older = $state.raw<readonly EventView[]>([]);
+  #held = $state.raw<readonly EventView[]>();
   #next: string | undefined;
   /** Stored events of the selected correlation. */
-  #traced = $state.raw<readonly EventRecord[]>([]);
+  #traced = $state.raw<readonly EventView[]>([]);
   /** Selected correlation. */
   #tracing = "";
 
@@ -77,7 +74,7 @@ export class EventHistory {
     return this.#held !== undefined;
   }
 
-  pause(live: readonly EventRecord[]): void {
+  pause(live: readonly EventView[]): void {
     this.#held = live;
   }
 
@@ -86,21 +83,21 @@ export class EventHistory {
   }
 
   /** Counts the events that arrived during the pause. */
-  missed(live: readonly EventRecord[]): number {
+  missed(live: readonly EventView[]): number {
     if (this.#held === undefined) return 0;
     const seen = new Set(this.#held.map(eventKey));
     return live.filter((event) => !seen.has(eventKey(event))).length;
   }
 
   /** Returns all known events, oldest first. */
-  with(live: readonly EventRecord[]): readonly EventRecord[] {
+  with(live: readonly EventView[]): readonly EventView[] {
     const fresh = this.#held ?? live;
     if (this.#older.length === 0) return fresh;
     return [...without(this.#older, fresh), ...fresh];
   }
 
   /** Returns `known` with the events of the selected correlation, oldest first. */
-  withTraced(known: readonly EventRecord[]): readonly EventRecord[] {
+  withTraced(known: readonly EventView[]): readonly EventView[] {
     const more = without(this.#traced, known);
     return more.length === 0 ? known : [...more, ...known].toSorted(byStamp);
   }
@@ -117,14 +114,14 @@ export class EventHistory {
   }
 
   /** Loads the first page if few events are `known`, as after a start of the node. */
-  async fill(known: readonly EventRecord[]): Promise<void> {
+  async fill(known: readonly EventView[]): Promise<void> {
     if (this.#filled) return;
     this.#filled = true;
     if (known.length < FEW) await this.loadOlder(known);
   }
 
   /** Loads the page before the `known` events. */
-  async loadOlder(known: readonly EventRecord[]): Promise<void> {
+  async loadOlder(known: readonly EventView[]): Promise<void> {
     this.reading = true;
     const oldest = known[0]?.stamp.wall;
     const from =
@@ -150,7 +147,7 @@ export class EventHistory {
   }
 
   /** Returns the events nearest to `event` that mention the same agent, or else the same nodes. */
-  related(event: EventRecord, known: readonly EventRecord[]): EventRecord[] {
+  related(event: EventView, known: readonly EventView[]): EventView[] {
     const { nodes, agents } = mentions(event);
     const about = known.filter((other) => {
       if (other === event) return false;

@@ -1,7 +1,7 @@
 // Events of some kinds or about an agent: live events, and older events that are loaded once.
 
-import { eventKey } from "$lib/format/fact";
-import type { EventRecord, EventKind, EventQuery } from "$lib/ipc/bindings";
+import { eventKey } from "$lib/format/event";
+import type { EventKind, EventQuery, EventView } from "$lib/ipc/bindings";
 
 import { byStamp, cluster } from "./cluster.svelte";
 import { queryEvents } from "./commands";
@@ -13,7 +13,7 @@ export class Past {
   fault = $state<string>();
   /** True if events older than the loaded pages may exist. */
   cut = $state(false);
-  #older = $state.raw<readonly EventRecord[]>([]);
+  #older = $state.raw<readonly EventView[]>([]);
   #reading = 0;
   readonly #kinds: ReadonlySet<EventKind["kind"]> | null;
   readonly #about: Pick<EventQuery, "name" | "text">;
@@ -42,7 +42,7 @@ export class Past {
    */
   async load(since: number, pages: number): Promise<void> {
     const reading = (this.#reading += 1);
-    const found: EventRecord[] = [];
+    const found: EventView[] = [];
     let before: string | undefined;
     let cut = false;
     let fault: string | undefined;

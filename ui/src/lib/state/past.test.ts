@@ -1,16 +1,17 @@
 import { expect, test } from "vitest";
 
-import type { EventRecord } from "$lib/ipc/bindings";
+import type { EventView } from "$lib/ipc/bindings";
 import { useBackend } from "$lib/ipc/client";
 import { FakeBackend } from "$lib/ipc/fake";
 
 import { Past } from "./past.svelte";
 
-const event = (seq: number): EventRecord => ({
+const event = (seq: number): EventView => ({
   origin: "a",
   seq,
   stamp: { wall: seq, counter: 0, node: "a" },
   actor: null,
+  sentence: [],
   fact: { kind: "agent_started", name: `worker.${seq}` },
 });
 

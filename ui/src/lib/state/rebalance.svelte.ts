@@ -4,7 +4,7 @@
 import { untrack } from "svelte";
 
 import type { PlanView, PlannedMove, RebalanceStep } from "$lib/ipc/bindings";
-import { eventKey } from "$lib/format/fact";
+import { eventKey } from "$lib/format/event";
 import { isInProgress, isOpen, planStatus } from "$lib/format/plan";
 
 import { cluster } from "./cluster.svelte";
