@@ -132,25 +132,24 @@ fn lock_passes_on_when_its_holder_is_killed() {
         let group = group(&cluster.nodes[1]);
         if group["leader"].is_string() { Ok(()) } else { Err(group.to_string()) }
     });
-    let acquire = ["coordination", "lock", "acquire", "door", "--lease", "3s"];
+    let acquire = ["lock", "acquire", "door", "--lease", "3s"];
     let first = cluster.nodes[1].does(&acquire)["token"].as_u64().unwrap();
     for node in &cluster.nodes {
         let refused = node.cli(&acquire);
         assert_eq!(refused.code, Some(1), "another shell, also of this machine: {refused:#?}");
     }
-    let other =
-        cluster.nodes[0].cli(&["coordination", "lock", "release", "door", &first.to_string()]);
+    let other = cluster.nodes[0].cli(&["lock", "release", "door", &first.to_string()]);
     assert_eq!(other.code, Some(1), "only its holder gives it up: {other:#?}");
 
     cluster.nodes[1].kill();
-    let waiting = ["coordination", "lock", "acquire", "door", "--lease", "3s", "--wait", "20s"];
+    let waiting = ["lock", "acquire", "door", "--lease", "3s", "--wait", "20s"];
     let second = cluster.nodes[0].does(&waiting)["token"].as_u64().unwrap();
 
     assert!(second > first, "{second} after {first}");
     let place = json!({ "kind": "lock", "name": "door" });
     let stale = cluster.nodes[0].ask("lease.renew", &json!({ "lock": place, "token": first }));
     assert_eq!(stale.unwrap_err().code, "coordination_rejected");
-    cluster.nodes[0].does(&["coordination", "lock", "release", "door", &second.to_string()]);
+    cluster.nodes[0].does(&["lock", "release", "door", &second.to_string()]);
     assert_eq!(cluster.nodes[0].does(&["coordination"])["locks"], json!([]));
 }
 

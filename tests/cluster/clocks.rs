@@ -26,7 +26,7 @@ fn clock_that_was_an_hour_ahead_leaves_nothing_behind() {
     }
     cluster.await_all();
     let (a, b) = (&cluster.nodes[0], &cluster.nodes[1]);
-    a.does(&["job", "schedule", "add", "tick", "*/5 * * * * *", "--", "true"]);
+    a.does(&["schedule", "add", "tick", "*/5 * * * * *", "--", "true"]);
     cluster.run(&builtin("echo", "echo"), Some(b));
 
     for node in [a, b] {

@@ -100,7 +100,7 @@ fn queue_of_a_hundred_advances_though_holders_die() {
 fn dies_with_the_lock(node: &Node, number: usize) -> u64 {
     let session = format!("mortal-{number}");
     let wait = ["--lease", "1s", "--wait", "4m", "--session", &session];
-    let held = node.does(&[&["coordination", "lock", "acquire", "door"][..], &wait].concat());
+    let held = node.does(&[&["lock", "acquire", "door"][..], &wait].concat());
     held["token"].as_u64().unwrap()
 }
 

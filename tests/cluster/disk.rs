@@ -123,7 +123,7 @@ fn damaged_raft_store_of_a_lone_node_is_quarantined_by_one_command() {
     last.start();
     eventually("it says what is damaged", PATIENCE, || has(last, "group_damaged"));
     assert!(add(last).is_err());
-    let done = last.does(&["coordination", "set-aside", "--yes"]);
+    let done = last.does(&["coordination", "quarantine", "--yes"]);
 
     assert!(fs::exists(done["path"].as_str().unwrap()).unwrap(), "{done}");
     let first = eventually("another group agrees", PATIENCE, || add(last)).0;

@@ -24,20 +24,12 @@ const INSTEAD: &[(&str, &str, &str)] = &[
     ),
     ("192.168.1.7", "$KITCHEN", "the address of the other computer"),
     ("accept 407915", "accept attic", "the node that asked"),
-    (
-        "covey coordination barrier wait",
-        "thrice covey coord barrier wait",
-        "it returns when three wait",
-    ),
-    (
-        "covey coordination election observe",
-        "heard 'covey node ls' covey coord election observe",
-        ENDLESS,
-    ),
+    ("covey barrier wait", "thrice covey barrier wait", "it returns when three wait"),
+    ("covey election observe", "heard 'covey node ls' covey election observe", ENDLESS),
     ("covey event tail", "heard 'covey event append test.told' covey event tail", ENDLESS),
     (
-        "covey coordination variable watch",
-        "heard 'covey coord variable set level $((RANDOM % 8 + 1))' covey coord variable watch",
+        "covey variable watch",
+        "heard 'covey variable set level $((RANDOM % 8 + 1))' covey variable watch",
         ENDLESS,
     ),
     (
@@ -49,7 +41,7 @@ const INSTEAD: &[(&str, &str, &str)] = &[
     ("auction accept 8", "auction accept $(auction dutch)", PRINTED),
     ("auction seal 9", "auction seal $(auction vickrey)", PRINTED),
     ("auction show 9", "auction show $(auction vickrey)", PRINTED),
-    ("session answer 3", "session answer $(question)", PRINTED),
+    ("question answer 3", "question answer $(question)", PRINTED),
     ("diff 17 42", "diff 0 $(version)", PRINTED),
     ("rollback 17", "rollback $(version)", PRINTED),
     ("secret set API_TOKEN", "secret set API_TOKEN <<< 0123456789", "it is typed at a terminal"),
@@ -88,7 +80,7 @@ thrice() {
 }
 auction() { covey auction ls | awk -v kind="$1" '$0 ~ kind { print $1 }' | sort -n | tail -n 1; }
 version() { covey setting history | awk '/^[0-9]/ { print $1; exit }'; }
-question() { until covey session questions | awk '/ open / { print $1 }' | grep .; do :; done; }
+question() { until covey question ls | awk '/ open / { print $1 }' | grep .; do :; done; }
 notes() { mkdir my-notes; echo milk > my-notes/todo.txt; echo my-notes; }
 set -x
 "#;
@@ -109,7 +101,7 @@ fn command_lines_of_the_documents_run() {
     let address = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
 
     // What a node has when it joins another cluster is archived.
-    attic.does(&["coordination", "variable", "set", "left", "behind"]);
+    attic.does(&["variable", "set", "left", "behind"]);
     for page in pages(&root) {
         let text = fs::read_to_string(root.join(&page)).unwrap();
         for (line, second, typed) in blocks(&text) {
@@ -126,7 +118,7 @@ fn command_lines_of_the_documents_run() {
         }
         kitchen.does(&["setting", "reset"]);
     }
-    let earned = kitchen.does(&["auction", "ledger", "statement", "owner/attic"]);
+    let earned = kitchen.does(&["ledger", "statement", "owner/attic"]);
     let paid = |line: &Value| line["task"].is_u64() && line["change"].as_i64() > Some(0);
     assert!(earned["lines"].as_array().unwrap().iter().any(paid), "work is paid: {earned}");
 }

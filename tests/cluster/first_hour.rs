@@ -51,7 +51,7 @@ fn commands_of_the_readme_lead_to_agents_that_survive_the_loss_of_the_first_comp
         answers(&second, call, &first)
     });
     eventually("the second takes part in consensus", PATIENCE, || {
-        done(&second, &["coordination", "variable", "set", "greeting", "hello"])
+        done(&second, &["variable", "set", "greeting", "hello"])
     });
 
     first.kill();
@@ -69,7 +69,7 @@ fn commands_of_the_readme_lead_to_agents_that_survive_the_loss_of_the_first_comp
     });
     second.does(&["coordination", "recover", "--yes"]);
     eventually("the second decides alone", PATIENCE, || {
-        done(&second, &["coordination", "variable", "set", "greeting", "hi"])
+        done(&second, &["variable", "set", "greeting", "hi"])
     });
     second.does(&["node", "revoke", "first"]);
     let status = second.does(&["status"]);

@@ -100,7 +100,7 @@ fn breaker_opens_for_all_nodes_and_is_reset_on_all() {
     let open = third.get("guard.get", &json!({}))["gates"][0]["breaker"].clone();
     assert_eq!((&open["phase"], &open["by"]), (&json!("open"), &json!(second.id())));
 
-    third.does(&["agent", "guard", "reset", "sleeper"]);
+    third.does(&["guard", "reset", "sleeper"]);
 
     for node in [first, second, third] {
         eventually("calls pass", PATIENCE, || {
@@ -149,8 +149,8 @@ fn rate_that_is_reset_on_one_node_is_refilled_on_all() {
     }
     assert_eq!(rates_of(second)[0]["cluster_remaining"], 0);
 
-    third.does(&["agent", "guard", "reset-rate", "counter.get"]);
-    third.does(&["agent", "guard", "reset-rate", "decision.get"]);
+    third.does(&["guard", "reset-rate", "counter.get"]);
+    third.does(&["guard", "reset-rate", "decision.get"]);
 
     for node in all {
         eventually("the rate is reset", Duration::from_secs(2), || {

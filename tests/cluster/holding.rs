@@ -139,7 +139,7 @@ fn names_of_a_killed_node_are_free_after_its_restart() {
 fn agreed() -> Option<Cluster> {
     let cluster = Cluster::new(3, 0)?;
     seat_voters(&cluster);
-    cluster.nodes[0].does(&["agent", "name", "namespace", "set", "desk", "consensus"]);
+    cluster.nodes[0].does(&["name", "namespace", "set", "desk", "consensus"]);
     eventually("every node hears of it", PATIENCE, || {
         let kept = |node: &covey_cluster::Node| {
             let namespaces = node.get("namespace.list", &json!({}));

@@ -18,9 +18,9 @@ fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
     for (node, whose) in [(host, "host's"), (guest, "guest's")] {
         fill(node, whose);
     }
-    does(guest, &["coordination", "counter", "add", "own", "3"]);
-    does(guest, &["coordination", "counter", "add", "merged", "4", "--scope", "global"]);
-    does(guest, &["coordination", "variable", "set", "alone", "kept", "--scope", "local"]);
+    does(guest, &["counter", "add", "own", "3"]);
+    does(guest, &["counter", "add", "merged", "4", "--scope", "global"]);
+    does(guest, &["variable", "set", "alone", "kept", "--scope", "local"]);
     let lone = json!({ "name": "lone", "runtime": { "kind": "builtin", "agent": "counter" } });
     guest.get("agent.start", &json!({ "spec": lone }));
     let folder = guest.get("status.get", &json!({}))["cluster"].as_str().unwrap().to_owned();
@@ -43,7 +43,7 @@ fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
         if events[0]["fact"]["name"] == "shared" { Ok(()) } else { Err(events.to_string()) }
     });
     assert!(guest.data().join("group").join(folder).is_dir(), "the old log stays");
-    assert_eq!(guest.does(&["coordination", "variable", "get", "alone"])["found"]["value"], "kept");
+    assert_eq!(guest.does(&["variable", "get", "alone"])["found"]["value"], "kept");
 
     let archives = guest.does(&["coordination", "archive"]);
     let id = archives[0]["id"].to_string();
@@ -63,16 +63,16 @@ fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
 
     let values = ["hits", "own", "merged"].map(|counter| value_of(host, counter));
     assert_eq!(values, ["1", "3", "4"], "the host's stands, what it lacked is there");
-    assert_eq!(host.does(&["coordination", "variable", "get", "mode"])["found"]["value"], "host's");
+    assert_eq!(host.does(&["variable", "get", "mode"])["found"]["value"], "host's");
 }
 
 /// Things that both clusters have under one name.
 fn fill(node: &Node, whose: &str) {
     let count = whose.len() - "host's".len() + 1;
-    does(node, &["coordination", "counter", "add", "hits", &count.to_string()]);
-    does(node, &["coordination", "variable", "set", "mode", whose]);
-    does(node, &["coordination", "decision", "propose", "who", whose]);
-    does(node, &["coordination", "lock", "acquire", "door"]);
+    does(node, &["counter", "add", "hits", &count.to_string()]);
+    does(node, &["variable", "set", "mode", whose]);
+    does(node, &["decision", "propose", "who", whose]);
+    does(node, &["lock", "acquire", "door"]);
     does(node, &["setting", "set", &format!("locks.lease={}0s", count + 1)]);
     let runtime = json!({ "kind": "builtin", "agent": "counter" });
     let spec = json!({ "name": "shared", "runtime": runtime, "capabilities": [node.name()] });

@@ -35,15 +35,15 @@ const LINES: [&str; 14] = [
     r#"task submit --cap absent read {"page":7}"#,
     "session start vote --about deploy --with jury --wait 30s",
     "setting set alerts.cpu=95",
-    "agent name namespace set lab consensus",
-    "coordination variable set mode night",
-    "coordination variable set mood calm --scope global",
-    "coordination variable set spot here --scope local",
-    "coordination counter add taps 4 --scope global",
-    "coordination decision propose colour blue",
-    "coordination lock acquire ledger --session kept --lease 12h",
+    "name namespace set lab consensus",
+    "variable set mode night",
+    "variable set mood calm --scope global",
+    "variable set spot here --scope local",
+    "counter add taps 4 --scope global",
+    "decision propose colour blue",
+    "lock acquire ledger --session kept --lease 12h",
     r#"event append shop.order.paid {"total":12} --correlation order-7"#,
-    "auction ledger issue owner/BEN 50",
+    "ledger issue owner/BEN 50",
 ];
 
 /// Fills the data folder of a node with something of everything, and cuts its power. The other member of
@@ -77,12 +77,12 @@ pub(crate) fn filled() -> Option<Node> {
     for line in LINES {
         run(&ben, &line.replace("BEN", ben.id()));
     }
-    run(&ada, "coordination counter add taps 5 --scope global");
+    run(&ada, "counter add taps 5 --scope global");
     eventually("it has what the other added", PATIENCE, || {
-        let taps = run(&ben, "coordination counter get taps");
+        let taps = run(&ben, "counter get taps");
         if taps["found"]["value"] == "9" { Ok(()) } else { Err(taps.to_string()) }
     });
-    run(&ben, &format!("auction ledger hold owner/{} 10 --for 30d", ada.id()));
+    run(&ben, &format!("ledger hold owner/{} 10 --for 30d", ada.id()));
     run(&ada, "auction create english chair --for 30d");
     run(&ben, "auction bid 1 5");
     // Over soon after the next start: then the bid is opened.
@@ -114,18 +114,18 @@ pub(crate) fn check(node: &Node) {
         ("task show 2", "/state", json!("queued")),
         ("session list", "/0/state", json!("settled")),
         ("setting get alerts.cpu", "/value", json!("95")),
-        ("agent name namespace list", "/1/backend", json!("consensus")),
-        ("coordination variable get mode", "/found/value", json!("night")),
-        ("coordination variable get mood", "/found/value", json!("calm")),
-        ("coordination variable get spot", "/found/value", json!("here")),
-        ("coordination counter get taps", "/found/value", json!("9")),
-        ("coordination decision get colour", "/found/value", json!("blue")),
+        ("name namespace list", "/1/backend", json!("consensus")),
+        ("variable get mode", "/found/value", json!("night")),
+        ("variable get mood", "/found/value", json!("calm")),
+        ("variable get spot", "/found/value", json!("here")),
+        ("counter get taps", "/found/value", json!("9")),
+        ("decision get colour", "/found/value", json!("blue")),
         ("coordination", "/locks/0/leases/0/holder/session", json!("kept")),
         ("event query --kind shop.order.paid", "/events/0/fact/correlation", json!("order-7")),
         ("event query --kind member_admitted", "/events/0/fact/role", json!("operator")),
         ("event check", "/faults", json!([])),
-        ("auction ledger holds", "/0/amount", json!(10)),
-        ("auction ledger audit", "/faults", json!([])),
+        ("ledger holds", "/0/amount", json!(10)),
+        ("ledger audit", "/faults", json!([])),
         ("auction show 1", "/bids", json!(1)),
     ] {
         let answer = run(node, line);

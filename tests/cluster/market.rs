@@ -130,7 +130,7 @@ fn sealed_amount_is_nowhere_before_it_is_opened() {
     let Some(cluster) = funded(2) else { return };
     let [seller, bidder] = [&cluster.nodes[0], &cluster.nodes[1]];
     let owner = format!("owner/{}", bidder.id());
-    seller.does(&["auction", "ledger", "issue", &owner, "1000000000000"]);
+    seller.does(&["ledger", "issue", &owner, "1000000000000"]);
     let terms = json!({
         "kind": "vickrey", "lot": "a vase", "duration_ms": 300_000, "options": { "reveal": 20_000 },
     });
@@ -166,7 +166,7 @@ fn agents_of_all_nodes_bid_when_they_are_asked() {
         let mut spec = builtin(&name, "bidder");
         spec["capabilities"] = json!(["render"]);
         start(seller, &spec, node);
-        seller.does(&["auction", "ledger", "issue", &format!("agent/{name}"), "1000"]);
+        seller.does(&["ledger", "issue", &format!("agent/{name}"), "1000"]);
         let worth = json!({ "lot": "a job", "credits": 100 * (place + 1) });
         let value = json!({ "name": name, "method": "value", "params": worth });
         seller.get("agent.call", &value);
@@ -234,7 +234,7 @@ fn funded(size: u8) -> Option<Cluster> {
     }
     for node in &cluster.nodes {
         let owner = format!("owner/{}", node.id());
-        cluster.nodes[0].does(&["auction", "ledger", "issue", &owner, "100000"]);
+        cluster.nodes[0].does(&["ledger", "issue", &owner, "100000"]);
     }
     Some(cluster)
 }

@@ -14,7 +14,7 @@ const PATIENCE: Duration = Duration::from_secs(40);
 #[test]
 fn minority_goes_on_counting_and_all_come_to_one_sum() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    let note = "coordination variable register note [] --scope global --strategy union";
+    let note = "variable register note [] --scope global --strategy union";
     cluster.nodes[0].does(&note.split(' ').collect::<Vec<_>>());
     eventually("all have the variable", PATIENCE, || all_read(&cluster, "note", &json!("[]")));
     // The first alone votes yet: the one that is cut off is another.
@@ -27,14 +27,14 @@ fn minority_goes_on_counting_and_all_come_to_one_sum() {
 
     for node in &cluster.nodes {
         for _ in 0..5 {
-            node.does(&["coordination", "counter", "add", "visits", "2", "--scope", "global"]);
+            node.does(&["counter", "add", "visits", "2", "--scope", "global"]);
         }
     }
     let kept = json!({ "counter": "kept", "by": 1, "scope": "cluster" });
     let refused = cluster.nodes[2].ask("counter.add", &kept).unwrap_err();
     assert!(["no_quorum", "no_leader"].contains(&refused.code.as_str()), "{}", refused.code);
-    cluster.nodes[0].does(&["coordination", "variable", "set", "note", r#"["left"]"#]);
-    cluster.nodes[2].does(&["coordination", "variable", "set", "note", r#"["right"]"#]);
+    cluster.nodes[0].does(&["variable", "set", "note", r#"["left"]"#]);
+    cluster.nodes[2].does(&["variable", "set", "note", r#"["right"]"#]);
     cluster.nodes[2].kill();
     cluster.nodes[2].start();
     cluster.lan.heal();
@@ -58,7 +58,7 @@ fn minority_goes_on_counting_and_all_come_to_one_sum() {
 #[test]
 fn variable_of_one_node_is_there_after_a_restart_and_nowhere_else() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    let scratch = "coordination variable set scratch mine --scope local";
+    let scratch = "variable set scratch mine --scope local";
     cluster.nodes[0].does(&scratch.split(' ').collect::<Vec<_>>());
 
     cluster.nodes[0].kill();

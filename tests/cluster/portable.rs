@@ -61,7 +61,7 @@ fn laptop_that_wakes_in_a_cafe_serves_no_stranger() {
     let unconfirmed = laptop.cli(&["stop", "mail"]);
     assert_eq!(unconfirmed.code, Some(1), "{unconfirmed:?}");
     assert_eq!(laptop.agent("mail")["should_run"], true);
-    assert!(laptop.shell(&laptop.data(), "echo y | covey agent restart mail").0);
+    assert!(laptop.shell(&laptop.data(), "echo y | covey restart mail").0);
 
     lan.unplug(LAPTOP);
     lan.heal();

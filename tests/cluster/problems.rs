@@ -62,9 +62,9 @@ fn failed_schedule_is_a_problem_until_its_remedy_succeeds() {
     let scratch = tempfile::tempdir().unwrap();
     let share = scratch.path().join("share");
     let command = ["--", "test", "-e", share.to_str().unwrap()];
-    node.does(&[&["job", "schedule", "add", "backup", "0 0 29 2 *"][..], &command].concat());
+    node.does(&[&["schedule", "add", "backup", "0 0 29 2 *"][..], &command].concat());
 
-    node.does(&["job", "schedule", "run", "backup"]);
+    node.does(&["schedule", "run", "backup"]);
 
     let (failed, _) = eventually("it fails", PATIENCE, || problem(node, "schedule_failed"));
     assert_eq!(node.cli(&["status"]).code, Some(5));

@@ -19,7 +19,7 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
     let [first, second, _] = cluster.nodes.as_slice() else { panic!("three nodes") };
     first.does(&["node", "label", "rack=7"]);
     first.does(&["start", "tally", "--builtin", "counter"]);
-    first.does(&["coordination", "counter", "add", "visits", "2", "--scope", "global"]);
+    first.does(&["counter", "add", "visits", "2", "--scope", "global"]);
     first.does(&["event", "append", "shop.order", "{\"order\": 7}", "--replicated"]);
     eventually("the second has the sum", PATIENCE, || visits(second, "2"));
     let (id, status) = (first.id().to_owned(), first.get("status.get", &json!({})));
@@ -30,9 +30,9 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
 
     let start = cluster.nodes[0].cli(&["node"]);
     assert_eq!(start.code, Some(1), "{start:?}");
-    assert!(start.stderr.contains("covey node store set-aside"), "{start:?}");
+    assert!(start.stderr.contains("covey node store quarantine"), "{start:?}");
     assert_eq!(fs::read(&database).unwrap(), damaged, "it is left alone");
-    let done = cluster.nodes[0].does(&["node", "store", "set-aside"]);
+    let done = cluster.nodes[0].does(&["node", "store", "quarantine"]);
     assert_eq!(done["knows_cluster"], true);
     assert!(fs::exists(done["path"].as_str().unwrap()).unwrap(), "{done}");
 
@@ -44,7 +44,7 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
     assert_eq!((&again["cluster"], &again["role"]), (&status["cluster"], &status["role"]));
     assert_eq!(first.member(&id)["labels"]["rack"], "7");
     eventually("it has the sum", PATIENCE, || visits(first, "2"));
-    first.does(&["coordination", "counter", "add", "visits", "3", "--scope", "global"]);
+    first.does(&["counter", "add", "visits", "3", "--scope", "global"]);
     for node in &cluster.nodes {
         eventually("all have the new sum", PATIENCE, || visits(node, "5"));
     }
@@ -101,8 +101,8 @@ fn database_whose_log_was_cut_off_is_found_out_by_the_others() {
     cluster.nodes[0].kill();
     let start = cluster.nodes[0].cli(&["node"]);
     assert_eq!(start.code, Some(1), "{start:?}");
-    assert!(start.stderr.contains("covey node store set-aside"), "{start:?}");
-    cluster.nodes[0].does(&["node", "store", "set-aside"]);
+    assert!(start.stderr.contains("covey node store quarantine"), "{start:?}");
+    cluster.nodes[0].does(&["node", "store", "quarantine"]);
     cluster.nodes[0].start();
     let first = &cluster.nodes[0];
     eventually("it has its events again", PATIENCE, || match order_of(first, &id) {
@@ -115,12 +115,12 @@ fn database_whose_log_was_cut_off_is_found_out_by_the_others() {
 #[test]
 fn intact_database_is_not_quarantined() {
     let Some(mut cluster) = Cluster::new(1, 0) else { return };
-    let refused = cluster.nodes[0].cli(&["node", "store", "set-aside"]);
+    let refused = cluster.nodes[0].cli(&["node", "store", "quarantine"]);
     assert_eq!(refused.code, Some(1), "{refused:?}");
     assert!(refused.stderr.contains("is used by another instance"), "{refused:?}");
 
     cluster.nodes[0].kill();
-    let refused = cluster.nodes[0].cli(&["node", "store", "set-aside"]);
+    let refused = cluster.nodes[0].cli(&["node", "store", "quarantine"]);
 
     assert_eq!(refused.code, Some(1), "{refused:?}");
     assert!(refused.stderr.contains("not damaged"), "{refused:?}");
@@ -135,7 +135,7 @@ fn damaged_database_of_a_node_alone_leaves_it_its_cluster() {
     cluster.nodes[0].kill();
     let database = cluster.nodes[0].data().join("covey.db");
     spoil(&database);
-    cluster.nodes[0].does(&["node", "store", "set-aside"]);
+    cluster.nodes[0].does(&["node", "store", "quarantine"]);
 
     cluster.nodes[0].start();
 

@@ -25,19 +25,8 @@ fn run_whose_computer_loses_its_network_never_runs_twice_at_once() {
     let script =
         r#"exec 9>>"$0"; flock -n 9 && echo $COVEY_NODE >&9 || echo overlap >&9; sleep 900"#;
     let (first, backup, once) = (&cluster.nodes[0], path("backup"), path("once"));
-    first.does(&[
-        "job",
-        "schedule",
-        "add",
-        "backup",
-        "0 2 29 2 *",
-        "--",
-        "sh",
-        "-c",
-        script,
-        &backup,
-    ]);
-    first.does(&["job", "schedule", "run", "backup"]);
+    first.does(&["schedule", "add", "backup", "0 2 29 2 *", "--", "sh", "-c", script, &backup]);
+    first.does(&["schedule", "run", "backup"]);
     let (begun, _) = eventually("the run begins", PATIENCE, || starts("backup", 1));
     let lost = &cluster.nodes[cluster.place_of(&begun[0])];
     first.does(&["run", "--detach", "--on", lost.id(), "--", "sh", "-c", script, &once]);

@@ -79,7 +79,7 @@ fn add_schedule(cluster: &Cluster) -> tempfile::NamedTempFile {
     seat_voters(cluster);
     let runs = tempfile::NamedTempFile::new().unwrap();
     let script = format!("echo >> {}", runs.path().display());
-    let add = ["job", "schedule", "add", "tick", "*/10 * * * * *", "--", "sh", "-c", &script];
+    let add = ["schedule", "add", "tick", "*/10 * * * * *", "--", "sh", "-c", &script];
     cluster.nodes[0].does(&add);
     runs
 }

@@ -121,7 +121,7 @@ impl Home {
         let script = format!("echo $COVEY_JOB $COVEY_NODE >> {}", self.path(name).display());
         let add = format!(
             "echo '{script}' > tick.sh && \
-             covey job schedule add {name} '*/5 * * * * *' --alone {alone} --send tick.sh -- sh tick.sh"
+             covey schedule add {name} '*/5 * * * * *' --alone {alone} --send tick.sh -- sh tick.sh"
         );
         shell(&self.cluster.nodes[0], self.folder.path(), &add);
         self.await_runs(name, "", 3);
@@ -184,7 +184,7 @@ impl Home {
     fn assert_each_time_ran_once(&self, schedule: &str) {
         self.await_runs(schedule, "", 2);
         for node in &self.cluster.nodes {
-            let runs = node.does(&["job", "schedule", "show", schedule])["runs"].clone();
+            let runs = node.does(&["schedule", "show", schedule])["runs"].clone();
             let runs = runs.as_array().unwrap();
             let times: BTreeSet<_> = runs.iter().map(|run| run["planned"].as_u64()).collect();
             assert_eq!(times.len(), runs.len(), "{runs:#?}");

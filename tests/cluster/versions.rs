@@ -43,9 +43,8 @@ fn two_versions_work_in_one_cluster() {
     for (count, node) in (1..).zip(&cluster.nodes) {
         assert_eq!(add(node), Ok(count), "{}", node.name());
     }
-    drop(cluster.nodes[0].does(&["coordination", "lock", "acquire", "door", "--session", "one"]));
-    let refused =
-        cluster.nodes[1].cli(&["coordination", "lock", "acquire", "door", "--session", "other"]);
+    drop(cluster.nodes[0].does(&["lock", "acquire", "door", "--session", "one"]));
+    let refused = cluster.nodes[1].cli(&["lock", "acquire", "door", "--session", "other"]);
     assert_eq!(refused.code, Some(1), "{refused:?}");
 
     passes_through_the_older(&mut cluster, (0, 2));

@@ -125,7 +125,7 @@ test("a schedule is run at once and removed", async () => {
     await row.getByRole("button", { name: "Run backup now" }).click();
     await row.getByTitle("running").waitFor();
     await row.getByRole("button", { name: "Remove…" }).click();
-    await page.getByText("covey job schedule rm backup").waitFor();
+    await page.getByText("covey schedule rm backup").waitFor();
     await page.getByRole("button", { name: "Remove backup" }).click();
 
     await page.getByText("No schedules yet").waitFor();

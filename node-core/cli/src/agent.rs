@@ -1,8 +1,6 @@
 //! Implements `covey agent`, and the commands for one agent.
 
-mod guard;
-mod message;
-mod name;
+pub(super) mod message;
 
 use std::{
     ops::ControlFlow,
@@ -11,8 +9,8 @@ use std::{
 
 use covey_core::node::{AgentView, CandidateView, PlacementView};
 use covey_node::control::{
-    AgentLogs, ExplainAgent, GetAgentLease, ListAgents, ListNodes, PreviewAgent, RemoveAgent,
-    RestartAgent, ResumeAgent, StartAgent, StopAgent, Topic,
+    AgentLogs, CommandRequest, ExplainAgent, GetAgentLease, GetAgentSpec, ListAgents, ListNodes,
+    PreviewAgent, RemoveAgent, RestartAgent, ResumeAgent, StartAgent, StopAgent, Topic,
 };
 use covey_os::clock;
 use covey_raft::AgentLeaseView;
@@ -23,9 +21,10 @@ use covey_types::{
 
 use super::{
     CliError, CliResult,
-    args::{AgentVerb, LogsArgs, StartArgs},
+    args::{AgentVerb, EverydayVerb, LogsArgs, StartArgs},
+    away,
     client::{ANSWER_TIMEOUT, Client, TopicTable},
-    data, find, mcp, moves, node,
+    data, find, mcp, moves, node, open,
     out::{Out, table},
     spec, wait,
     words::{self, NodeNameTable},
@@ -42,24 +41,7 @@ const TRIAL_TIME: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResult<()> {
     match verb {
-        AgentVerb::Ls => list(client, out).await,
-        AgentVerb::Show { name } => {
-            show(client, out, name.clone()).await?;
-            data::describe(client, out, &name).await
-        }
-        AgentVerb::Restart { name } => {
-            let text = format!("restarting {name}");
-            client.change(out, &RestartAgent { name }, &text).await
-        }
-        AgentVerb::Resume { name } => {
-            let text = format!("resuming {name}");
-            client.change(out, &ResumeAgent { name }, &text).await
-        }
-        AgentVerb::Move(args) => moves::relocate(client, out, args).await,
-        AgentVerb::Rm { name, force } => {
-            let text = format!("removed {name}");
-            client.change(out, &RemoveAgent { name, force }, &text).await
-        }
+        AgentVerb::Everyday(verb) => everyday(client, out, verb).await,
         AgentVerb::Call(args) => message::call(client, out, args).await,
         AgentVerb::Broadcast(args) => message::broadcast(client, out, args).await,
         AgentVerb::Result { handle, wait } => message::result(client, out, handle, wait).await,
@@ -68,10 +50,94 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResul
             data::describe(client, out, &name).await
         }
         AgentVerb::Tools { name, search } => mcp::tools(client, out, (name, search)).await,
-        AgentVerb::Topic { verb } => message::topic(client, out, verb).await,
-        AgentVerb::Name { verb } => name::run(client, out, verb).await,
-        AgentVerb::Guard { verb } => guard::run(client, out, verb).await,
     }
+}
+
+pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> CliResult<()> {
+    for name in away::changed_agents(&verb) {
+        away::confirm(client, out, name).await?;
+    }
+    match verb {
+        EverydayVerb::Start(args) => match args.existing_agent() {
+            Some(name) => resume(client, out, name, args.wait).await,
+            None => start(client, out, &args).await,
+        },
+        EverydayVerb::Stop { names } => {
+            change_each(client, out, names, "stopping", |name| StopAgent { name }).await
+        }
+        EverydayVerb::Restart { names } => {
+            change_each(client, out, names, "restarting", |name| RestartAgent { name }).await
+        }
+        EverydayVerb::Rm { names, force } => {
+            change_each(client, out, names, "removed", |name| RemoveAgent { name, force }).await
+        }
+        EverydayVerb::Ls => list(client, out).await,
+        EverydayVerb::Show { name } => {
+            show(client, out, name.clone()).await?;
+            data::describe(client, out, &name).await
+        }
+        EverydayVerb::Logs(args) => logs(client, out, args).await,
+        EverydayVerb::Move(args) => moves::relocate(client, out, args).await,
+        EverydayVerb::Open { name } => open::run(client, out, name.as_ref()).await,
+        EverydayVerb::Url { name } => url(client, out, &name).await,
+    }
+}
+
+/// Sends a request for each agent, up to the first failure, and confirms each as `outcome`.
+async fn change_each<R: CommandRequest>(
+    client: &Client,
+    out: &Out,
+    names: Vec<Name>,
+    outcome: &str,
+    request: impl Fn(Name) -> R,
+) -> CliResult<()> {
+    for name in names {
+        client.request(&request(name.clone())).await?;
+        if !out.json {
+            out.line(&format!("{outcome} {name}"));
+        }
+    }
+    if out.json {
+        out.done(outcome);
+    }
+    Ok(())
+}
+
+/// Returns the agent of this name, or the replicas of the service of this name.
+async fn instances(client: &Client, name: &Name) -> CliResult<Vec<AgentView>> {
+    let mut agents = client.request(&ListAgents {}).await?;
+    agents.retain(|agent| agent.id == *name || agent.replica_of.as_ref() == Some(name));
+    Ok(agents)
+}
+
+/// Starts a stopped agent or service again, and waits until it runs.
+async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>) -> CliResult<()> {
+    let agents = instances(client, name).await?;
+    if agents.is_empty() {
+        let remedy = format!("a new one needs a program: `covey start {name} -- PROGRAM`");
+        return Err(CliError::Failed(format!("there is no agent {name}; {remedy}")));
+    }
+    let limits = client.request(&GetAgentSpec { name: name.clone() }).await?.limits;
+    client.request(&ResumeAgent { name: name.clone() }).await?;
+    let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
+    let wait = wait.unwrap_or(START_MARGIN + Duration::from_millis(limits.start_ms + stop_ms));
+    if wait.is_zero() {
+        out.done(&format!("starting {name}"));
+        return Ok(());
+    }
+    let deadline = Instant::now() + wait;
+    for agent in &agents {
+        // An instance that runs may continue; the end of any other is not the result of this start.
+        let before = Some(agent).filter(|agent| !is_running(agent));
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        wait_for(client, out, (&agent.id, before), remaining, is_running).await?;
+    }
+    out.done(&format!("{name} runs"));
+    Ok(())
+}
+
+fn is_running(agent: &AgentView) -> bool {
+    agent.should_run && agent.phase == Some(AgentPhase::Running)
 }
 
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
@@ -98,7 +164,7 @@ async fn show(client: &Client, out: &Out, name: Name) -> CliResult<()> {
 }
 
 /// Prints the addresses at which every member reaches the agent, one a line.
-pub(super) async fn url(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
+async fn url(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let addresses = addresses(client, name).await?;
     let reply = serde_json::json!({ "url": addresses.first(), "addresses": addresses });
     out.result(&reply, || addresses.join("\n"));
@@ -182,7 +248,7 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
 }
 
 /// Starts an agent and waits until it runs.
-pub(super) async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
+async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let mut spec = spec::of(args)?;
     spec::describe_files(&spec).iter().for_each(|line| out.note(line));
     spec::store_large_files(client, &mut spec).await?;
@@ -312,12 +378,8 @@ pub(super) fn describe_exit(name: &Name, state: &str, end: Option<&AgentExit>) -
     }
 }
 
-pub(super) async fn stop(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
-    client.change(out, &StopAgent { name: name.clone() }, &format!("stopping {name}")).await
-}
-
 /// Prints the log of an agent, or follows it.
-pub(super) async fn logs(client: &Client, out: &Out, args: LogsArgs) -> CliResult<()> {
+async fn logs(client: &Client, out: &Out, args: LogsArgs) -> CliResult<()> {
     match args {
         LogsArgs { name, lines, follow: true, search } => {
             follow(client, out, name, (lines, search)).await

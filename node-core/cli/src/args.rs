@@ -2,54 +2,65 @@
 
 use std::{env, path::PathBuf};
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, Command, Parser, Subcommand};
 use covey_host::HostConfig;
 use covey_node::{StartOptions, base::options::OptionsError};
-use covey_types::{Name, certificate::Role};
+use covey_types::certificate::Role;
 
 use self::choices::{ROLES, choice};
 use super::{CliResult, client::Client};
 
 mod agent;
+mod alert;
 mod auction;
 pub(super) mod choices;
 mod coordination;
 mod data;
 mod event;
+mod guard;
 mod import;
 mod job;
-mod load;
 mod mcp;
+mod metric;
+mod model;
+mod name;
 mod node;
+mod question;
 mod schedule;
 mod secret;
 mod session;
 mod setting;
 mod task;
+mod trace;
 mod workflow;
 pub(super) use agent::{
-    AgentVerb, BroadcastArgs, CallArgs, GroupVerb, GuardVerb, LogsArgs, MoveArgs, NameVerb,
-    NamespaceVerb, StartArgs, TermArgs, TopicVerb,
+    AgentVerb, BroadcastArgs, CallArgs, EverydayVerb, LogsArgs, MoveArgs, StartArgs, TopicVerb,
 };
+pub(super) use alert::{AlertArgs, AlertVerb};
 pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb, credits};
 pub(super) use coordination::{
     BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, ElectionVerb, HoldArgs, LockVerb,
-    SemaphoreVerb, VariableVerb,
+    PrimitiveVerb, SemaphoreVerb, VariableVerb,
 };
 pub(super) use data::DataVerb;
 pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, QueryArgs, TailArgs};
+pub(super) use guard::GuardVerb;
 pub(super) use import::ImportArgs;
 pub(super) use job::{JobArgs, JobVerb, MapArgs, RunArgs};
-pub(super) use load::{AlertArgs, AlertVerb, LoadVerb, WindowArgs, export_format};
 pub(super) use mcp::{McpArgs, OfferArgs};
+pub(super) use metric::{MetricVerb, WindowArgs, export_format};
+pub(super) use model::ModelVerb;
+pub(super) use name::{GroupVerb, NameVerb, NamespaceVerb, TermArgs};
 pub(super) use node::{
     AskArgs, DrainArgs, JoinArgs, NodeArgs, NodeVerb, PortableChoice, RebalanceVerb, StoreVerb,
 };
+pub(super) use question::{QuestionArgs, QuestionVerb};
 pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
 pub(super) use secret::SecretVerb;
-pub(super) use session::{QuestionArgs, SessionArgs, SessionVerb};
+pub(super) use session::{SessionArgs, SessionVerb};
 pub(super) use setting::{ChangeArgs, IfArgs, SettingVerb};
 pub(super) use task::{BalancerVerb, SubmitArgs, TaskVerb, key};
+pub(super) use trace::TraceVerb;
 pub(super) use workflow::WorkflowVerb;
 
 const EXIT_CODES: &str = "\
@@ -66,10 +77,19 @@ Exit codes:
   4  timed out
   5  `covey status`: a problem is open";
 
+/// Verbs that mean the same after a noun: `covey job list` is `covey job ls`.
+const SYNONYMS: &[&[&str]] = &[
+    &["ls", "list", "ps"],
+    &["rm", "remove", "delete"],
+    &["show", "inspect", "describe", "status"],
+    &["logs", "log"],
+    &["add", "create"],
+];
+
 /// Run the computers on a LAN as one cluster, without a server.
 #[derive(Debug, Parser)]
 #[command(name = "covey", version, after_help = EXIT_CODES, arg_required_else_help = true)]
-#[command(infer_subcommands = true)]
+#[command(infer_subcommands = true, mut_subcommands = with_synonyms)]
 pub(super) struct Covey {
     #[command(flatten)]
     pub(super) place: NodeSelector,
@@ -120,25 +140,8 @@ impl NodeSelector {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Verb {
-    /// Start an agent and wait until it runs
-    Start(Box<StartArgs>),
-    /// Stop an agent and keep its specification; `covey node stop` stops the node
-    Stop {
-        /// Name of the agent
-        name: Option<Name>,
-    },
-    /// Open the address of an agent in the browser; without a name, the panel of this node
-    Open {
-        /// Name of the agent
-        name: Option<Name>,
-    },
-    /// Print the address of an agent with a port, the same on every member
-    Url {
-        /// Name of the agent
-        name: Name,
-    },
-    /// Print the log of an agent, from every node that ran it
-    Logs(LogsArgs),
+    #[command(flatten)]
+    Everyday(EverydayVerb),
     /// Start the services of a compose file, Procfile or MCP configuration as agents, after showing the
     /// plan
     Import(ImportArgs),
@@ -169,7 +172,7 @@ pub(super) enum Verb {
     },
     /// Connect an assistant to the MCP servers of all computers, by standard input and output
     Mcp(McpArgs),
-    /// Agents: list, move, call; their topics, names and guards
+    /// Agents: the everyday commands, and calls, tools and placement
     Agent {
         #[command(subcommand)]
         verb: AgentVerb,
@@ -185,12 +188,12 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: TaskVerb,
     },
-    /// Sessions: agents vote, negotiate and review by protocols; questions to people
+    /// Sessions: agents vote, negotiate and review by protocols
     Session {
         #[command(subcommand)]
         verb: SessionVerb,
     },
-    /// Auctions, and the ledger of credits that pays for them
+    /// Auctions: open, bid, close
     Auction {
         #[command(subcommand)]
         verb: AuctionVerb,
@@ -200,19 +203,93 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: EventVerb,
     },
-    /// Load of nodes and agents: busiest first, metrics, alerts
-    #[command(after_help = "Examples:\n  covey load list\n  covey load get kitchen \
-        --metric cpu --span 24h\n  covey load export --format csv > load.csv")]
-    Load {
+    /// Show the load of computers and agents, the busiest first
+    #[command(alias = "stats")]
+    Top,
+    /// List the computers of the cluster
+    #[command(aliases = ["computers", "members"])]
+    Nodes,
+    /// Metrics of computers and agents: time series, export
+    #[command(after_help = "Examples:
+  covey metric ls
+  covey metric get kitchen --metric cpu --span 24h
+  covey metric export --format csv > load.csv")]
+    Metric {
         #[command(subcommand)]
-        verb: LoadVerb,
+        verb: MetricVerb,
     },
+    /// Alerts: list, acknowledge, mute
+    #[command(after_help = "Examples:
+  covey alert ls
+  covey alert mute cpu kitchen --for 2h
+  covey alert acknowledge mailbox --agent adder
+  covey setting set alerts.cpu=95")]
+    Alert {
+        #[command(subcommand)]
+        verb: Option<AlertVerb>,
+    },
+    /// Traces: the steps of a request on all computers
+    Trace {
+        #[command(subcommand)]
+        verb: TraceVerb,
+    },
+    /// Schedules: commands and tasks at planned times
+    Schedule {
+        #[command(subcommand)]
+        verb: ScheduleVerb,
+    },
+    /// Workflows: commands and tasks that depend on each other
+    Workflow {
+        #[command(subcommand)]
+        verb: WorkflowVerb,
+    },
+    /// Show how tasks are distributed over agents; choose the strategy
+    Balancer {
+        #[command(subcommand)]
+        verb: Option<BalancerVerb>,
+    },
+    /// Language models of all computers: list, chat
+    Model {
+        #[command(subcommand)]
+        verb: ModelVerb,
+    },
+    /// Questions to people: ask, answer
+    Question {
+        #[command(subcommand)]
+        verb: QuestionVerb,
+    },
+    /// Credits: accounts, statements, transfers, holds
+    Ledger {
+        #[command(subcommand)]
+        verb: LedgerVerb,
+    },
+    /// Topics: messages to every subscribed agent
+    Topic {
+        #[command(subcommand)]
+        verb: TopicVerb,
+    },
+    /// Names: register, look up, search, watch
+    Name {
+        #[command(subcommand)]
+        verb: NameVerb,
+    },
+    /// Circuit breakers, bulkheads and rate limits for calls from this node
+    #[command(after_help = "Examples:
+  covey guard
+  covey guard reset adder
+  covey setting set rates.rules='agent.call:* 100/s burst 200 cluster'")]
+    Guard {
+        #[command(subcommand)]
+        verb: Option<GuardVerb>,
+    },
+    #[command(flatten)]
+    Primitive(PrimitiveVerb),
     /// Secrets that agents get as environment variables
     Secret {
         #[command(subcommand)]
         verb: SecretVerb,
     },
-    /// Locks, elections, counters, variables and more; without a verb, show them and the Raft group
+    /// Show the Raft group with its locks, counters and variables; recover it
     Coordination {
         #[command(subcommand)]
         verb: Option<CoordinationVerb>,
@@ -224,9 +301,29 @@ pub(super) enum Verb {
     },
     /// Run a node without a window until Ctrl-C, SIGTERM or `covey node stop`; or manage nodes
     Node(Box<NodeArgs>),
+    /// Execute a command of the control interface by its name, and print the reply as JSON
+    #[command(after_help = "Examples:\n  covey api node.list\n  \
+        covey api name.lookup '{\"name\": \"adder\"}'")]
+    Api {
+        /// Name of the command, such as `node.list`
+        command: String,
+        /// Arguments of the command, as a JSON object
+        #[arg(value_parser = json, default_value = "{}")]
+        arguments: serde_json::Value,
+    },
     /// Print the control interface in TypeScript
     #[command(hide = true)]
     Bindings,
+}
+
+/// Adds the [`SYNONYMS`] as aliases to the verbs of `noun`, at every depth.
+fn with_synonyms(noun: Command) -> Command {
+    let verbs = noun.clone();
+    noun.mut_subcommands(|verb| {
+        let synonyms = SYNONYMS.iter().find(|words| words.contains(&verb.get_name()));
+        let synonyms = synonyms.copied().unwrap_or_default().iter().copied();
+        with_synonyms(verb.aliases(synonyms.filter(|word| verbs.find_subcommand(word).is_none())))
+    })
 }
 
 fn pair(text: &str) -> Result<(String, String), String> {

@@ -1,6 +1,6 @@
 //! Implements `covey auction`.
 
-mod ledger;
+pub(super) mod ledger;
 mod tables;
 
 use covey_node::{
@@ -51,7 +51,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AuctionVerb) -> CliRes
             let request = CancelAuction { auction, reason };
             client.show(out, &request, |now| format!("auction {auction} is {}", now.phase)).await
         }
-        AuctionVerb::List => {
+        AuctionVerb::Ls => {
             let auctions = client.request(&ListAuctions { limit: None, stale: false }).await?;
             let names = node::names_for(client, out).await?;
             out.result(&auctions, || tables::list(&auctions, &names));
@@ -61,7 +61,6 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AuctionVerb) -> CliRes
         AuctionVerb::Kinds => {
             client.show(out, &ListAuctionKinds {}, |kinds| tables::kinds(kinds)).await
         }
-        AuctionVerb::Ledger { verb } => ledger::run(client, out, verb).await,
     }
 }
 

@@ -1,35 +1,30 @@
 //! Confirmation of a command that changes an agent which this computer left at home.
 
+use std::slice;
+
 use covey_core::node::{NodeState, NodeView};
 use covey_node::control::{GetStatus, ListAgents, ListNodes};
 use covey_types::Name;
 
-use super::{
-    CliError, CliResult,
-    args::{AgentVerb, MoveArgs, Verb},
-    client::Client,
-    out::Out,
-};
+use super::{CliError, CliResult, args::EverydayVerb, client::Client, out::Out};
 
-/// Returns the existing agent that a command changes.
-pub(super) fn changed_agent(verb: &Verb) -> Option<&Name> {
-    if let Verb::Start(args) = verb {
-        return args.name.as_ref().filter(|_| args.replace);
+/// Returns the existing agents that a command changes.
+pub(super) fn changed_agents(verb: &EverydayVerb) -> &[Name] {
+    match verb {
+        EverydayVerb::Start(args) if args.replace || args.existing_agent().is_some() => {
+            args.name.as_slice()
+        }
+        EverydayVerb::Stop { names }
+        | EverydayVerb::Restart { names }
+        | EverydayVerb::Rm { names, .. } => names,
+        EverydayVerb::Move(args) => slice::from_ref(&args.name),
+        EverydayVerb::Start(_)
+        | EverydayVerb::Ls
+        | EverydayVerb::Show { .. }
+        | EverydayVerb::Logs(_)
+        | EverydayVerb::Open { .. }
+        | EverydayVerb::Url { .. } => &[],
     }
-    if let Verb::Stop { name, .. } = verb {
-        return name.as_ref();
-    }
-    let Verb::Agent {
-        verb:
-            AgentVerb::Restart { name, .. }
-            | AgentVerb::Resume { name, .. }
-            | AgentVerb::Move(MoveArgs { name, .. })
-            | AgentVerb::Rm { name, .. },
-    } = verb
-    else {
-        return None;
-    };
-    Some(name)
 }
 
 /// Asks the user if this computer is away and sees the agent on no node: the command reaches the

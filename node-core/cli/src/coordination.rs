@@ -1,4 +1,4 @@
-//! Implements `covey coordination`.
+//! Implements `covey coordination`, and the commands for its primitives, such as `covey lock`.
 
 mod lease;
 mod tables;
@@ -17,7 +17,7 @@ use covey_types::{
 
 use super::{
     CliError, CliResult, archive,
-    args::{BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb},
+    args::{BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, PrimitiveVerb},
     client::{ANSWER_TIMEOUT, Client},
     node,
     out::Out,
@@ -32,20 +32,13 @@ pub(super) async fn run(
     verb.as_ref().map_or(Ok(()), check_confirmed)?;
     match verb {
         None => show(client, out).await,
-        Some(CoordinationVerb::Lock { verb }) => lease::lock(client, out, verb).await,
-        Some(CoordinationVerb::Election { verb }) => lease::election(client, out, verb).await,
-        Some(CoordinationVerb::Semaphore { verb }) => lease::semaphore(client, out, verb).await,
-        Some(CoordinationVerb::Barrier { verb }) => barrier(client, out, verb).await,
-        Some(CoordinationVerb::Decision { verb }) => decision(client, out, verb).await,
-        Some(CoordinationVerb::Counter { verb }) => counter(client, out, verb).await,
-        Some(CoordinationVerb::Variable { verb }) => variable::run(client, out, verb).await,
         Some(CoordinationVerb::Recovery) => {
             let recovery = client.request(&GetRecovery {}).await?;
             let names = node::names_for(client, out).await?;
             out.result(&recovery, || tables::recovery(&recovery, &names));
             Ok(())
         }
-        Some(CoordinationVerb::SetAside { yes: _ }) => {
+        Some(CoordinationVerb::Quarantine { yes: _ }) => {
             let done = client.request(&QuarantineGroup {}).await?;
             out.result(&done, || format!("the damaged store is kept in {}", done.path));
             Ok(())
@@ -63,24 +56,29 @@ pub(super) async fn run(
     }
 }
 
+pub(super) async fn primitive(client: &Client, out: &Out, verb: PrimitiveVerb) -> CliResult<()> {
+    match verb {
+        PrimitiveVerb::Lock { verb } => lease::lock(client, out, verb).await,
+        PrimitiveVerb::Election { verb } => lease::election(client, out, verb).await,
+        PrimitiveVerb::Semaphore { verb } => lease::semaphore(client, out, verb).await,
+        PrimitiveVerb::Barrier { verb } => barrier(client, out, verb).await,
+        PrimitiveVerb::Decision { verb } => decision(client, out, verb).await,
+        PrimitiveVerb::Counter { verb } => counter(client, out, verb).await,
+        PrimitiveVerb::Variable { verb } => variable::run(client, out, verb).await,
+    }
+}
+
 /// Rejects commands that lose data of the whole cluster, unless they are confirmed.
 pub(super) fn check_confirmed(verb: &CoordinationVerb) -> CliResult<()> {
     let loss = match verb {
         CoordinationVerb::Recover { yes: false } => {
             "changes that this node lacks would be lost, as `covey coordination recovery` shows"
         }
-        CoordinationVerb::SetAside { yes: false } => {
+        CoordinationVerb::Quarantine { yes: false } => {
             "the cluster would lose everything in the damaged store"
         }
-        CoordinationVerb::Lock { .. }
-        | CoordinationVerb::Election { .. }
-        | CoordinationVerb::Semaphore { .. }
-        | CoordinationVerb::Barrier { .. }
-        | CoordinationVerb::Decision { .. }
-        | CoordinationVerb::Counter { .. }
-        | CoordinationVerb::Variable { .. }
-        | CoordinationVerb::Recover { yes: true }
-        | CoordinationVerb::SetAside { yes: true }
+        CoordinationVerb::Recover { yes: true }
+        | CoordinationVerb::Quarantine { yes: true }
         | CoordinationVerb::Recovery
         | CoordinationVerb::Archive { .. }
         | CoordinationVerb::Replay { .. } => return Ok(()),
@@ -154,7 +152,7 @@ async fn counter(client: &Client, out: &Out, verb: CounterVerb) -> CliResult<()>
             let counted = client.request(&AddToCounter { counter, by, scope, fence, key }).await?;
             out.result(&counted, || counted.value.clone());
         }
-        CounterVerb::Remove { counter } => {
+        CounterVerb::Rm { counter } => {
             client.change(out, &RemoveCounter { counter }, "counter removed").await?;
         }
         CounterVerb::Get { counter, scope, stale } => {

@@ -3,7 +3,6 @@
 mod append;
 mod export;
 mod tail;
-mod trace;
 
 use std::time::Duration;
 
@@ -31,7 +30,6 @@ pub(super) async fn run(client: &Client, out: &Out, verb: EventVerb) -> CliResul
         EventVerb::Tail(args) => tail::run(client, out, args).await,
         EventVerb::Query(args) => query(client, out, args).await,
         EventVerb::Show { event } => show(client, out, event).await,
-        EventVerb::Trace { id } => trace::run(client, out, id).await,
         EventVerb::Stats => stats(client, out).await,
         EventVerb::Check => check(client, out).await,
         EventVerb::Export { format, filter } => export::run(client, out, format, filter).await,
@@ -141,7 +139,7 @@ async fn check(client: &Client, out: &Out) -> CliResult<()> {
 }
 
 /// Formats an event: time, source, sentence, and the data of an application event.
-fn line(event: &EventView, names: &NodeNameTable) -> String {
+pub(super) fn line(event: &EventView, names: &NodeNameTable) -> String {
     let source = if event.fact.is_cluster_change() { event.actor } else { Some(event.origin) };
     let mut columns = vec![
         words::format_time(event.stamp.wall),

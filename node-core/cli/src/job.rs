@@ -7,7 +7,6 @@ mod map;
 mod replacement;
 mod script;
 mod socket;
-mod workflow;
 
 use std::{env, path::Path, pin::pin, time::Duration};
 
@@ -22,7 +21,7 @@ use super::{
     client::Client,
     find, node,
     out::{Out, failure, table},
-    schedule, task,
+    task,
     words::{self, NodeNameTable},
 };
 use download::{Downloads, FetchPattern};
@@ -78,7 +77,7 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
 }
 
 /// Returns the job in which this program runs.
-fn parent() -> Option<u64> {
+pub(super) fn parent() -> Option<u64> {
     env::var(JobSpec::VARIABLE).ok()?.parse().ok()
 }
 
@@ -201,8 +200,6 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
             let done = client.request(&CancelTasks { tasks: jobs }).await?;
             out.result(&done, || format!("cancelled {} jobs", done.tasks.len()));
         }
-        JobVerb::Schedule { verb } => schedule::run(client, out, verb).await?,
-        JobVerb::Workflow { verb } => workflow::run(client, out, verb).await?,
     }
     Ok(())
 }

@@ -5,6 +5,7 @@
 //! with `--json`, as JSON for programs; progress and errors go to standard error.
 
 mod agent;
+mod alert;
 mod archive;
 mod args;
 mod auction;
@@ -16,15 +17,19 @@ mod doctor;
 mod error;
 mod event;
 mod find;
+mod guard;
 mod import;
 mod job;
-mod load;
 mod mcp;
+mod metric;
+mod model;
 mod moves;
+mod name;
 mod node;
 mod open;
 mod out;
 mod pairing;
+mod question;
 mod schedule;
 mod secret;
 mod session;
@@ -33,14 +38,16 @@ mod spec;
 mod task;
 #[cfg(test)]
 mod tests;
+mod trace;
 mod wait;
 mod words;
+mod workflow;
 
 use std::process::ExitCode;
 
 use clap::Parser as _;
 
-use args::{Covey, Verb};
+use args::{AgentVerb, Covey, EverydayVerb, Verb};
 use error::{CliError, CliResult};
 use out::Out;
 
@@ -75,16 +82,14 @@ pub fn is_valid_command(line: &str) -> bool {
 
 async fn run(covey: Covey, out: &Out) -> CliResult<()> {
     let place = covey.place;
-    if let Some(name) = away::changed_agent(&covey.verb) {
-        away::confirm(&place.client()?, out, name).await?;
-    }
     match covey.verb {
-        Verb::Start(args) => agent::start(&place.client()?, out, &args).await,
-        Verb::Stop { name: Some(name) } => agent::stop(&place.client()?, out, &name).await,
-        Verb::Stop { name: None } => Err(CliError::Usage(NOTHING_TO_STOP.to_owned())),
-        Verb::Open { name } => open::run(&place.client()?, out, name.as_ref()).await,
-        Verb::Url { name } => agent::url(&place.client()?, out, &name).await,
-        Verb::Logs(args) => agent::logs(&place.client()?, out, args).await,
+        Verb::Everyday(EverydayVerb::Stop { names })
+        | Verb::Agent { verb: AgentVerb::Everyday(EverydayVerb::Stop { names }) }
+            if names.is_empty() =>
+        {
+            Err(CliError::Usage(NOTHING_TO_STOP.to_owned()))
+        }
+        Verb::Everyday(verb) => agent::everyday(&place.client()?, out, verb).await,
         Verb::Import(args) => import::run(&place, out, &args).await,
         Verb::Status => node::status(&place.client()?, out).await,
         Verb::Doctor => doctor::doctor(&place.client()?, out).await,
@@ -100,7 +105,24 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Session { verb } => session::run(&place.client()?, out, verb).await,
         Verb::Auction { verb } => auction::run(&place.client()?, out, verb).await,
         Verb::Event { verb } => event::run(&place.client()?, out, verb).await,
-        Verb::Load { verb } => load::run(&place.client()?, out, verb).await,
+        Verb::Top => metric::top(&place.client()?, out).await,
+        Verb::Nodes => node::members(&place.client()?, out).await,
+        Verb::Metric { verb } => metric::run(&place.client()?, out, verb).await,
+        Verb::Alert { verb } => alert::run(&place.client()?, out, verb).await,
+        Verb::Trace { verb } => trace::run(&place.client()?, out, verb).await,
+        Verb::Schedule { verb } => schedule::run(&place.client()?, out, verb).await,
+        Verb::Workflow { verb } => workflow::run(&place.client()?, out, verb).await,
+        Verb::Model { verb } => model::run(&place.client()?, out, verb).await,
+        Verb::Question { verb } => question::run(&place.client()?, out, verb).await,
+        Verb::Name { verb } => name::run(&place.client()?, out, verb).await,
+        Verb::Guard { verb } => guard::run(&place.client()?, out, verb).await,
+        Verb::Balancer { verb } => task::balancer(&place.client()?, out, verb).await,
+        Verb::Ledger { verb } => auction::ledger::run(&place.client()?, out, verb).await,
+        Verb::Topic { verb } => agent::message::topic(&place.client()?, out, verb).await,
+        Verb::Primitive(verb) => coordination::primitive(&place.client()?, out, verb).await,
+        Verb::Api { command, arguments } => {
+            node::api(&place.client()?, out, &command, &arguments).await
+        }
         Verb::Secret { verb } => secret::run(&place.client()?, out, verb).await,
         Verb::Coordination { verb } => coordination::run(&place.client()?, out, verb).await,
         Verb::Setting { verb } => setting::run(&place.client()?, out, verb).await,

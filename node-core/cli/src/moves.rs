@@ -1,4 +1,4 @@
-//! Implements `covey agent move` and `covey node drain`, which wait for their results.
+//! Implements `covey move` and `covey node drain`, which wait for their results.
 
 use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 

@@ -41,6 +41,7 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: NodeArgs) -> CliR
     };
     match verb {
         NodeVerb::Ls => members(&place.client()?, out).await,
+        NodeVerb::Show { node } => show(&place.client()?, out, &node).await,
         NodeVerb::Nearby => pairing::nearby(&place.client()?, out).await,
         NodeVerb::Requests => pairing::requests(&place.client()?, out).await,
         NodeVerb::Ask(ask) => pairing::ask(&place.client()?, out, ask).await,
@@ -64,16 +65,13 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: NodeArgs) -> CliR
         NodeVerb::Wake { node } => wake(&place.client()?, out, &node).await,
         NodeVerb::Freeze => scheduling::freeze(&place.client()?, out, true).await,
         NodeVerb::Unfreeze => scheduling::freeze(&place.client()?, out, false).await,
-        NodeVerb::Log { node, lines, search } => {
+        NodeVerb::Logs { node, lines, search } => {
             log(&place.client()?, out, node.as_deref(), (lines, search)).await
         }
         NodeVerb::WhatIf { node } => what_if(&place.client()?, out, &node).await,
         NodeVerb::Rebalance { verb } => scheduling::rebalance(&place.client()?, out, verb).await,
         NodeVerb::Store { verb } => store::run(&place.options()?, out, &verb).await,
         NodeVerb::Stop { force } => stop(&place.client()?, out, &place.data_folder()?, force).await,
-        NodeVerb::Api { command, arguments } => {
-            api(&place.client()?, out, (&command, &arguments)).await
-        }
     }
 }
 
@@ -105,7 +103,7 @@ pub(super) fn status_text(status: &StatusView) -> String {
     let mut lines: Vec<String> = status.problems.iter().flat_map(problem_lines).collect();
     lines.extend(status.questions.iter().map(|asked| {
         let (id, text) = (asked.id, asked.text.as_str());
-        format!("question  {id}: {text} (`covey session answer {id}`)")
+        format!("question  {id}: {text} (`covey question answer {id}`)")
     }));
     lines.extend([
         format!("node      {name}  {}  {}, version {version}", node.short(), words::role(*role)),
@@ -138,7 +136,16 @@ pub(super) fn status_text(status: &StatusView) -> String {
     lines.join("\n")
 }
 
-async fn members(client: &Client, out: &Out) -> CliResult<()> {
+async fn show(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+    let nodes = client.request(&ListNodes {}).await?;
+    let id = find::node(text, &named(&nodes))?;
+    let node = nodes.iter().find(|node| node.id == id);
+    let node = node.ok_or_else(|| CliError::Failed(format!("{text} is no member")))?;
+    out.result(node, || node_table(std::slice::from_ref(node)));
+    Ok(())
+}
+
+pub(super) async fn members(client: &Client, out: &Out) -> CliResult<()> {
     client.show(out, &ListNodes {}, |nodes| node_table(nodes)).await
 }
 
@@ -320,8 +327,13 @@ async fn what_if(client: &Client, out: &Out, text: &str) -> CliResult<()> {
 }
 
 /// Executes a command by its wire name, and prints the reply.
-async fn api(client: &Client, out: &Out, command: (&str, &serde_json::Value)) -> CliResult<()> {
-    let reply = client.call(command, client::LONGEST_TIMEOUT).await?;
+pub(super) async fn api(
+    client: &Client,
+    out: &Out,
+    command: &str,
+    arguments: &serde_json::Value,
+) -> CliResult<()> {
+    let reply = client.call((command, arguments), client::LONGEST_TIMEOUT).await?;
     out.text(&format!("{reply:#}"));
     Ok(())
 }

@@ -130,7 +130,7 @@ pub(super) fn failure(error: &CliError) -> String {
         && let Some(folder) = path.parent()
     {
         // Without its folder, the command in the error addresses the default profile.
-        text = format!("{text}\nhere: covey --data \"{}\" node store set-aside", folder.display());
+        text = format!("{text}\nhere: covey --data \"{}\" node store quarantine", folder.display());
     }
     clean_lines(&text)
 }

@@ -1,4 +1,4 @@
-//! Implements `covey job schedule`.
+//! Implements `covey schedule`.
 
 use std::time::Duration;
 
@@ -88,7 +88,7 @@ fn task(capabilities: Vec<String>, words: &[String]) -> CliResult<NewTaskRequest
 
 fn schedule_table(schedules: &[ScheduleView], now: Wall) -> String {
     if schedules.is_empty() {
-        return "No schedules yet. Add one: covey job schedule add NAME '0 2 * * *' -- COMMAND"
+        return "No schedules yet. Add one: covey schedule add NAME '0 2 * * *' -- COMMAND"
             .to_owned();
     }
     let latest = |run: &ScheduledRun| {

@@ -1,7 +1,5 @@
 //! Implements `covey session`.
 
-mod question;
-
 use std::time::Duration;
 
 use covey_node::control::{
@@ -26,7 +24,7 @@ use super::{
 pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliResult<()> {
     match verb {
         SessionVerb::Start(args) => return start(client, out, *args).await,
-        SessionVerb::List => client.show(out, &ListSessions {}, |rows| list(rows)).await?,
+        SessionVerb::Ls => client.show(out, &ListSessions {}, |rows| list(rows)).await?,
         SessionVerb::Show { session } => {
             let view = client.request(&GetSession { session }).await?;
             show(client, out, &view).await?;
@@ -50,11 +48,6 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliRes
             client.request(&AssessParticipant { session, agent, accuracy, efficiency }).await?;
             out.done("assessment recorded");
         }
-        SessionVerb::Ask(args) => return question::ask(client, out, *args).await,
-        SessionVerb::Answer { question, answer } => {
-            return question::answer(client, out, (question, &answer)).await;
-        }
-        SessionVerb::Questions => return question::list(client, out).await,
         SessionVerb::Protocols => {
             let protocols = client.request(&ListProtocols {}).await?;
             out.result(&protocols, || {

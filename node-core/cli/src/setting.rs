@@ -25,7 +25,7 @@ use super::{
 
 pub(super) async fn run(client: &Client, out: &Out, verb: SettingVerb) -> CliResult<()> {
     match verb {
-        SettingVerb::List { text } => list(client, out, &text).await,
+        SettingVerb::Ls { text } => list(client, out, &text).await,
         SettingVerb::Get { key } => get(client, out, &key).await,
         SettingVerb::Set { settings, how } => {
             let named = |(key, value): (String, String)| {

@@ -26,7 +26,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: TaskVerb) -> CliResult
     match verb {
         TaskVerb::Submit(args) => submit(client, out, args).await?,
         TaskVerb::Show { task } => client.show(out, &GetTask { task }, task_details).await?,
-        TaskVerb::List { queue, state, limit } => {
+        TaskVerb::Ls { queue, state, limit } => {
             let request = ListTasks { queue, state, before: None, limit: Some(limit) };
             let page = client.request(&request).await?;
             out.result(&page, || format!("{}\n{} open tasks", rows(&page.tasks), page.open));
@@ -36,7 +36,6 @@ pub(super) async fn run(client: &Client, out: &Out, verb: TaskVerb) -> CliResult
             let done = client.request(&CancelTasks { tasks }).await?;
             out.result(&done, || format!("cancelled {} tasks", done.tasks.len()));
         }
-        TaskVerb::Balancer { verb } => balancer(client, out, verb).await?,
     }
     Ok(())
 }
@@ -159,7 +158,11 @@ pub(super) fn phase(phase: TaskPhase) -> &'static str {
     }
 }
 
-async fn balancer(client: &Client, out: &Out, verb: Option<BalancerVerb>) -> CliResult<()> {
+pub(super) async fn balancer(
+    client: &Client,
+    out: &Out,
+    verb: Option<BalancerVerb>,
+) -> CliResult<()> {
     match verb {
         None => {
             let view = client.request(&GetBalancer {}).await?;

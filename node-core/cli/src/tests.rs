@@ -27,7 +27,7 @@ use tokio::{
 use super::{
     CliError,
     agent::describe_exit,
-    args::{Covey, NodeVerb, StartArgs, Verb},
+    args::{Covey, EverydayVerb, NodeVerb, StartArgs, Verb},
     client::Client,
     coordination::check_confirmed,
     find,
@@ -95,8 +95,7 @@ fn every_verb_says_what_it_does() {
     fn check(command: &clap::Command) {
         for verb in command.get_subcommands().filter(|verb| verb.get_name() != "help") {
             assert!(verb.get_about().is_some(), "{}", verb.get_name());
-            let is_short = verb.get_visible_aliases().any(|alias| alias == "ls");
-            assert!(is_short || verb.get_name() != "list", "{}", command.get_name());
+            assert!(!["list", "remove"].contains(&verb.get_name()), "{}", command.get_name());
             let mut arguments = verb.get_arguments();
             let silent = arguments.find(|argument| argument.get_help().is_none());
             assert!(silent.is_none(), "{} {silent:?}", verb.get_name());
@@ -117,7 +116,7 @@ fn help_teaches_by_example_and_names_the_exit_codes() {
 
 #[test]
 fn command_is_known_by_its_first_letters_if_no_other_has_them() {
-    assert!(parse("coord lock acquire door").is_ok());
+    assert!(parse("sem acquire door 2").is_ok());
     assert_eq!(parse("st a").unwrap_err().kind(), ErrorKind::InvalidSubcommand);
 }
 
@@ -161,6 +160,9 @@ fn start_takes_exactly_one_thing_to_run() {
         "start a --builtin echo",
         "start a --spec a.json --on kitchen",
         "start --spec a.json",
+        "start a",
+        "start a --wait 0s --json",
+        "start a --image nginx:1 --port 80 -- nginx",
         "start a --file a.py --env K=V --restart transient -- python3 a.py --flag",
         "start a --keep-data --copy-every 10s --data /tmp/node -- sh",
         "start a --url https://api.example.com/v1 --secret API_KEY",
@@ -168,7 +170,9 @@ fn start_takes_exactly_one_thing_to_run() {
         assert!(parse(line).is_ok(), "{line}");
     }
     for line in [
-        "start a",
+        "start a --env K=V",
+        "start a --replicas 2",
+        "start a --replace",
         "start --builtin echo",
         "start -- python3",
         "start a --builtin echo --spec a.json",
@@ -213,11 +217,11 @@ fn arguments_that_fight_are_refused() {
         "node allow",
         "agent call a get {bad",
         "node invite --ttl soon",
-        "agent name register",
-        "agent name deregister",
-        "agent name deregister a --matching",
-        "agent name search --min cores=many",
-        "agent name namespace set desk nowhere",
+        "name register",
+        "name deregister",
+        "name deregister a --matching",
+        "name search --min cores=many",
+        "name namespace set desk nowhere",
     ] {
         let error = parse(line).unwrap_err();
         assert_eq!(error.exit_code(), 2, "{line}");
@@ -232,8 +236,8 @@ fn data_of_the_cluster_is_given_up_only_if_confirmed() {
         ("coordination recovery", true),
         ("coordination recover", false),
         ("coordination recover --yes", true),
-        ("coordination set-aside", false),
-        ("coordination set-aside --yes", true),
+        ("coordination quarantine", false),
+        ("coordination quarantine --yes", true),
     ] {
         let Verb::Coordination { verb: Some(verb) } = parse(line).unwrap().verb else {
             panic!("{line}")
@@ -524,7 +528,7 @@ fn start(arguments: &[&str]) -> StartArgs {
 fn start_args(arguments: &[&str]) -> StartArgs {
     let line = ["covey", "start"].into_iter().chain(arguments.iter().copied());
     let verb = Covey::try_parse_from(line).unwrap().verb;
-    let Verb::Start(args) = verb else { panic!("{verb:?}") };
+    let Verb::Everyday(EverydayVerb::Start(args)) = verb else { panic!("{verb:?}") };
     *args
 }
 

@@ -112,7 +112,7 @@ fn broadcast_prints_an_answer_and_the_reason_for_the_missing_one() {
 #[test]
 fn data_variable_of_a_job_is_its_own_folder() {
     let node = Node::start("UTC");
-    let script = r#"touch own; ls "$COVEY_DATA"; covey agent ls"#;
+    let script = r#"touch own; ls "$COVEY_DATA"; covey ls"#;
 
     let printed = node.read(&["run", "--", "sh", "-c", script]);
 
@@ -182,7 +182,7 @@ fn job_has_the_surroundings_of_a_terminal() {
 #[test]
 fn command_line_works_in_an_agent_with_data() {
     let node = Node::start("UTC");
-    let script = "covey agent ls; exec sleep 1000";
+    let script = "covey ls; exec sleep 1000";
 
     node.read(&["start", "probe", "--wait", "0s", "--keep-data", "--", "sh", "-c", script]);
 
@@ -293,10 +293,10 @@ fn session_of_a_publisher_is_no_sender() {
     let node = Node::start("UTC");
     let script = r#"read line; echo '{"id":0,"result":1}'; cat >&2"#;
     node.read(&["start", "listener", "--messages", "--", "sh", "-c", script]);
-    node.read(&["agent", "topic", "subscribe", "news", "listener"]);
+    node.read(&["topic", "subscribe", "news", "listener"]);
 
     let news = r#"{ "topic": "news", "body": "b", "session": "planner" }"#;
-    node.read(&["node", "api", "topic.publish", news]);
+    node.read(&["api", "topic.publish", news]);
 
     let message = r#""params":{"body":"b","from":null,"topic":"news"}"#;
     eventually("the message is logged", || node.read(&["logs", "listener"]).contains(message));

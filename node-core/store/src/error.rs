@@ -15,7 +15,7 @@ const NOT_A_DATABASE: u32 = 26;
 pub enum StoreError {
     /// The file is damaged: quarantine it and restart; the other members refill the shared data.
     #[error(
-        "the database {} is damaged; run `covey node store set-aside`, and other members refill it, \
+        "the database {} is damaged; run `covey node store quarantine`, and other members refill it, \
          if there are any",
         path.display()
     )]

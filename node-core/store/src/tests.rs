@@ -242,7 +242,7 @@ async fn row_that_does_not_decode_counts_as_damage() {
     assert_eq!(
         refused.to_string(),
         format!(
-            "the database {} is damaged; run `covey node store set-aside`, and other members refill \
+            "the database {} is damaged; run `covey node store quarantine`, and other members refill \
              it, if there are any",
             folder.database().display()
         )

@@ -187,7 +187,7 @@ impl std::str::FromStr for Metric {
     }
 }
 
-/// Error: no metric can have this name; `covey load list` prints all names.
+/// Error: no metric can have this name; `covey metric ls` prints all names.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("there is no metric {name}")]
 pub struct UnknownMetric {

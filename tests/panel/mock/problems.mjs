@@ -56,7 +56,7 @@ export const diskFault = (kind, node, text, detail) =>
     detail,
     remedies: [
       kind === "store_damaged"
-        ? remedy("Set the database aside", "node store set-aside", null)
+        ? remedy("Set the database aside", "node store quarantine", null)
         : viewNode(node),
     ],
   });
@@ -66,7 +66,7 @@ export const agentFailed = (name) =>
     detail: "exited with code 1: RuntimeError: no route to the warehouse",
     remedies: [
       open("View logs", `logs ${name}`, `agents/${name}?tab=logs`),
-      remedy("Restart", `agent restart ${name}`, {
+      remedy("Restart", `restart ${name}`, {
         command: "agent.restart",
         arguments: { name },
       }),
@@ -93,7 +93,7 @@ export const oneAdmin = () =>
 export const highCpu = ({ subject, value, state, muted, raised }, name) =>
   problem("threshold", subject, `High CPU on ${name}: ${value} %`, {
     severity: state === "active" && muted === null ? "warning" : "notice",
-    ...{ since: raised, remedies: [open("View alert", "load alert", "load")] },
+    ...{ since: raised, remedies: [open("View alert", "alert", "load")] },
   });
 
 export const dataWaiting = (name, holder, target, taken) =>
@@ -125,8 +125,8 @@ export const scheduleFailed = (name, since) =>
     {
       ...{ severity: "warning", since },
       remedies: [
-        open("View runs", `job schedule show ${name}`, "load?tab=tasks"),
-        remedy("Run now", `job schedule run ${name}`, {
+        open("View runs", `schedule show ${name}`, "load?tab=tasks"),
+        remedy("Run now", `schedule run ${name}`, {
           command: "schedule.run",
           arguments: { name },
         }),

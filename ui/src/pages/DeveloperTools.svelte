@@ -111,7 +111,7 @@
             ]}
             rows={view.names.map((held) => nameRow(held, view.locks, nodeName))}
             what="No exclusive names. In a consensus namespace, each name has at most one holder:"
-            hint="covey agent name namespace set NAMESPACE consensus"
+            hint="covey name namespace set NAMESPACE consensus"
           />
         </Section>
         <Section title="Elections" card>
@@ -183,7 +183,7 @@
             ])}
             actions={operates && decisions.length > 0 ? reopen : undefined}
             what="No decisions yet. The first proposed answer is final:"
-            hint="covey coordination decision propose QUESTION ANSWER"
+            hint="covey decision propose QUESTION ANSWER"
           />
         </Section>
       {/if}

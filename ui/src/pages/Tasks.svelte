@@ -82,7 +82,7 @@
   {:else}
     <p class="quiet">
       No schedules yet. A schedule runs a command at planned times, on one computer each time. Add
-      one with covey job schedule add.
+      one with covey schedule add.
     </p>
   {/if}
 </Section>

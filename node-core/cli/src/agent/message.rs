@@ -29,7 +29,7 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
     let CallArgs { name, method, params, timeout, session, key, notice, later, trace } = args;
     let traceparent = trace.map(|stated| stated.map_or_else(new_trace, Ok)).transpose()?;
     if let Some(context) = traceparent {
-        out.note(&format!("trace: covey event trace {}", context.trace));
+        out.note(&format!("trace: covey trace show {}", context.trace));
     }
     let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + ANSWER_TIMEOUT;
     let timeout_ms = timeout.map(words::millis);
@@ -139,7 +139,7 @@ fn outcome_table(outcomes: &[TargetOutcome], names: &NodeNameTable) -> String {
     format!("{}\n{sum}", table(&["AGENT", "NODE", ">TOOK", "ANSWER"], &rows))
 }
 
-pub(super) async fn topic(client: &Client, out: &Out, verb: TopicVerb) -> CliResult<()> {
+pub(crate) async fn topic(client: &Client, out: &Out, verb: TopicVerb) -> CliResult<()> {
     match verb {
         TopicVerb::Publish { topic, body } => {
             let request = Publish { topic, body, timeout_ms: None, session: None };

@@ -1,14 +1,12 @@
 //! Arguments of `covey agent`, and of the commands for one agent.
 
 mod data;
-mod guard;
 mod message;
-mod name;
 mod place;
 
 use std::{path::PathBuf, time::Duration};
 
-use clap::{Args, Subcommand};
+use clap::{Arg, ArgGroup, Args, Subcommand};
 use covey_node::rpc::AsyncHandle;
 use covey_types::{
     Name,
@@ -24,39 +22,70 @@ use crate::words::parse_span;
 use data::DataArgs;
 use place::PlaceArgs;
 
-pub(crate) use guard::GuardVerb;
 pub(crate) use message::{BroadcastArgs, CallArgs, TopicVerb};
-pub(crate) use name::{GroupVerb, NameVerb, NamespaceVerb, TermArgs};
 
+/// Group of the arguments of `covey start` that state what to run.
+const RUNTIME: &str = "runtime";
+const RUNTIME_ARGUMENTS: [&str; 5] = ["command", "image", "spec", "builtin", "url"];
+
+/// Verbs for agents that also work without the noun: `covey ls` is `covey agent ls`.
 #[derive(Debug, Subcommand)]
-pub(crate) enum AgentVerb {
-    /// List agents
-    Ls,
-    /// Show an agent; for an exclusive agent also its fencing token and lease
-    Show {
-        /// Name of the agent
-        name: Name,
+pub(crate) enum EverydayVerb {
+    /// Start an agent and wait until it runs
+    Start(Box<StartArgs>),
+    /// Stop agents, and keep their specifications
+    Stop {
+        /// Names of the agents
+        #[arg(value_name = "AGENT")]
+        names: Vec<Name>,
     },
-    /// Restart an agent, or start one that stopped or failed
+    /// Restart agents, without the state that they exported
     Restart {
-        /// Name of the agent
-        name: Name,
+        /// Names of the agents
+        #[arg(value_name = "AGENT", required = true)]
+        names: Vec<Name>,
     },
-    /// Start a stopped agent again, with the state that it exported
-    Resume {
-        /// Name of the agent
-        name: Name,
-    },
-    /// Move an agent to a node, and wait until it runs there; or have it placed again
-    Move(MoveArgs),
-    /// Stop an agent and delete its specification
+    /// Stop agents, and delete their specifications
+    #[command(aliases = ["remove", "delete"])]
     Rm {
-        /// Name of the agent
-        name: Name,
+        /// Names of the agents
+        #[arg(value_name = "AGENT", required = true)]
+        names: Vec<Name>,
         /// Go on although data would be lost or stranded
         #[arg(long)]
         force: bool,
     },
+    /// List all agents, and the computers that run them
+    #[command(visible_alias = "ps", alias = "list")]
+    Ls,
+    /// Show an agent: its state, command, addresses, lease and data
+    #[command(aliases = ["inspect", "describe"])]
+    Show {
+        /// Name of the agent
+        name: Name,
+    },
+    /// Print the log of an agent, from every computer that ran it
+    #[command(alias = "log")]
+    Logs(LogsArgs),
+    /// Move an agent to a computer, and wait until it runs there
+    #[command(alias = "mv")]
+    Move(MoveArgs),
+    /// Open the address of an agent in the browser; without a name, the panel
+    Open {
+        /// Name of the agent
+        name: Option<Name>,
+    },
+    /// Print the address of an agent with a port, the same on every computer
+    Url {
+        /// Name of the agent
+        name: Name,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum AgentVerb {
+    #[command(flatten)]
+    Everyday(EverydayVerb),
     /// Send an agent a message and print its answer
     Call(CallArgs),
     /// Send one message to many agents at once and print each outcome; exit code 1 if any failed
@@ -82,27 +111,15 @@ pub(crate) enum AgentVerb {
         #[arg(long, value_name = "WORDS")]
         search: Option<String>,
     },
-    /// Topics: messages to every subscribed agent
-    Topic {
-        #[command(subcommand)]
-        verb: TopicVerb,
-    },
-    /// Names: register, look up, search, watch
-    Name {
-        #[command(subcommand)]
-        verb: NameVerb,
-    },
-    /// Circuit breakers, bulkheads and rate limits for calls from this node
-    #[command(after_help = "Examples:\n  covey agent guard\n  covey agent guard reset adder\n  \
-        covey setting set rates.rules='agent.call:* 100/s burst 200 cluster'")]
-    Guard {
-        #[command(subcommand)]
-        verb: Option<GuardVerb>,
-    },
 }
 
 #[derive(Debug, Args)]
-#[command(after_help = "Examples:
+#[command(group = ArgGroup::new(RUNTIME).args(RUNTIME_ARGUMENTS).multiple(true))]
+#[command(mut_args = require_runtime)]
+#[command(
+    after_help = "With a name alone, a stopped agent runs again, with the state that it exported.
+
+Examples:
   covey start site --port 8000 --folder . -- python3 -m http.server 8000 --bind 127.0.0.1
   covey start app --port 0 -- node server.js      the program listens on $PORT
   covey start greeter --messages -- python3 greeter.py
@@ -110,7 +127,8 @@ pub(crate) enum AgentVerb {
   covey start journal --keep-data -- python3 journal.py
   covey start hosted --url https://api.example.com/v1 --secret API_TOKEN
   covey start adder --builtin counter
-  covey start sorter --spec sorter.json --on kitchen")]
+  covey start sorter --spec sorter.json --on kitchen"
+)]
 pub(crate) struct StartArgs {
     /// Name of the agent; optional if the specification has one
     #[arg(required_unless_present = "spec")]
@@ -126,7 +144,7 @@ pub(crate) struct StartArgs {
     #[arg(long, group = "what", conflicts_with_all = ["image", "file", "env", "folder", "port", "tcp", "mcp", "messages", "memory", "start_timeout", "stop_timeout"])]
     pub(crate) url: Option<String>,
     /// Program and arguments; files named by relative paths are sent with the agent
-    #[arg(last = true, value_name = "PROGRAM", group = "what", required_unless_present_any = ["builtin", "spec", "url", "image"])]
+    #[arg(last = true, value_name = "PROGRAM", group = "what")]
     pub(crate) command: Vec<String>,
     /// Image of a container, run by Podman or Docker; PROGRAM then replaces the arguments of the
     /// image
@@ -210,6 +228,25 @@ pub(crate) struct StartArgs {
     /// second per further copy, and the stop timeout of a replaced agent
     #[arg(long, value_name = "SPAN", value_parser = parse_span)]
     pub(crate) wait: Option<Duration>,
+}
+
+impl StartArgs {
+    /// Returns the name if the arguments state nothing to run, and thus refer to an existing agent.
+    pub(crate) fn existing_agent(&self) -> Option<&Name> {
+        let is_new = !self.command.is_empty()
+            || self.image.is_some()
+            || self.spec.is_some()
+            || self.builtin.is_some()
+            || self.url.is_some();
+        self.name.as_ref().filter(|_| !is_new)
+    }
+}
+
+/// Makes an option of a specification require something to run: an existing agent would ignore it.
+fn require_runtime(argument: Arg) -> Arg {
+    let id = argument.get_id().as_str();
+    let stands_alone = ["name", "wait"].contains(&id) || RUNTIME_ARGUMENTS.contains(&id);
+    if stands_alone { argument } else { argument.requires(RUNTIME) }
 }
 
 #[derive(Debug, Args)]

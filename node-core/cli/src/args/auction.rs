@@ -1,4 +1,4 @@
-//! Arguments of `covey auction`.
+//! Arguments of `covey auction` and `covey ledger`.
 
 use std::time::Duration;
 
@@ -73,8 +73,7 @@ pub(crate) enum AuctionVerb {
         reason: String,
     },
     /// List open and recent auctions
-    #[command(visible_alias = "ls")]
-    List,
+    Ls,
     /// Show an auction with its bids and outcome
     Show {
         /// Number of the auction
@@ -82,11 +81,6 @@ pub(crate) enum AuctionVerb {
     },
     /// List the kinds of auctions and their options
     Kinds,
-    /// Credits: accounts, statements, transfers, holds
-    Ledger {
-        #[command(subcommand)]
-        verb: LedgerVerb,
-    },
 }
 
 #[derive(Debug, Args)]
@@ -119,6 +113,7 @@ pub(crate) struct CreateArgs {
 #[derive(Debug, Subcommand)]
 pub(crate) enum LedgerVerb {
     /// List all accounts and balances
+    #[command(alias = "ls")]
     Accounts,
     /// Show the postings of an account
     Statement {

@@ -1,4 +1,4 @@
-//! Arguments of `covey coordination`.
+//! Arguments of `covey coordination`, and of the commands for its primitives, such as `covey lock`.
 
 mod variable;
 
@@ -33,7 +33,7 @@ pub(crate) struct HoldArgs {
 }
 
 #[derive(Debug, Subcommand)]
-pub(crate) enum CoordinationVerb {
+pub(crate) enum PrimitiveVerb {
     /// Locks with one holder in the cluster
     Lock {
         #[command(subcommand)]
@@ -69,6 +69,10 @@ pub(crate) enum CoordinationVerb {
         #[command(subcommand)]
         verb: VariableVerb,
     },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum CoordinationVerb {
     /// Show what a forced recovery on this node would keep, and what it may lose
     Recovery,
     /// Recover the Raft group from this node's state, without voters that are lost for good; run
@@ -90,7 +94,7 @@ pub(crate) enum CoordinationVerb {
     },
     /// Quarantine this node's damaged Raft store and continue without it; only if no other node can
     /// refill it
-    SetAside {
+    Quarantine {
         /// Confirm the loss of everything in the store
         #[arg(long)]
         yes: bool,
@@ -259,7 +263,7 @@ pub(crate) enum CounterVerb {
         stale: bool,
     },
     /// Remove a counter of scope `cluster`; it restarts at zero
-    Remove {
+    Rm {
         /// Name of the counter
         counter: Name,
     },

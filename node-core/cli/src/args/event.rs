@@ -23,11 +23,6 @@ pub(crate) enum EventVerb {
         /// Id of the event, ORIGIN/NUMBER
         event: EventId,
     },
-    /// List the newest traces; or show the steps of one, or the events of a correlation id
-    Trace {
-        /// Id of the trace, or correlation id of events
-        id: Option<String>,
-    },
     /// Show the number and size of stored events, and how far other nodes are behind
     Stats,
     /// Verify every stored event

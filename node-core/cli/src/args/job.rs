@@ -5,7 +5,7 @@ use std::{ffi::OsString, path::PathBuf, time::Duration};
 use clap::{Args, Subcommand};
 use covey_types::{Name, secret::SecretName};
 
-use super::{ScheduleVerb, WorkflowVerb, pair};
+use super::pair;
 use crate::words::parse_span;
 
 #[derive(Debug, Args)]
@@ -125,15 +125,5 @@ pub(crate) enum JobVerb {
         /// Numbers of the jobs
         #[arg(required = true)]
         jobs: Vec<u64>,
-    },
-    /// Schedules: commands and tasks at planned times
-    Schedule {
-        #[command(subcommand)]
-        verb: ScheduleVerb,
-    },
-    /// Workflows: commands and tasks that depend on each other
-    Workflow {
-        #[command(subcommand)]
-        verb: WorkflowVerb,
     },
 }

@@ -7,7 +7,7 @@ use covey_types::{agent::ProgramPolicy, certificate::Role};
 
 use super::{
     choices::{PROGRAMS, ROLES, choice},
-    json, pair,
+    pair,
 };
 use crate::words::parse_span;
 
@@ -111,6 +111,11 @@ pub(crate) struct DrainArgs {
 pub(crate) enum NodeVerb {
     /// List the members of the cluster
     Ls,
+    /// Show a member of the cluster
+    Show {
+        /// Name, id or id prefix of the node
+        node: String,
+    },
     /// List nearby nodes that are not members
     Nearby,
     /// List join requests and invites
@@ -215,7 +220,7 @@ pub(crate) enum NodeVerb {
     /// Resume the placement of agents
     Unfreeze,
     /// Print the newest log lines of a node
-    Log {
+    Logs {
         /// Name, id or id prefix of the node; default: this node
         node: Option<String>,
         /// Number of lines, at most 1,000
@@ -245,16 +250,6 @@ pub(crate) enum NodeVerb {
         /// Go on although data would be lost or stranded
         #[arg(long)]
         force: bool,
-    },
-    /// Execute a command of the control interface by its name, and print the reply as JSON
-    #[command(after_help = "Examples:\n  covey node api node.list\n  \
-        covey node api name.lookup '{\"name\": \"adder\"}'")]
-    Api {
-        /// Name of the command, such as `node.list`
-        command: String,
-        /// Arguments of the command, as a JSON object
-        #[arg(value_parser = json, default_value = "{}")]
-        arguments: serde_json::Value,
     },
 }
 
@@ -292,5 +287,5 @@ pub(crate) enum StoreVerb {
     /// Other members refill it, if there are any.
     /// Data that only this node held is lost: its local variables, and events that no other node
     /// has.
-    SetAside,
+    Quarantine,
 }

@@ -1,4 +1,4 @@
-//! Arguments of `covey job schedule`.
+//! Arguments of `covey schedule`.
 
 use std::path::PathBuf;
 
@@ -36,9 +36,9 @@ pub(crate) enum ScheduleVerb {
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
-  covey job schedule add backup '0 2 * * *' --timeout 4h -- restic backup /srv
-  covey job schedule add report '30 7 * * mon-fri' --tz Europe/Berlin --send report -- ./report
-  covey job schedule add digest @daily --cap mail -- send '{\"to\": \"ada\"}'")]
+  covey schedule add backup '0 2 * * *' --timeout 4h -- restic backup /srv
+  covey schedule add report '30 7 * * mon-fri' --tz Europe/Berlin --send report -- ./report
+  covey schedule add digest @daily --cap mail -- send '{\"to\": \"ada\"}'")]
 pub(crate) struct ScheduleArgs {
     /// Name of the schedule
     pub(crate) name: Name,

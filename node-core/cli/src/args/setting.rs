@@ -6,8 +6,7 @@ use covey_types::Name;
 #[derive(Debug, Subcommand)]
 pub(crate) enum SettingVerb {
     /// List all settings with their values on this node and the layer that defines them
-    #[command(visible_alias = "ls")]
-    List {
+    Ls {
         /// Only settings with this text in the key or description
         #[arg(default_value = "")]
         text: String,
@@ -65,7 +64,7 @@ pub(crate) enum SettingVerb {
     },
     /// Withdraw a change that is queued for a majority
     Withdraw {
-        /// Id of the change, from `covey setting list`
+        /// Id of the change, from `covey setting ls`
         id: String,
     },
 }

@@ -1,4 +1,4 @@
-//! Arguments of `covey task`.
+//! Arguments of `covey task` and `covey balancer`.
 
 use std::time::Duration;
 
@@ -26,8 +26,7 @@ pub(crate) enum TaskVerb {
         task: u64,
     },
     /// List open and recent tasks, newest first
-    #[command(visible_alias = "ls")]
-    List {
+    Ls {
         /// Only tasks of one queue: its capabilities joined by '+'
         #[arg(long)]
         queue: Option<Queue>,
@@ -52,11 +51,6 @@ pub(crate) enum TaskVerb {
         /// Numbers of the tasks
         #[arg(required = true)]
         tasks: Vec<u64>,
-    },
-    /// Show how tasks are distributed over agents; choose the strategy
-    Balancer {
-        #[command(subcommand)]
-        verb: Option<BalancerVerb>,
     },
 }
 
@@ -126,7 +120,7 @@ pub(crate) enum BalancerVerb {
     },
     /// Choose the strategy by which agents are selected
     Set {
-        /// Strategy, from `covey task balancer`
+        /// Strategy, from `covey balancer`
         #[arg(value_parser = strategy)]
         strategy: StrategyKind,
         /// Only for one queue: its capabilities joined by '+'; default: all queues without a

@@ -1,4 +1,4 @@
-//! Arguments of `covey job workflow`.
+//! Arguments of `covey workflow`.
 
 use std::path::PathBuf;
 

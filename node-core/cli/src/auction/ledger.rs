@@ -1,4 +1,4 @@
-//! Implements `covey auction ledger`.
+//! Implements `covey ledger`.
 
 use covey_node::control::{
     AuditLedger, CaptureHold, ExportLedger, GetStatement, GetStatus, HoldCredits, IssueCredits,
@@ -17,7 +17,7 @@ use crate::{
     words,
 };
 
-pub(super) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResult<()> {
+pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResult<()> {
     match verb {
         LedgerVerb::Accounts => {
             let accounts = client.request(&ListAccounts { stale: false }).await?;

@@ -1,4 +1,4 @@
-//! Implements `covey coordination variable`.
+//! Implements `covey variable`.
 
 use std::time::Duration;
 
@@ -51,7 +51,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
             found(out, &read, text, || missing(&variable))?;
         }
         VariableVerb::Watch { variable, since } => watch(client, out, variable, since).await?,
-        VariableVerb::Remove { variable, scope, expect } => {
+        VariableVerb::Rm { variable, scope, expect } => {
             let asked = RemoveVariable { variable, scope, expected: expect, key: None };
             client.change(out, &asked, "variable removed").await?;
         }

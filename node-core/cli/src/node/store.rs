@@ -10,7 +10,7 @@ use crate::{CliError, CliResult, args::StoreVerb, out::Out};
 
 pub(super) async fn run(options: &StartOptions, out: &Out, verb: &StoreVerb) -> CliResult<()> {
     match verb {
-        StoreVerb::SetAside => {
+        StoreVerb::Quarantine => {
             let done = driver::quarantine_database(options).await.map_err(|error| match error {
                 StoreQuarantineError::Aside(QuarantineDatabaseError::Whole) => {
                     CliError::Failed(format!(

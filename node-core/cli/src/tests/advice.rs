@@ -60,7 +60,10 @@ async fn damaged_database_of_a_lone_node_is_replaced_as_the_error_says() {
     let (_, command) = text.split_once("\nhere: ").unwrap();
     let covey = Covey::parse_from(command.split(' ').map(|word| word.trim_matches('"')));
     let Verb::Node(args) = covey.verb else { panic!("{command}") };
-    assert!(matches!(args.verb, Some(NodeVerb::Store { verb: StoreVerb::SetAside })), "{command}");
+    assert!(
+        matches!(args.verb, Some(NodeVerb::Store { verb: StoreVerb::Quarantine })),
+        "{command}"
+    );
     let done = driver::quarantine_database(&covey.place.options().unwrap()).await.unwrap();
 
     let next = store::describe_quarantine(&done);

@@ -67,13 +67,13 @@ impl Remedy {
     /// Quarantines the damaged database of a stopped node.
     #[must_use]
     pub fn set_database_aside() -> Self {
-        Self::command("Set the database aside", "node store set-aside")
+        Self::command("Set the database aside", "node store quarantine")
     }
 
     /// Quarantines the damaged store of the Raft group.
     #[must_use]
     pub fn set_group_aside() -> Self {
-        Self::command("Continue without it", "coordination set-aside --yes")
+        Self::command("Continue without it", "coordination quarantine --yes")
     }
 
     /// Runs the doctor.
@@ -109,7 +109,7 @@ impl Remedy {
     /// Shows the alerts.
     #[must_use]
     pub fn view_alerts() -> Self {
-        Self::open("View alert", "load alert", "load")
+        Self::open("View alert", "alert", "load")
     }
 
     /// Shows the log of an agent.
@@ -128,7 +128,7 @@ impl Remedy {
     #[must_use]
     pub fn restart_agent(agent: &Name) -> Self {
         let action = RemedyAction::RestartAgent { name: agent.clone() };
-        Self::button("Restart", &format!("agent restart {agent}"), action)
+        Self::button("Restart", &format!("restart {agent}"), action)
     }
 
     /// Shows the snapshots of an agent.
@@ -178,14 +178,14 @@ impl Remedy {
     /// Shows the runs of a schedule.
     #[must_use]
     pub fn view_runs(schedule: &Name) -> Self {
-        Self::open("View runs", &format!("job schedule show {schedule}"), "load?tab=tasks")
+        Self::open("View runs", &format!("schedule show {schedule}"), "load?tab=tasks")
     }
 
     /// Starts a run of a schedule.
     #[must_use]
     pub fn run_schedule(schedule: &Name) -> Self {
         let action = RemedyAction::RunSchedule { name: schedule.clone() };
-        Self::button("Run now", &format!("job schedule run {schedule}"), action)
+        Self::button("Run now", &format!("schedule run {schedule}"), action)
     }
 
     /// Cancels the task of a run.

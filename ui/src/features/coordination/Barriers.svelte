@@ -26,7 +26,7 @@
   ]}
   rows={barriers.map((one) => barrierRow(one, nodeName))}
   what="No barriers in use. A barrier opens once all parties have arrived:"
-  hint="covey coordination barrier wait NAME PARTIES"
+  hint="covey barrier wait NAME PARTIES"
   actions={permitted && barriers.some((one) => one.arrived.length > 0) ? actions : undefined}
 />
 

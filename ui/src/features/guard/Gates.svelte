@@ -21,7 +21,7 @@
 {#if gates.length === 0}
   <p class="quiet">
     No recent calls from this node. Breakers stop calls to failing agents, and limit how many run at
-    a time: <code>covey setting list breakers</code>
+    a time: <code>covey setting ls breakers</code>
   </p>
 {:else}
   <Table dense>

@@ -69,7 +69,7 @@
   {:else}
     <p class="quiet">
       No workflows yet. A workflow runs commands that depend on each other, and undoes them after a
-      failure. Start one with covey job workflow start.
+      failure. Start one with covey workflow start.
     </p>
   {/if}
   {#if workflows.view !== undefined}

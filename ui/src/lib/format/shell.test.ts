@@ -4,7 +4,7 @@ import { auctionLine, lineOf, sessionLine } from "./shell";
 
 test("command line names what the action is about, quoted for a shell", () => {
   expect(lineOf("agent.move", "greeter", "Ada's laptop")).toBe(
-    "covey agent move greeter 'Ada'\\''s laptop'",
+    "covey move greeter 'Ada'\\''s laptop'",
   );
   expect(lineOf("session.cancel", 7)).toBe("covey session cancel 7");
   expect(lineOf("agent.stop")).toBe("covey stop NAME");

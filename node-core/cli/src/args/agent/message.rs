@@ -37,7 +37,7 @@ pub(crate) struct CallArgs {
     /// Print a handle for `covey agent result` and do not wait
     #[arg(long)]
     pub(crate) later: bool,
-    /// Trace the call, and print the id for `covey event trace`; with a trace context of W3C,
+    /// Trace the call, and print the id for `covey trace show`; with a trace context of W3C,
     /// continue that trace
     #[arg(long, value_name = "TRACEPARENT", require_equals = true)]
     pub(crate) trace: Option<Option<TraceContext>>,

@@ -1,4 +1,4 @@
-//! Arguments of `covey coordination variable`.
+//! Arguments of `covey variable`.
 
 use std::ops::RangeInclusive;
 
@@ -78,7 +78,7 @@ pub(crate) enum VariableVerb {
         since: u64,
     },
     /// Remove a variable
-    Remove {
+    Rm {
         /// Name of the variable
         variable: Name,
         /// `local`, `global` or `cluster`, if the variable exists in several scopes

@@ -80,9 +80,9 @@ fn names_of_commands_are_unique_and_explained() {
 #[test]
 fn every_command_has_a_command_line() {
     for entry in COMMANDS {
-        assert!(is_valid_command(&format!("node api {} {{}}", entry.name)), "{}", entry.name);
+        assert!(is_valid_command(&format!("api {} {{}}", entry.name)), "{}", entry.name);
     }
-    assert!(!is_valid_command("node api node.list {bad"));
+    assert!(!is_valid_command("api node.list {bad"));
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! Implements `covey agent name group` and `covey agent name namespace`.
+//! Implements `covey name group` and `covey name namespace`.
 
 use covey_core::registry::NamespaceView;
 use covey_node::control::{
@@ -17,7 +17,7 @@ use crate::{
 
 pub(super) async fn run(client: &Client, out: &Out, verb: GroupVerb) -> CliResult<()> {
     match verb {
-        GroupVerb::List => {
+        GroupVerb::Ls => {
             let groups = client.request(&ListGroups {}).await?;
             out.result(&groups, || {
                 let line = |group: &covey_node::control::GroupSize| {
@@ -49,7 +49,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: GroupVerb) -> CliResul
 
 pub(super) async fn namespaces(client: &Client, out: &Out, verb: NamespaceVerb) -> CliResult<()> {
     match verb {
-        NamespaceVerb::List => {
+        NamespaceVerb::Ls => {
             let views = client.request(&ListNamespaces {}).await?;
             let names = node::names(client).await?;
             out.result(&views, || {

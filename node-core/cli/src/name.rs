@@ -1,4 +1,4 @@
-//! Implements `covey agent name`.
+//! Implements `covey name`.
 
 mod group;
 mod watch;

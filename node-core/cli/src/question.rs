@@ -1,4 +1,4 @@
-//! Implements the verbs of `covey session` about questions to people.
+//! Implements `covey question`: questions to people.
 
 use covey_node::control::{AnswerQuestion, AskPerson, ListNodes, ListQuestions};
 use covey_state::questions::{AnswerForm, QuestionState, QuestionView};
@@ -6,15 +6,25 @@ use serde_json::Value;
 
 use crate::{
     CliError, CliResult,
-    args::QuestionArgs,
+    args::{QuestionArgs, QuestionVerb},
     client::{ANSWER_TIMEOUT, Client},
     find, node,
     out::{Out, table},
     words::{self, NodeNameTable},
 };
 
+pub(super) async fn run(client: &Client, out: &Out, verb: QuestionVerb) -> CliResult<()> {
+    match verb {
+        QuestionVerb::Ask(args) => ask(client, out, *args).await,
+        QuestionVerb::Answer { question, answer: text } => {
+            answer(client, out, question, &text).await
+        }
+        QuestionVerb::Ls => list(client, out).await,
+    }
+}
+
 /// Asks people, and prints the answer that counts.
-pub(super) async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
+async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
     let QuestionArgs { question, options, schema, default, timeout, to, role, key } = args;
     let form = match (&schema, options.is_empty()) {
         (Some(_), _) => AnswerForm::Fields { schema: String::new() },
@@ -51,11 +61,7 @@ pub(super) async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliRe
     if *answer == Value::Bool(false) { Err(CliError::Exit(1)) } else { Ok(()) }
 }
 
-pub(super) async fn answer(
-    client: &Client,
-    out: &Out,
-    (question, text): (u64, &str),
-) -> CliResult<()> {
+async fn answer(client: &Client, out: &Out, question: u64, text: &str) -> CliResult<()> {
     let questions = client.request(&ListQuestions { question: Some(question) }).await?;
     let asked = questions.iter().find(|asked| asked.id == question);
     let missing = || CliError::Failed(format!("there is no question {question}"));
@@ -64,7 +70,7 @@ pub(super) async fn answer(
     client.change(out, &AnswerQuestion { question, answer }, &text).await
 }
 
-pub(super) async fn list(client: &Client, out: &Out) -> CliResult<()> {
+async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let questions = client.request(&ListQuestions { question: None }).await?;
     let names = node::names_for(client, out).await?;
     out.result(&questions, || rows(&questions, &names));
@@ -73,7 +79,7 @@ pub(super) async fn list(client: &Client, out: &Out) -> CliResult<()> {
 
 fn rows(questions: &[QuestionView], names: &NodeNameTable) -> String {
     if questions.is_empty() {
-        return "No questions yet. Ask one: covey session ask --help".to_owned();
+        return "No questions yet. Ask one: covey question ask --help".to_owned();
     }
     let row = |question: &QuestionView| {
         let state = match question.state {

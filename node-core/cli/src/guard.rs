@@ -1,4 +1,4 @@
-//! Implements `covey agent guard`.
+//! Implements `covey guard`.
 
 use std::time::Duration;
 

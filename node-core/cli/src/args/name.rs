@@ -1,4 +1,4 @@
-//! Arguments of `covey agent name`.
+//! Arguments of `covey name`.
 
 use std::time::Duration;
 
@@ -145,8 +145,7 @@ pub(crate) struct TermArgs {
 #[derive(Debug, Subcommand)]
 pub(crate) enum GroupVerb {
     /// List all groups with members
-    #[command(visible_alias = "ls")]
-    List,
+    Ls,
     /// List the members of a group
     Members {
         /// Name of the group
@@ -176,8 +175,7 @@ pub(crate) enum GroupVerb {
 #[derive(Debug, Subcommand)]
 pub(crate) enum NamespaceVerb {
     /// List all namespaces with names and agents per node
-    #[command(visible_alias = "ls")]
-    List,
+    Ls,
     /// Choose the backend of a namespace
     Set {
         /// Name of the namespace

@@ -1,4 +1,4 @@
-//! Implements `covey job workflow`.
+//! Implements `covey workflow`.
 
 use std::{collections::BTreeMap, fs, path::Path, time::Duration};
 
@@ -6,12 +6,12 @@ use covey_node::control::{CancelWorkflow, GetWorkflow, ListWorkflows, StartWorkf
 use covey_state::workflows::{StepState, StepView, WorkflowPhase, WorkflowRow, WorkflowView};
 use covey_types::{Name, event::Excerpt};
 
-use super::parent;
 use crate::{
     CliError, CliResult,
     args::WorkflowVerb,
     client::Client,
     import::yaml::Yaml,
+    job::parent,
     out::{Out, table},
     words,
 };
@@ -77,7 +77,7 @@ async fn follow(client: &Client, out: &Out, name: Name) -> CliResult<()> {
 
 fn rows(workflows: &[WorkflowRow]) -> String {
     if workflows.is_empty() {
-        return "No workflows yet. Start one: covey job workflow start FILE".to_owned();
+        return "No workflows yet. Start one: covey workflow start FILE".to_owned();
     }
     let row = |row: &WorkflowRow| {
         vec![

@@ -1,12 +1,10 @@
-//! Implements `covey load`.
+//! Implements `covey metric` and `covey top`.
 
 use std::time::Duration;
 
-use covey_core::monitor::{AlertState, Metric, MetricUnit};
+use covey_core::monitor::{Metric, MetricUnit};
 use covey_node::control::{
-    AcknowledgeAlert, AlertEpisode, AlertRow, AlertRuleRow, AlertTargetOutcome, ExportMetrics,
-    GetMetrics, GetMetricsNow, GetStatus, ListAlertRules, ListAlerts, ListMetrics, ListNodes,
-    ListPastAlerts, MetricsNow, MetricsRead, MuteAlert, TestAlertTargets, UnmuteAlert,
+    ExportMetrics, GetMetrics, GetMetricsNow, ListMetrics, ListNodes, MetricsNow, MetricsRead,
 };
 use covey_types::{
     Name, NodeId, Wall,
@@ -14,18 +12,17 @@ use covey_types::{
 };
 
 use super::{
-    CliError, CliResult,
-    args::{AlertArgs, AlertVerb, LoadVerb, WindowArgs, export_format},
+    CliResult,
+    args::{MetricVerb, WindowArgs, export_format},
     client::Client,
     find, node,
     out::{Out, table},
     words::{self, NodeNameTable},
 };
 
-pub(super) async fn run(client: &Client, out: &Out, verb: LoadVerb) -> CliResult<()> {
+pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResult<()> {
     match verb {
-        LoadVerb::Top => top(client, out).await?,
-        LoadVerb::List => {
+        MetricVerb::Ls => {
             let rows = client.request(&ListMetrics {}).await?;
             out.result(&rows, || {
                 let row = |row: &covey_node::control::MetricRow| {
@@ -38,7 +35,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: LoadVerb) -> CliResult
                 table(&["METRIC", "UNIT", "DESCRIPTION"], &rows.iter().map(row).collect::<Vec<_>>())
             });
         }
-        LoadVerb::Get { node, agent, metrics, window } => {
+        MetricVerb::Get { node, agent, metrics, window } => {
             let subject = subject(client, node.as_deref(), agent).await?;
             let (span_s, step_s) = seconds(&window);
             let metrics = (!metrics.is_empty()).then_some(metrics);
@@ -46,7 +43,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: LoadVerb) -> CliResult
             note_silent(out, &read.silent);
             out.result(&read, || series(&read));
         }
-        LoadVerb::Export { format, agents, metrics, window } => {
+        MetricVerb::Export { format, agents, metrics, window } => {
             let (span_s, step_s) = seconds(&window);
             let of = Some(if agents { MetricSubject::Agent } else { MetricSubject::Node });
             let metrics = (!metrics.is_empty()).then_some(metrics);
@@ -56,7 +53,6 @@ pub(super) async fn run(client: &Client, out: &Out, verb: LoadVerb) -> CliResult
             note_silent(out, &export.silent);
             out.text(export.text.trim_end());
         }
-        LoadVerb::Alert { verb } => alert(client, out, verb).await?,
     }
     Ok(())
 }
@@ -69,7 +65,7 @@ fn note_silent(out: &Out, silent: &[NodeId]) {
 }
 
 /// Prints the nodes and agents of the cluster, the busiest first.
-async fn top(client: &Client, out: &Out) -> CliResult<()> {
+pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
     let rows = client.request(&GetMetricsNow::default()).await?;
     let names = node::names_for(client, out).await?;
     out.result(&rows, || {
@@ -174,61 +170,12 @@ fn amount(metric: Metric, value: Option<f32>) -> String {
     }
 }
 
-async fn alert(client: &Client, out: &Out, verb: Option<AlertVerb>) -> CliResult<()> {
-    match verb {
-        None => {
-            let alerts = client.request(&ListAlerts {}).await?;
-            let names = node::names(client).await?;
-            out.result(&alerts, || list(&alerts, &names));
-        }
-        Some(AlertVerb::Rules) => {
-            client.show(out, &ListAlertRules {}, |rules| rules_text(rules)).await?;
-        }
-        Some(AlertVerb::History { limit }) => {
-            let past = client.request(&ListPastAlerts { limit }).await?;
-            let names = node::names(client).await?;
-            out.result(&past, || history(&past, &names));
-        }
-        Some(AlertVerb::Test) => {
-            let outcomes = client.request(&TestAlertTargets {}).await?;
-            out.result(&outcomes, || outcome_table(&outcomes));
-            let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();
-            if failed > 0 {
-                let all = outcomes.len();
-                return Err(CliError::Failed(format!("{failed} of {all} addresses failed")));
-            }
-        }
-        Some(AlertVerb::Mute { of, span }) => {
-            let rule = of.rule;
-            let subject = alert_subject(client, of).await?;
-            let duration_ms = span.map(words::millis);
-            client.change(out, &MuteAlert { rule, subject, duration_ms }, "alert muted").await?;
-        }
-        Some(AlertVerb::Unmute { of }) => {
-            let rule = of.rule;
-            let subject = alert_subject(client, of).await?;
-            client.change(out, &UnmuteAlert { rule, subject }, "alert unmuted").await?;
-        }
-        Some(AlertVerb::Acknowledge { of }) => {
-            let rule = of.rule;
-            let subject = alert_subject(client, of).await?;
-            client.change(out, &AcknowledgeAlert { rule, subject }, "alert acknowledged").await?;
-        }
-    }
-    Ok(())
-}
-
-async fn alert_subject(client: &Client, of: AlertArgs) -> CliResult<Subject> {
-    match of {
-        AlertArgs { schedule: Some(name), .. } => Ok(Subject::Schedule(name)),
-        AlertArgs { node: None, agent: None, .. } => {
-            Ok(Subject::Cluster(client.request(&GetStatus {}).await?.cluster))
-        }
-        AlertArgs { node, agent, .. } => subject(client, node.as_deref(), agent).await,
-    }
-}
-
-async fn subject(client: &Client, node: Option<&str>, agent: Option<Name>) -> CliResult<Subject> {
+/// Resolves the agent, or else the node, that the arguments name.
+pub(super) async fn subject(
+    client: &Client,
+    node: Option<&str>,
+    agent: Option<Name>,
+) -> CliResult<Subject> {
     if let Some(name) = agent {
         return Ok(Subject::Agent(name));
     }
@@ -241,71 +188,4 @@ async fn subject(client: &Client, node: Option<&str>, agent: Option<Name>) -> Cl
 fn seconds(window: &WindowArgs) -> (Option<u32>, Option<u32>) {
     let seconds = |span: Duration| u32::try_from(span.as_secs()).unwrap_or(u32::MAX);
     (window.span.map(seconds), window.step.map(seconds))
-}
-
-fn outcome_table(outcomes: &[AlertTargetOutcome]) -> String {
-    if outcomes.is_empty() {
-        return "No addresses; set them with `covey setting set alerts.notify=...`.".to_owned();
-    }
-    let row = |outcome: &AlertTargetOutcome| {
-        let result = outcome.error.clone().unwrap_or_else(|| "delivered".to_owned());
-        vec![outcome.target.clone(), result]
-    };
-    table(&["ADDRESS", "OUTCOME"], &outcomes.iter().map(row).collect::<Vec<_>>())
-}
-
-fn list(alerts: &[AlertRow], names: &NodeNameTable) -> String {
-    if alerts.is_empty() {
-        return "No alerts; `covey load alert rules` lists the rules.".to_owned();
-    }
-    let row = |AlertRow { alert, sentence }: &AlertRow| {
-        let state = match alert.state {
-            AlertState::Active => "active",
-            AlertState::Acknowledged => "acknowledged",
-            AlertState::Cleared => "cleared",
-        };
-        let muted = if alert.muted.is_some() { ", muted" } else { "" };
-        vec![
-            format!("{state}{muted}"),
-            alert.rule.name().to_owned(),
-            names.render(sentence),
-            alert.times.to_string(),
-            words::format_time(alert.raised),
-        ]
-    };
-    let rows: Vec<_> = alerts.iter().map(row).collect();
-    table(&["STATE", "RULE", "ALERT", ">TIMES", "RAISED"], &rows)
-}
-
-fn history(past: &[AlertEpisode], names: &NodeNameTable) -> String {
-    let row = |alert: &AlertEpisode| {
-        vec![
-            words::format_time(alert.raised),
-            alert.cleared.map_or_else(|| "-".to_owned(), words::format_time),
-            alert.rule.name().to_owned(),
-            names.render(&alert.sentence),
-            alert.times.to_string(),
-        ]
-    };
-    let rows: Vec<_> = past.iter().map(row).collect();
-    table(&["RAISED", "CLEARED", "RULE", "ALERT", ">TIMES"], &rows)
-}
-
-fn rules_text(rules: &[AlertRuleRow]) -> String {
-    let span = |ms: u64| words::span(Duration::from_millis(ms));
-    let row = |rule: &AlertRuleRow| {
-        let edge = |edge: Option<f32>| edge.map_or_else(|| "-".to_owned(), |it| it.to_string());
-        let enabled = if rule.enabled { "yes" } else { "no" };
-        vec![
-            rule.rule.name().to_owned(),
-            enabled.to_owned(),
-            edge(rule.raise),
-            span(rule.raise_after_ms),
-            edge(rule.clear),
-            span(rule.clear_after_ms),
-            rule.definition.clone().or_else(|| rule.setting.clone()).unwrap_or_default(),
-        ]
-    };
-    let rows: Vec<_> = rules.iter().map(row).collect();
-    table(&["RULE", "ENABLED", ">RAISES AT", "FOR", ">CLEARS BELOW", "FOR", "SETTING"], &rows)
 }

@@ -1,4 +1,4 @@
-//! Arguments of `covey agent guard`.
+//! Arguments of `covey guard`.
 
 use clap::Subcommand;
 use covey_types::Name;
@@ -16,7 +16,7 @@ pub(crate) enum GuardVerb {
     },
     /// Reset a rate limit on every node, so that its full burst is available
     ResetRate {
-        /// Operation of the rule, as in `covey agent guard`: `agent.call:*`
+        /// Operation of the rule, as in `covey guard`: `agent.call:*`
         operation: String,
         /// Only for this caller; default: all
         #[arg(long, value_name = "NAME")]

@@ -1,4 +1,4 @@
-//! Implements `covey event trace`.
+//! Implements `covey trace`.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -10,15 +10,22 @@ use covey_types::{NodeId, Wall, ids::SpanId};
 
 use crate::{
     CliResult,
+    args::TraceVerb,
     client::Client,
-    node,
+    event, node,
     out::{Out, table},
     words::{self, NodeNameTable},
 };
 
-/// Shows the newest traces, the steps of a trace, or the events with a correlation id.
-pub(super) async fn run(client: &Client, out: &Out, id: Option<String>) -> CliResult<()> {
-    let Some(id) = id else { return list(client, out).await };
+pub(super) async fn run(client: &Client, out: &Out, verb: TraceVerb) -> CliResult<()> {
+    match verb {
+        TraceVerb::Ls => list(client, out).await,
+        TraceVerb::Show { id } => show(client, out, id).await,
+    }
+}
+
+/// Shows the steps of a trace, or the events with a correlation id.
+async fn show(client: &Client, out: &Out, id: String) -> CliResult<()> {
     if let Ok(trace) = id.parse() {
         let view = client.request(&GetTrace { trace }).await?;
         if !view.spans.is_empty() {
@@ -84,7 +91,7 @@ async fn events(client: &Client, out: &Out, correlation: String) -> CliResult<()
     let trace = client.request(&TraceEvents { correlation }).await?;
     let names = node::names_for(client, out).await?;
     out.result(&trace, || {
-        let lines: Vec<_> = trace.events.iter().map(|event| super::line(event, &names)).collect();
+        let lines: Vec<_> = trace.events.iter().map(|event| event::line(event, &names)).collect();
         if lines.is_empty() {
             "No trace and no events with this id.".to_owned()
         } else {

@@ -1,4 +1,4 @@
-//! Implements `covey agent name watch`.
+//! Implements `covey name watch`.
 
 use covey_core::registry::{ChangeKind, ChangeView, HeldView, MemberView};
 use covey_node::control::Topic;

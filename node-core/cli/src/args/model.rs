@@ -1,0 +1,16 @@
+//! Arguments of `covey model`.
+
+use clap::Subcommand;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ModelVerb {
+    /// List the language models of all computers
+    Ls,
+    /// Send a prompt to a model, and print its response
+    Chat {
+        /// Name of the model, from `covey model ls`
+        model: String,
+        /// Text of the prompt
+        prompt: String,
+    },
+}
