@@ -37,6 +37,8 @@ const INSTEAD: &[(&str, &str, &str)] = &[
         "heard 'covey setting set logs.lines=$((RANDOM % 900 + 100))' covey setting watch",
         ENDLESS,
     ),
+    ("covey session start", "ended covey session start", BY_LOAD),
+    ("covey session wait", "ended covey session wait", BY_LOAD),
     ("auction bid 7", "auction bid $(auction english)", PRINTED),
     ("auction accept 8", "auction accept $(auction dutch)", PRINTED),
     ("auction seal 9", "auction seal $(auction vickrey)", PRINTED),
@@ -52,6 +54,7 @@ const INSTEAD: &[(&str, &str, &str)] = &[
     ("1795855512000", "$(covey coordination archive | awk 'NR == 2 { print $1 }')", PRINTED),
 ];
 const ENDLESS: &str = "it goes on until it is stopped";
+const BY_LOAD: &str = "delegates reject on a busy machine";
 const PRINTED: &str = "a number that was printed before";
 
 /// How lines begin that are for the second computer, and why.
@@ -72,6 +75,10 @@ heard() { # runs what follows until it prints something, which the first argumen
     until [ -s heard ]; do eval "$1"; kill -0 $pid; done
     kill $pid
     rm heard
+}
+ended() { # accepts the exit code of a session that was rejected or has no decision
+    "$@" > session || { [ $? = 1 ] && grep -q '^session [0-9]* by' session; } || return
+    cat session
 }
 thrice() {
     "$@" & local one=$!

@@ -33,7 +33,7 @@ const LINES: [&str; 14] = [
     r#"agent call tally add {"by":7}"#,
     r#"task submit --cap count add {"by":2} --wait"#,
     r#"task submit --cap absent read {"page":7}"#,
-    "session start vote --about deploy --with jury --wait 30s",
+    "session start vote --about deploy --with jury -o options=now,later --wait 30s",
     "setting set alerts.cpu=95",
     "name namespace set lab consensus",
     "variable set mode night",

@@ -69,7 +69,8 @@ fn command_line_says_what_went_wrong_with_an_exit_code() {
     let usage = node.cli(&["start"]);
     let stopped = node.cli(&["node", "stop"]);
 
-    assert_eq!((asleep.code, asleep.stdout.as_str()), (Some(3), ""), "{asleep:?}");
+    assert_eq!(asleep.code, Some(3), "{asleep:?}");
+    assert_eq!(asleep.json["error"]["code"], "not_connected", "{asleep:?}");
     assert!(asleep.stderr.contains("covey node"), "{asleep:?}");
     assert_eq!(unknown.code, Some(1), "{unknown:?}");
     assert!(unknown.stderr.contains("nobody"), "{unknown:?}");

@@ -16,7 +16,7 @@ pub(crate) const BUILD: &[&str] = &[
 /// Packages for compiling the headless node: the transport's cryptography is C.
 pub(crate) const BUILD_HEADLESS: &[&str] = &["build-essential"];
 
-/// Additional packages for the tests of networks, panel and window.
+/// Additional packages for the tests of networks, panel, window and completion.
 pub(crate) const TEST: &[&str] = &[
     "iproute2",
     "nftables",
@@ -37,6 +37,8 @@ pub(crate) const TEST: &[&str] = &[
     "runc",
     "netavark",
     "iptables",
+    "zsh",
+    "fish",
     "busybox-static",
 ];
 

@@ -1,6 +1,8 @@
 //! Implements `covey agent`, and the commands for one agent.
 
+mod log;
 pub(super) mod message;
+mod show;
 
 use std::{
     ops::ControlFlow,
@@ -9,19 +11,18 @@ use std::{
 
 use covey_core::node::{AgentView, CandidateView, PlacementView};
 use covey_node::control::{
-    AgentLogs, CommandRequest, ExplainAgent, GetAgentLease, GetAgentSpec, ListAgents, ListNodes,
-    PreviewAgent, RemoveAgent, RestartAgent, ResumeAgent, StartAgent, StopAgent, Topic,
+    CommandRequest, ExplainAgent, GetAgentSpec, ListAgents, ListNodes, PreviewAgent, RemoveAgent,
+    RestartAgent, ResumeAgent, StartAgent, StopAgent, Topic,
 };
 use covey_os::clock;
-use covey_raft::AgentLeaseView;
 use covey_types::{
     Name, NodeId, Wall,
-    agent::{AgentExit, AgentPhase, ExitReason, LogFilter, LogLine, LogStream, Port, Runtime},
+    agent::{AgentExit, AgentPhase, ExitReason, Port, Runtime},
 };
 
 use super::{
     CliError, CliResult,
-    args::{AgentVerb, EverydayVerb, LogsArgs, StartArgs},
+    args::{AgentVerb, EverydayVerb, StartArgs},
     away,
     client::{ANSWER_TIMEOUT, Client, TopicTable},
     data, find, mcp, moves, node, open,
@@ -45,10 +46,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResul
         AgentVerb::Call(args) => message::call(client, out, args).await,
         AgentVerb::Broadcast(args) => message::broadcast(client, out, args).await,
         AgentVerb::Result { handle, wait } => message::result(client, out, handle, wait).await,
-        AgentVerb::Why { name } => {
-            explain(client, out, name.clone()).await?;
-            data::describe(client, out, &name).await
-        }
+        AgentVerb::Why { name } => explain(client, out, &name).await,
         AgentVerb::Tools { name, search } => mcp::tools(client, out, (name, search)).await,
     }
 }
@@ -72,11 +70,8 @@ pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> 
             change_each(client, out, names, "removed", |name| RemoveAgent { name, force }).await
         }
         EverydayVerb::Ls => list(client, out).await,
-        EverydayVerb::Show { name } => {
-            show(client, out, name.clone()).await?;
-            data::describe(client, out, &name).await
-        }
-        EverydayVerb::Logs(args) => logs(client, out, args).await,
+        EverydayVerb::Show { name } => show::run(client, out, &name).await.map(drop),
+        EverydayVerb::Logs(args) => log::run(client, out, args).await,
         EverydayVerb::Move(args) => moves::relocate(client, out, args).await,
         EverydayVerb::Open { name } => open::run(client, out, name.as_ref()).await,
         EverydayVerb::Url { name } => url(client, out, &name).await,
@@ -108,6 +103,15 @@ async fn instances(client: &Client, name: &Name) -> CliResult<Vec<AgentView>> {
     let mut agents = client.request(&ListAgents {}).await?;
     agents.retain(|agent| agent.id == *name || agent.replica_of.as_ref() == Some(name));
     Ok(agents)
+}
+
+/// Returns the names of the replicas of a service. Any other name is left to the node to resolve.
+async fn instance_names(client: &Client, name: &Name) -> CliResult<Vec<Name>> {
+    let agents = instances(client, name).await?;
+    if agents.is_empty() {
+        return Ok(vec![name.clone()]);
+    }
+    Ok(agents.into_iter().map(|agent| agent.id).collect())
 }
 
 /// Starts a stopped agent or service again, and waits until it runs.
@@ -147,20 +151,10 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
     Ok(())
 }
 
-async fn show(client: &Client, out: &Out, name: Name) -> CliResult<()> {
-    let agents = client.request(&ListAgents {}).await?;
-    let agent = agents.iter().find(|agent| agent.id == name);
-    let agent = agent.ok_or_else(|| CliError::Failed(format!("there is no agent {name}")))?;
-    let lease = client.request(&GetAgentLease { name }).await?;
-    let names = node::names_for(client, out).await?;
-    out.result(&serde_json::json!({ "agent": agent, "lease": lease }), || {
-        let mut lines = vec![agent_table(std::slice::from_ref(agent), &names, clock::wall())];
-        lines.extend(lease.map(|lease| lease_line(&lease, &names)));
-        lines
-            .extend(agent.hosting_fee.map(|fee| format!("Hosting fee: {fee} credits per minute.")));
-        lines.join("\n\n")
-    });
-    Ok(())
+/// Shows an agent or a service; the exit code states whether all of it runs.
+pub(super) async fn status(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
+    let agents = show::run(client, out, name).await?;
+    if agents.iter().all(is_running) { Ok(()) } else { Err(CliError::UNHEALTHY) }
 }
 
 /// Prints the addresses at which every member reaches the agent, one a line.
@@ -183,10 +177,8 @@ pub(super) async fn web_address(client: &Client, name: &Name) -> CliResult<Strin
 
 /// Returns the addresses of an agent, at least one.
 async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
-    let agents = client.request(&ListAgents {}).await?;
-    let is_meant =
-        |agent: &&AgentView| [Some(&agent.id), agent.replica_of.as_ref()].contains(&Some(name));
-    let agent = agents.iter().find(is_meant);
+    let agents = instances(client, name).await?;
+    let agent = agents.first();
     let agent = agent.ok_or_else(|| CliError::Failed(format!("there is no agent {name}")))?;
     let addresses = addresses_at(client, name, &agent.ports)?;
     if addresses.is_empty() {
@@ -212,20 +204,6 @@ fn addresses_at(client: &Client, name: &Name, ports: &[Port]) -> CliResult<Vec<S
     let tcp = tcp.map(|number| format!("localhost:{number}"));
     let lan = Port::is_any_on_lan(ports).then(|| format!("http://{name}.local:{}", Port::LAN));
     Ok(http.into_iter().chain(lan).chain(tcp).collect())
-}
-
-fn lease_line(lease: &AgentLeaseView, names: &NodeNameTable) -> String {
-    let span = |ms: u64| words::span(Duration::from_millis(ms));
-    let AgentLeaseView { node, token, lease_ms, remaining_ms } = lease;
-    let until = remaining_ms.map_or_else(String::new, |left| {
-        let ends = Wall(clock::wall().0.saturating_add(left));
-        format!(", ends at {} unless renewed", words::format_time(ends))
-    });
-    format!(
-        "Lease: held by {}, token {token}, duration {}{until}.",
-        names.of(*node),
-        span(*lease_ms)
-    )
 }
 
 pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall) -> String {
@@ -378,88 +356,21 @@ pub(super) fn describe_exit(name: &Name, state: &str, end: Option<&AgentExit>) -
     }
 }
 
-/// Prints the log of an agent, or follows it.
-async fn logs(client: &Client, out: &Out, args: LogsArgs) -> CliResult<()> {
-    match args {
-        LogsArgs { name, lines, follow: true, search } => {
-            follow(client, out, name, (lines, search)).await
+/// Explains the placement of an agent, or of each replica of a service.
+async fn explain(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
+    let instances = instance_names(client, name).await?;
+    for instance in &instances {
+        let reply = client.request(&ExplainAgent { name: instance.clone() }).await?;
+        match (instances.len() > 1, out.json) {
+            (false, _) => print_placement(out, &reply),
+            (true, true) => out.json_line(&reply),
+            (true, false) => {
+                out.line(&format!("--- {instance} ---"));
+                print_placement(out, &reply);
+            }
         }
-        LogsArgs { name, lines, follow: false, search } => {
-            newest_lines(client, out, name, (lines, search)).await
-        }
+        data::describe(client, out, instance).await?;
     }
-}
-
-async fn newest_lines(
-    client: &Client,
-    out: &Out,
-    name: Name,
-    (lines, search): (u32, Option<String>),
-) -> CliResult<()> {
-    let request = AgentLogs { name, lines: Some(lines), search, before: None };
-    let page = client.request(&request).await?;
-    let names = node::names_for(client, out).await?;
-    for node in &page.silent {
-        out.note(&format!("no answer from {}: lines may be missing", names.of(*node)));
-    }
-    out.result(&page, || log_text(&page.lines, &mut None, &names));
-    Ok(())
-}
-
-async fn follow(
-    client: &Client,
-    out: &Out,
-    name: Name,
-    (lines, search): (u32, Option<String>),
-) -> CliResult<()> {
-    let names = node::names_for(client, out).await?;
-    let (filter, mut source) = (LogFilter { search, before: None }, None);
-    let mut most = usize::try_from(lines).unwrap_or(usize::MAX);
-    let mut feed = client.watch(&Topic::Logs { name }).await?;
-    while let Some(rows) = feed.next_rows(out).await? {
-        let lines = rows.into_iter().map(serde_json::from_value::<LogLine>);
-        let lines: Vec<_> = lines.collect::<Result<_, _>>().ok().ok_or(CliError::Garbled)?;
-        let lines = filter.newest(lines, most);
-        // Only the first frame has lines that were written before.
-        most = usize::MAX;
-        if out.json {
-            lines.iter().for_each(|line| out.json_line(line));
-        } else if !lines.is_empty() {
-            out.line(&log_text(&lines, &mut source, &names));
-        }
-    }
-    Ok(())
-}
-
-/// Formats log lines, with a heading where the lines of another node than `source` begin.
-fn log_text(lines: &[LogLine], source: &mut Option<NodeId>, names: &NodeNameTable) -> String {
-    let first = lines.first().and_then(|line| line.node);
-    if source.is_none() && lines.iter().all(|line| line.node == first) {
-        *source = first;
-    }
-    let mut text = Vec::new();
-    for line in lines {
-        if line.node != *source {
-            *source = line.node;
-            text.extend(line.node.map(|node| format!("--- {} ---", names.of(node))));
-        }
-        text.push(log_line(line));
-    }
-    text.join("\n")
-}
-
-fn log_line(line: &LogLine) -> String {
-    let mark = match line.stream {
-        LogStream::Stdout | LogStream::Stderr | LogStream::Log => "",
-        LogStream::Host => "covey: ",
-    };
-    let times = if line.times > 1 { format!("  ({} times)", line.times) } else { String::new() };
-    format!("{}  {mark}{}{times}", words::format_time(line.at), line.text)
-}
-
-async fn explain(client: &Client, out: &Out, name: Name) -> CliResult<()> {
-    let reply = client.request(&ExplainAgent { name }).await?;
-    print_placement(out, &reply);
     Ok(())
 }
 
@@ -518,29 +429,5 @@ mod tests {
         assert!(has_crashed(&begun, &view("finished", 1, 1)));
         assert!(!has_crashed(&begun, &view("finished", 1, 0)));
         assert!(!has_crashed(&begun, &begun));
-    }
-
-    #[test]
-    fn log_names_a_node_where_its_lines_begin_among_others() {
-        let line = |node, seq: u64| LogLine {
-            seq,
-            at: Wall(0),
-            stream: LogStream::Stdout,
-            text: format!("line {seq}"),
-            times: 1,
-            node: Some(NodeId([node; 32])),
-        };
-        let text = |lines: &[LogLine], source: &mut Option<NodeId>| {
-            log_text(lines, source, &NodeNameTable::default())
-        };
-        let mut source = None;
-
-        let alone = text(&[line(1, 1), line(1, 2)], &mut source);
-        let next = text(&[line(2, 3)], &mut source);
-        let both = text(&[line(1, 1), line(2, 2)], &mut None);
-
-        assert_eq!(alone.lines().count(), 2, "{alone}");
-        assert_eq!(next.lines().next(), Some("--- 02020202 ---"));
-        assert_eq!(both.lines().count(), 4, "{both}");
     }
 }

@@ -2,10 +2,10 @@
 
 use std::{env, path::PathBuf};
 
-use clap::{Args, Command, Parser, Subcommand};
+use clap::{Args, Command, Parser, Subcommand, ValueEnum};
 use covey_host::HostConfig;
 use covey_node::{StartOptions, base::options::OptionsError};
-use covey_types::certificate::Role;
+use covey_types::{Name, certificate::Role};
 
 use self::choices::{ROLES, choice};
 use super::{CliResult, client::Client};
@@ -70,12 +70,13 @@ A cluster in three steps:
   covey accept 407915            on the first: compare the codes, then accept
 
 Exit codes:
-  0  done
-  1  refused or failed; see standard error
+  0  success
+  1  refused or failed; a task, workflow, vote or question ended in failure or rejection
   2  invalid arguments or settings
   3  no node runs with this data folder
   4  timed out
-  5  `covey status`: a problem is open";
+  5  `covey status`, `covey doctor`: something needs attention
+  `covey run` and `covey job wait` return the code of the job, `covey map` the number of failed jobs.";
 
 /// Verbs that mean the same after a noun: `covey job list` is `covey job ls`.
 const SYNONYMS: &[&[&str]] = &[
@@ -93,7 +94,7 @@ const SYNONYMS: &[&[&str]] = &[
 pub(super) struct Covey {
     #[command(flatten)]
     pub(super) place: NodeSelector,
-    /// Print JSON for programs: one document, or one line per event for commands that follow
+    /// Print results and errors as JSON: one document, or one line each for commands that follow
     #[arg(long, global = true)]
     pub(super) json: bool,
     #[command(subcommand)]
@@ -106,10 +107,10 @@ pub(super) struct NodeSelector {
     /// Profile of the node on this machine, `default` unless stated; each profile has its own data
     /// folder; also as the variable `COVEY_PROFILE`
     #[arg(long, global = true, value_name = "NAME")]
-    profile: Option<String>,
+    pub(super) profile: Option<String>,
     /// Data folder, instead of the profile's; also as the variable `COVEY_HOME`
     #[arg(long, global = true, value_name = "DIR")]
-    data: Option<PathBuf>,
+    pub(super) data: Option<PathBuf>,
 }
 
 impl NodeSelector {
@@ -142,11 +143,17 @@ impl NodeSelector {
 pub(super) enum Verb {
     #[command(flatten)]
     Everyday(EverydayVerb),
-    /// Start the services of a compose file, Procfile or MCP configuration as agents, after showing the
-    /// plan
+    /// Start the services of a compose file, Procfile or MCP configuration
     Import(ImportArgs),
-    /// Show this node, its cluster and open problems; exit code 5 while there is one
-    Status,
+    /// Show the cluster and its open problems, or one agent
+    #[command(
+        after_help = "The exit code is 5 while a problem is open, or the agent does not run."
+    )]
+    Status {
+        /// Name of the agent
+        #[arg(value_name = "AGENT")]
+        name: Option<Name>,
+    },
     /// Explain why nodes are not found or not reachable, and how to fix it
     Doctor,
     /// Join a cluster by invite link, or request to join the node at an address
@@ -155,13 +162,14 @@ pub(super) enum Verb {
     /// Accept a join request or an invitation; compare the code on both screens first
     Accept {
         /// Name, id or id prefix of the node, or the six digits of its code
+        #[arg(value_name = "CODE")]
         node: String,
         /// Role of the new member; default: admin for the second node of a cluster, otherwise
         /// operator
         #[arg(long, value_parser = choice::<Role>(ROLES))]
         role: Option<Role>,
     },
-    /// Run a command once on the least busy computer, with its output here; returns its exit code
+    /// Run a command once on the least busy computer, with its output here
     Run(Box<RunArgs>),
     /// Run a command for each argument, on all computers at once
     Map(Box<MapArgs>),
@@ -170,7 +178,7 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: JobVerb,
     },
-    /// Connect an assistant to the MCP servers of all computers, by standard input and output
+    /// Connect an assistant to the MCP servers of all computers
     Mcp(McpArgs),
     /// Agents: the everyday commands, and calls, tools and placement
     Agent {
@@ -295,11 +303,12 @@ pub(super) enum Verb {
         verb: Option<CoordinationVerb>,
     },
     /// Settings of the cluster and of its nodes
+    #[command(alias = "config")]
     Setting {
         #[command(subcommand)]
         verb: SettingVerb,
     },
-    /// Run a node without a window until Ctrl-C, SIGTERM or `covey node stop`; or manage nodes
+    /// Run a node without a window; or manage computers: invite, drain, revoke
     Node(Box<NodeArgs>),
     /// Execute a command of the control interface by its name, and print the reply as JSON
     #[command(after_help = "Examples:\n  covey api node.list\n  \
@@ -314,15 +323,40 @@ pub(super) enum Verb {
     /// Print the control interface in TypeScript
     #[command(hide = true)]
     Bindings,
+    /// Print the script that completes commands and names in a shell
+    #[command(after_help = "The packages install these scripts. Without a package:
+  source <(covey completion bash)     in ~/.bashrc
+  source <(covey completion zsh)      in ~/.zshrc, after compinit
+  covey completion fish | source      in ~/.config/fish/config.fish")]
+    Completion {
+        /// Shell that reads the script
+        shell: Shell,
+    },
+    /// Print the version
+    Version,
+    /// Write the manual pages
+    #[command(hide = true)]
+    Manual {
+        /// Existing folder for the pages
+        folder: PathBuf,
+    },
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(super) enum Shell {
+    Bash,
+    Zsh,
+    Fish,
 }
 
 /// Adds the [`SYNONYMS`] as aliases to the verbs of `noun`, at every depth.
 fn with_synonyms(noun: Command) -> Command {
-    let verbs = noun.clone();
+    let is_free = |word: &&str| noun.find_subcommand(word).is_none();
+    let free: Vec<&str> = SYNONYMS.iter().copied().flatten().copied().filter(is_free).collect();
     noun.mut_subcommands(|verb| {
         let synonyms = SYNONYMS.iter().find(|words| words.contains(&verb.get_name()));
         let synonyms = synonyms.copied().unwrap_or_default().iter().copied();
-        with_synonyms(verb.aliases(synonyms.filter(|word| verbs.find_subcommand(word).is_none())))
+        with_synonyms(verb.aliases(synonyms.filter(|word| free.contains(word))))
     })
 }
 

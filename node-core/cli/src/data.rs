@@ -18,7 +18,7 @@ use crate::{
     args::DataVerb,
     client::{Client, LONGEST_TIMEOUT},
     node,
-    out::{self, Out},
+    out::Out,
     words,
 };
 
@@ -181,7 +181,7 @@ async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
                 snapshot_words(&exported.snapshot)
             )),
             Err(error) => {
-                out.note(&out::failure(&error));
+                out.error(&error);
                 is_complete = false;
             }
         }

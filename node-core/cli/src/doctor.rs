@@ -7,14 +7,17 @@ use covey_node::{
 };
 
 use super::{
-    CliResult,
+    CliError, CliResult,
     client::Client,
     out::{Out, table},
 };
 
 pub(super) async fn doctor(client: &Client, out: &Out) -> CliResult<()> {
     out.note("checking interfaces, multicast, ports and connections …");
-    client.show(out, &RunDoctor {}, text).await
+    let report = client.request(&RunDoctor {}).await?;
+    out.result(&report, || text(&report));
+    let has_failed = report.checks.iter().any(|check| matches!(check.verdict, Verdict::Fail));
+    if has_failed { Err(CliError::UNHEALTHY) } else { Ok(()) }
 }
 
 pub(super) fn text(report: &DoctorReport) -> String {

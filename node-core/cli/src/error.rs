@@ -62,7 +62,7 @@ pub(super) enum CliError {
     Start(#[from] StartError),
     /// The database could not be quarantined.
     #[error(transparent)]
-    Aside(#[from] StoreQuarantineError),
+    Quarantine(#[from] StoreQuarantineError),
     /// The control endpoint did not open.
     #[error("the control endpoint did not open")]
     Endpoint(#[from] HttpEndpointError),
@@ -72,6 +72,28 @@ pub(super) enum CliError {
 }
 
 impl CliError {
+    /// Result of a check that has printed something that needs attention.
+    pub(super) const UNHEALTHY: Self = Self::Exit(5);
+
+    /// Returns the code of the error in JSON. A refusal of the node has a more specific one.
+    pub(super) fn code(&self) -> &'static str {
+        match self {
+            Self::Usage(_) | Self::Options(_) => "usage",
+            Self::NoNode { .. } | Self::Elsewhere { .. } => "not_connected",
+            Self::TimedOut(_) => "timeout",
+            Self::Lost => "connection_lost",
+            Self::Exit(_)
+            | Self::Refused(_)
+            | Self::Failed(_)
+            | Self::Garbled
+            | Self::Io { .. }
+            | Self::Start(_)
+            | Self::Quarantine(_)
+            | Self::Endpoint(_)
+            | Self::Stopped(_) => "failed",
+        }
+    }
+
     pub(super) fn exit_code(&self) -> ExitCode {
         ExitCode::from(match self {
             Self::Exit(code) => *code,
@@ -89,7 +111,7 @@ impl CliError {
             | Self::Garbled
             | Self::Io { .. }
             | Self::Start(_)
-            | Self::Aside(_)
+            | Self::Quarantine(_)
             | Self::Endpoint(_)
             | Self::Stopped(_) => 1,
         })

@@ -10,7 +10,7 @@ mod socket;
 
 use std::{env, path::Path, pin::pin, time::Duration};
 
-use covey_node::control::{CancelTasks, GetJob, ListJobs, ListNodes, RunJobs};
+use covey_node::control::{CancelTasks, GetJob, ListJobs, ListNodes, RunJobs, WaitForTasks};
 use covey_state::balancer::{JobView, TaskPhase};
 use covey_types::job::{JobExit, JobSpec};
 use tokio::time::sleep;
@@ -18,7 +18,7 @@ use tokio::time::sleep;
 use super::{
     CliError, CliResult,
     args::{JobArgs, JobVerb, RunArgs},
-    client::Client,
+    client::{ANSWER_TIMEOUT, Client},
     find, node,
     out::{Out, failure, table},
     task,
@@ -196,12 +196,25 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
         JobVerb::Logs { job, follow } => {
             JobSocket::open(client).await?.print(out, (job, follow)).await?;
         }
+        JobVerb::Wait { job } => wait(client, out, job).await?,
         JobVerb::Cancel { jobs } => {
             let done = client.request(&CancelTasks { tasks: jobs }).await?;
             out.result(&done, || format!("cancelled {} jobs", done.tasks.len()));
         }
     }
     Ok(())
+}
+
+/// Waits until a job has ended, and returns its exit code as an error.
+async fn wait(client: &Client, out: &Out, job: u64) -> CliResult<()> {
+    loop {
+        let view = client.request(&GetJob { job }).await?;
+        if !matches!(view.state, TaskPhase::Queued | TaskPhase::Running) {
+            return finish(client, out, &view, Ok(())).await;
+        }
+        let request = WaitForTasks { tasks: vec![job], wait_ms: words::millis(task::MAX_WAIT) };
+        client.request_within(&request, task::MAX_WAIT + ANSWER_TIMEOUT).await?;
+    }
 }
 
 fn rows(jobs: &[JobView], names: &NodeNameTable) -> String {

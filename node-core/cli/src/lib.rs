@@ -11,6 +11,7 @@ mod args;
 mod auction;
 mod away;
 mod client;
+mod completion;
 mod coordination;
 mod data;
 mod doctor;
@@ -18,6 +19,7 @@ mod error;
 mod event;
 mod find;
 mod guard;
+mod help;
 mod import;
 mod job;
 mod mcp;
@@ -35,6 +37,7 @@ mod secret;
 mod session;
 mod setting;
 mod spec;
+mod suggestion;
 mod task;
 #[cfg(test)]
 mod tests;
@@ -43,9 +46,9 @@ mod wait;
 mod words;
 mod workflow;
 
-use std::process::ExitCode;
+use std::{env, ffi::OsString, process::ExitCode};
 
-use clap::Parser as _;
+use clap::{FromArgMatches as _, Parser as _};
 
 use args::{AgentVerb, Covey, EverydayVerb, Verb};
 use error::{CliError, CliResult};
@@ -58,7 +61,14 @@ const NOTHING_TO_STOP: &str =
 /// Runs the command line of this process.
 #[must_use]
 pub fn main() -> ExitCode {
-    let covey = Covey::parse();
+    if completion::answer_shell() {
+        return ExitCode::SUCCESS;
+    }
+    let arguments: Vec<OsString> = env::args_os().collect();
+    let covey = match parse(&arguments) {
+        Ok(covey) => covey,
+        Err(error) => return print_usage(&error, &arguments),
+    };
     let out = Out::new(covey.json);
     let runtime = match covey_node::base::threads::runtime() {
         Ok(runtime) => runtime,
@@ -68,6 +78,27 @@ pub fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => out.fail(&error),
     }
+}
+
+fn parse(arguments: &[OsString]) -> Result<Covey, clap::Error> {
+    let mut matches = help::command().try_get_matches_from(arguments).map_err(|mut error| {
+        suggestion::add_to(&mut error, arguments);
+        error
+    })?;
+    Covey::from_arg_matches_mut(&mut matches)
+}
+
+/// Prints the help, the version or an error in the arguments, and returns the exit code.
+fn print_usage(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
+    // The reader may have left, as in `covey --help | head`.
+    drop(error.print());
+    if !error.use_stderr() {
+        return ExitCode::SUCCESS;
+    }
+    let json = arguments.iter().take_while(|word| *word != "--").any(|word| word == "--json");
+    let error = CliError::Usage(error.to_string().trim_start_matches("error: ").to_owned());
+    Out::new(json).json_error(&error);
+    error.exit_code()
 }
 
 /// Returns `true` if `line` is a valid command line: the arguments of `covey`, separated by spaces.
@@ -91,7 +122,8 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         }
         Verb::Everyday(verb) => agent::everyday(&place.client()?, out, verb).await,
         Verb::Import(args) => import::run(&place, out, &args).await,
-        Verb::Status => node::status(&place.client()?, out).await,
+        Verb::Status { name: None } => node::status(&place.client()?, out).await,
+        Verb::Status { name: Some(name) } => agent::status(&place.client()?, out, &name).await,
         Verb::Doctor => doctor::doctor(&place.client()?, out).await,
         Verb::Join(args) => pairing::join(&place.client()?, out, args).await,
         Verb::Accept { node, role } => pairing::accept(&place.client()?, out, &node, role).await,
@@ -127,6 +159,14 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Coordination { verb } => coordination::run(&place.client()?, out, verb).await,
         Verb::Setting { verb } => setting::run(&place.client()?, out, verb).await,
         Verb::Node(args) => node::run(&place, out, *args).await,
+        Verb::Completion { shell } => completion::print_script(out, shell),
+        Verb::Manual { folder } => clap_mangen::generate_to(help::command(), folder)
+            .map_err(|source| CliError::Io { what: "write the manual pages", source }),
+        Verb::Version => {
+            let version = env!("CARGO_PKG_VERSION");
+            out.result(&serde_json::json!({ "version": version }), || format!("covey {version}"));
+            Ok(())
+        }
         Verb::Bindings => {
             out.text(covey_node::control::bindings::generate().trim_end());
             Ok(())

@@ -27,8 +27,6 @@ use super::{
     words::{self, NodeNameTable},
 };
 
-/// Exit code of `covey status` while a problem is open.
-const PROBLEM_OPEN: u8 = 5;
 /// Timeout for the graceful leave of a node, in addition to the stop timeouts of its agents.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Polling interval of [`stop`].
@@ -41,7 +39,7 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: NodeArgs) -> CliR
     };
     match verb {
         NodeVerb::Ls => members(&place.client()?, out).await,
-        NodeVerb::Show { node } => show(&place.client()?, out, &node).await,
+        NodeVerb::Show { node } => show(&place.client()?, out, node.as_deref()).await,
         NodeVerb::Nearby => pairing::nearby(&place.client()?, out).await,
         NodeVerb::Requests => pairing::requests(&place.client()?, out).await,
         NodeVerb::Ask(ask) => pairing::ask(&place.client()?, out, ask).await,
@@ -80,7 +78,7 @@ pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
     let status = client.request(&GetStatus {}).await?;
     out.result(&status, || status_text(&status));
     let is_well = status.problems.iter().all(ProblemView::is_notice);
-    if is_well { Ok(()) } else { Err(CliError::Exit(PROBLEM_OPEN)) }
+    if is_well { Ok(()) } else { Err(CliError::UNHEALTHY) }
 }
 
 /// Returns the lines of a problem: its sentence, the detail, and the commands of its remedies.
@@ -136,11 +134,12 @@ pub(super) fn status_text(status: &StatusView) -> String {
     lines.join("\n")
 }
 
-async fn show(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+/// Prints a member; `None` is this node.
+async fn show(client: &Client, out: &Out, text: Option<&str>) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let id = find::node(text, &named(&nodes))?;
-    let node = nodes.iter().find(|node| node.id == id);
-    let node = node.ok_or_else(|| CliError::Failed(format!("{text} is no member")))?;
+    let id = text.map(|text| find::node(text, &named(&nodes))).transpose()?;
+    let node = nodes.iter().find(|node| id.map_or(node.this, |id| node.id == id));
+    let node = node.ok_or_else(|| CliError::Failed("the node is no member".to_owned()))?;
     out.result(node, || node_table(std::slice::from_ref(node)));
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::{
     error::Error as _,
-    io::{self, IsTerminal as _, Write as _},
+    io::{self, Write as _},
     process::ExitCode,
     sync::atomic::{AtomicBool, Ordering},
 };
@@ -11,6 +11,8 @@ use covey_host::JobStream;
 use covey_node::driver::StartError;
 use covey_store::StoreError;
 use serde::Serialize;
+use serde_json::{Map, Value, json};
+use unicode_width::UnicodeWidthStr as _;
 
 use super::CliError;
 
@@ -20,11 +22,13 @@ pub(super) struct Out {
     /// Results are printed as JSON.
     pub(super) json: bool,
     closed: AtomicBool,
+    /// Standard output holds a whole JSON document, which a second one would make invalid.
+    has_document: AtomicBool,
 }
 
 impl Out {
     pub(super) fn new(json: bool) -> Self {
-        Self { json, closed: AtomicBool::new(false) }
+        Self { json, closed: AtomicBool::new(false), has_document: AtomicBool::new(false) }
     }
 
     /// Prints lines of a result without control characters, as names come from other machines.
@@ -53,6 +57,7 @@ impl Out {
     /// Prints a result: `value` as JSON for programs, `text` for people.
     pub(super) fn result<T: Serialize>(&self, value: &T, text: impl FnOnce() -> String) {
         if self.json {
+            self.has_document.store(true, Ordering::Relaxed);
             self.text(&format!("{:#}", covey_node::control::to_json(value)));
         } else {
             self.line(&text());
@@ -61,11 +66,7 @@ impl Out {
 
     /// Confirms a change: `text` for people, an empty object for programs.
     pub(super) fn done(&self, text: &str) {
-        if self.json {
-            self.text("{}");
-        } else {
-            self.line(text);
-        }
+        self.result(&Map::new(), || text.to_owned());
     }
 
     /// Prints progress or a hint to standard error.
@@ -97,22 +98,32 @@ impl Out {
         }
     }
 
-    /// Replaces the last line of a terminal; an empty text removes it.
-    pub(super) fn progress(&self, text: &str) {
-        let mut stderr = io::stderr().lock();
-        if stderr.is_terminal() {
-            // See `note`.
-            drop(write!(stderr, "\r\x1b[K{}", clean(text)).and_then(|()| stderr.flush()));
+    /// Prints an error: a sentence on standard error, and for programs a line of JSON.
+    pub(super) fn error(&self, error: &CliError) {
+        self.note(&failure(error));
+        self.json_error(error);
+    }
+
+    /// Prints an error for programs, unless they already have a result that shows the failure.
+    pub(super) fn json_error(&self, error: &CliError) {
+        if !self.json || self.has_document.load(Ordering::Relaxed) {
+            return;
         }
+        let mut fields = Map::new();
+        fields.insert("code".to_owned(), error.code().into());
+        fields.insert("message".to_owned(), failure(error).trim_start_matches("covey: ").into());
+        if let CliError::Refused(refusal) = error
+            && let Value::Object(details) = covey_node::control::to_json(refusal)
+        {
+            fields.extend(details);
+        }
+        self.text(&json!({ "error": fields }).to_string());
     }
 
     /// Prints an error and returns the exit code.
     pub(super) fn fail(&self, error: &CliError) -> ExitCode {
         if !matches!(error, CliError::Exit(_)) {
-            self.note(&failure(error));
-        }
-        if let (true, CliError::Refused(refusal)) = (self.json, error) {
-            self.json_line(&serde_json::json!({ "error": refusal }));
+            self.error(error);
         }
         error.exit_code()
     }
@@ -142,12 +153,12 @@ pub(super) fn table(head: &[&str], rows: &[Vec<String>]) -> String {
     let lines: Vec<Vec<String>> = [titles].into_iter().chain(rows.iter().map(cleaned)).collect();
     let width = |column: usize| {
         let cells = lines.iter().filter_map(|line| line.get(column));
-        cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
+        cells.map(|cell| cell.width()).max().unwrap_or(0)
     };
     let columns: Vec<(usize, bool)> =
         head.iter().enumerate().map(|(i, title)| (width(i), title.starts_with('>'))).collect();
     let padded = |(cell, (width, right)): (&String, &(usize, bool))| {
-        let space = " ".repeat(width.saturating_sub(cell.chars().count()));
+        let space = " ".repeat(width.saturating_sub(cell.width()));
         if *right { format!("{space}{cell}") } else { format!("{cell}{space}") }
     };
     let text = |line: &Vec<String>| {

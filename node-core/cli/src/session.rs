@@ -7,10 +7,11 @@ use covey_node::control::{
     StartSession, WaitForSession,
 };
 use covey_state::sessions::{
-    FailurePolicy, NoteKind, NoteView, ProtocolView, SessionRow, SessionState, SessionView,
-    TextResult,
+    FailurePolicy, NoteKind, NoteView, ProtocolView, SessionEnd, SessionRow, SessionState,
+    SessionView, TextResult,
 };
 use covey_types::event::Excerpt;
+use serde_json::Value;
 
 use super::{
     CliError, CliResult,
@@ -20,6 +21,9 @@ use super::{
     out::{Out, table},
     words::{self, NodeNameTable},
 };
+
+/// Option of a vote that rejects the proposal.
+const REJECT: &str = "reject";
 
 pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliResult<()> {
     match verb {
@@ -33,7 +37,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliRes
             let request = WaitForSession { session, wait_ms: Some(words::millis(timeout)) };
             let view = client.request_within(&request, timeout + ANSWER_TIMEOUT).await?;
             show(client, out, &view).await?;
-            return check_ended(session, view.row.state);
+            return check_result(session, view.end.as_ref());
         }
         SessionVerb::Say { session, agent, word } => {
             let agent = Some(agent);
@@ -91,15 +95,20 @@ async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
         return Ok(());
     };
     show(client, out, view).await?;
-    check_ended(started.session, view.row.state)
+    check_result(started.session, view.end.as_ref())
 }
 
-/// Returns an error if the session still runs, so that scripts continue only after its end.
-fn check_ended(session: u64, state: SessionState) -> CliResult<()> {
-    if state == SessionState::Running {
-        return Err(CliError::TimedOut(format!("session {session} has not ended in time")));
+/// Returns an error unless the session has ended with a decision other than a rejection.
+fn check_result(session: u64, end: Option<&SessionEnd>) -> CliResult<()> {
+    let is_rejection = |result: &str| {
+        let result: Value = serde_json::from_str(result).unwrap_or_default();
+        result.get("winner").is_some_and(|winner| winner == REJECT)
+    };
+    match end {
+        None => Err(CliError::TimedOut(format!("session {session} has not ended in time"))),
+        Some(SessionEnd::Finished { settled: true, result, .. }) if !is_rejection(result) => Ok(()),
+        Some(_) => Err(CliError::Exit(1)),
     }
-    Ok(())
 }
 
 async fn show(client: &Client, out: &Out, view: &SessionView) -> CliResult<()> {
@@ -234,9 +243,24 @@ mod tests {
 
     #[test]
     fn wait_for_a_session_that_still_runs_is_no_success() {
-        let error = check_ended(7, SessionState::Running).unwrap_err();
+        let error = check_result(7, None).unwrap_err();
 
         assert_eq!(error.exit_code(), ExitCode::from(4));
-        assert!(check_ended(7, SessionState::Unsettled).is_ok());
+    }
+
+    #[test]
+    fn only_a_decision_other_than_a_rejection_is_a_success() {
+        let code =
+            |end: SessionEnd| check_result(7, Some(&end)).err().map(|error| error.exit_code());
+        let finished = |settled, result: &str| SessionEnd::Finished {
+            settled,
+            summary: String::new(),
+            result: result.to_owned(),
+        };
+
+        assert_eq!(code(finished(true, r#"{"winner":"approve"}"#)), None);
+        assert_eq!(code(finished(true, r#"{"winner":"reject"}"#)), Some(ExitCode::FAILURE));
+        assert_eq!(code(finished(false, r#"{"winner":null}"#)), Some(ExitCode::FAILURE));
+        assert_eq!(code(SessionEnd::Expired), Some(ExitCode::FAILURE));
     }
 }

@@ -20,7 +20,7 @@ use super::{
 };
 
 /// Maximum wait of one request.
-const MAX_WAIT: Duration = Duration::from_mins(10);
+pub(super) const MAX_WAIT: Duration = Duration::from_mins(10);
 
 pub(super) async fn run(client: &Client, out: &Out, verb: TaskVerb) -> CliResult<()> {
     match verb {

@@ -273,6 +273,13 @@ blue-heron      12  3.1ms";
 }
 
 #[test]
+fn table_is_aligned_by_the_width_on_the_screen() {
+    let rows = [["台所", "1"], ["cafe\u{301}", "2"]].map(|row| row.map(str::to_owned).to_vec());
+
+    assert_eq!(table(&["NAME", "N"], &rows), "NAME  N\n台所  1\ncafe\u{301}  2");
+}
+
+#[test]
 fn names_of_others_cannot_steer_the_terminal() {
     assert_eq!(clean("a\u{1b}[31mb\r\nc"), "a\u{fffd}[31mb\u{fffd}\u{fffd}c");
     assert!(!table(&["N"], &[vec!["\u{1b}]0;x\u{7}".to_owned()]]).contains('\u{1b}'));

@@ -314,6 +314,108 @@ fn refused_rename_states_the_valid_names() {
     }
 }
 
+#[test]
+fn service_with_replicas_is_addressed_by_its_name() {
+    let node = Node::start("UTC");
+    let script = "echo I am $COVEY_AGENT; exec sleep 1000";
+    let status = || node.run(&["status", "web"]).status.code();
+    node.read(&["start", "web", "--replicas", "2", "--", "sh", "-c", script]);
+
+    eventually("the log has the lines of both replicas", || {
+        let log = node.read(&["logs", "web"]);
+        let has =
+            |name: &str| log.lines().any(|line| line.starts_with(name) && line.ends_with(name));
+        has("web.1") && has("web.2")
+    });
+    assert_eq!(node.read(&["logs", "web", "--tail", "1"]).lines().count(), 1);
+    let shown = node.read(&["show", "web"]);
+    assert!(["web.1 ", "web.2 ", script].iter().all(|part| shown.contains(part)), "{shown}");
+    assert!(node.read(&["agent", "why", "web"]).contains("--- web.2 ---"));
+    assert_eq!(status(), Some(0));
+    node.read(&["stop", "web"]);
+    eventually("the service is stopped", || status() == Some(5));
+    node.read(&["start", "web"]);
+    assert_eq!(status(), Some(0));
+    node.read(&["restart", "web"]);
+    node.read(&["rm", "web"]);
+    eventually("the service is removed", || status() == Some(1));
+}
+
+#[test]
+fn errors_are_json_for_programs() {
+    let node = Node::start("UTC");
+    let unused = tempfile::tempdir().unwrap();
+
+    for (output, exit_code, code) in [
+        (node.run(&["--json", "show", "nobody"]), 1, "failed"),
+        (node.run(&["--json", "stop", "nobody"]), 1, "unknown_agent"),
+        (node.run(&["kill", "nobody", "--json"]), 2, "usage"),
+        (covey(&unused).args(["ls", "--json"]).output().unwrap(), 3, "not_connected"),
+    ] {
+        let reply: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+
+        assert_eq!(output.status.code(), Some(exit_code), "{output:?}");
+        assert_eq!(reply["error"]["code"], code, "{reply}");
+        assert!(reply["error"]["message"].is_string(), "{reply}");
+    }
+}
+
+#[test]
+fn wait_returns_the_exit_code_of_a_detached_job() {
+    let node = Node::start("UTC");
+
+    assert_eq!(node.shell("covey job wait $(covey run -n -d -- sh -c 'exit 7') || echo $?"), "7\n");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn bash_zsh_and_fish_complete_the_names_of_agents_and_computers() {
+    let node = Node::start("UTC");
+    node.read(&["node", "rename", "kitchen"]);
+    node.read(&["start", "greeter", "--builtin", "echo", "--replicas", "2"]);
+    node.read(&["start", "adder", "--builtin", "counter"]);
+    // `script` gives the shell a terminal, at which the Tab key completes a word.
+    let typed = |shell: &str, setup: &str| {
+        let keys = format!(r"{setup}\ncovey mov\tadd\tkit\t> moved\nexit\n");
+        format!(
+            "printf '{keys}' | HOME=$PWD TERM=dumb script -qc '{shell}' /dev/null >&2; cat moved"
+        )
+    };
+    let bash = typed("bash --norc", "source <(covey completion bash)");
+    let zsh_setup = "covey completion zsh > _covey; fpath+=$PWD; autoload compinit; compinit -u -D";
+    let zsh = typed("zsh -f", zsh_setup);
+    let fish = r#"HOME=$PWD fish -N -c 'covey completion fish | source
+        complete -C "covey logs gr"; complete -C "covey run --on k"'"#;
+
+    // Completion gives up on a slow node.
+    eventually("bash completes", || node.shell(&bash) == "adder is on kitchen\n");
+    eventually("zsh completes", || node.shell(&zsh) == "adder is on kitchen\n");
+    eventually("fish completes", || node.shell(fish) == "greeter\ngreeter.1\ngreeter.2\nkitchen\n");
+}
+
+#[test]
+fn completion_without_a_node_is_silent() {
+    let unused = tempfile::tempdir().unwrap();
+    let mut command = Command::new(COVEY);
+    command.args(["--", "covey", "--data"]).arg(unused.path()).args(["logs", "gr"]);
+
+    let output = command.env("COVEY_COMPLETE", "fish").output().unwrap();
+
+    assert!(output.status.success(), "{output:?}");
+    assert!(output.stdout.is_empty() && output.stderr.is_empty(), "{output:?}");
+}
+
+#[test]
+fn manual_has_a_page_for_each_command() {
+    let folder = tempfile::tempdir().unwrap();
+
+    assert!(covey(&folder).arg("manual").arg(folder.path()).status().unwrap().success());
+
+    let page = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
+    assert!(page("covey.1").contains("Exit codes:"));
+    assert!(page("covey-schedule-add.1").contains("Cron line"));
+}
+
 fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !holds() {

@@ -266,8 +266,9 @@ impl Node {
     pub fn does(&self, arguments: &[&str]) -> Value {
         let answer = self.cli(arguments);
         let line = arguments.join(" ");
-        // The status is printed also while a problem is open, such as a busy processor.
-        let code = answer.code.map(|code| if line == "status" && code == 5 { 0 } else { code });
+        // These print their report also while a problem is open, such as a busy processor.
+        let is_report = ["status", "doctor"].contains(&line.as_str());
+        let code = answer.code.map(|code| if is_report && code == 5 { 0 } else { code });
         assert_eq!(code, Some(0), "{}: `covey {line}`: {answer:#?}", self.name);
         answer.json
     }

@@ -62,6 +62,7 @@ pub(crate) enum EverydayVerb {
     #[command(aliases = ["inspect", "describe"])]
     Show {
         /// Name of the agent
+        #[arg(value_name = "AGENT")]
         name: Name,
     },
     /// Print the log of an agent, from every computer that ran it
@@ -73,11 +74,13 @@ pub(crate) enum EverydayVerb {
     /// Open the address of an agent in the browser; without a name, the panel
     Open {
         /// Name of the agent
+        #[arg(value_name = "AGENT")]
         name: Option<Name>,
     },
     /// Print the address of an agent with a port, the same on every computer
     Url {
         /// Name of the agent
+        #[arg(value_name = "AGENT")]
         name: Name,
     },
 }
@@ -101,11 +104,13 @@ pub(crate) enum AgentVerb {
     /// Explain the placement of an agent
     Why {
         /// Name of the agent
+        #[arg(value_name = "AGENT")]
         name: Name,
     },
     /// List the tools of MCP servers
     Tools {
         /// Name of the agent; default: all
+        #[arg(value_name = "AGENT")]
         name: Option<Name>,
         /// Words of the name or the description
         #[arg(long, value_name = "WORDS")]
@@ -131,7 +136,7 @@ Examples:
 )]
 pub(crate) struct StartArgs {
     /// Name of the agent; optional if the specification has one
-    #[arg(required_unless_present = "spec")]
+    #[arg(required_unless_present = "spec", value_name = "AGENT")]
     pub(crate) name: Option<Name>,
     /// Agent that is built into Covey
     #[arg(long, value_parser = choice::<Builtin>(BUILTINS), group = "what")]
@@ -152,13 +157,13 @@ pub(crate) struct StartArgs {
     pub(crate) image: Option<String>,
     /// Volume of the container: `NAME:/PATH`, or `/FOLDER:/PATH` for a folder of the node; `:ro` at
     /// the end makes it read-only
-    #[arg(long, requires = "image")]
+    #[arg(long, short, requires = "image")]
     pub(crate) volume: Vec<String>,
     /// File to send with the agent into its folder; `FROM=NAME` renames it
     #[arg(long, value_name = "FILE", conflicts_with_all = ["builtin", "spec"])]
     pub(crate) file: Vec<String>,
     /// Environment variable of the program
-    #[arg(long, value_name = "K=V", value_parser = pair, conflicts_with_all = ["builtin", "spec"])]
+    #[arg(long, short, value_name = "K=V", value_parser = pair, conflicts_with_all = ["builtin", "spec"])]
     pub(crate) env: Vec<(String, String)>,
     /// Secret that the program gets as an environment variable; set by `covey secret set`
     #[arg(long, value_name = "NAME", conflicts_with = "builtin")]
@@ -167,7 +172,7 @@ pub(crate) struct StartArgs {
     #[arg(long, value_name = "DIR", conflicts_with_all = ["builtin", "spec", "file"])]
     pub(crate) folder: Option<PathBuf>,
     /// Port on which the program serves HTTP; 0: a free one, which the program gets as PORT
-    #[arg(long, value_name = "PORT", conflicts_with_all = ["builtin", "spec"])]
+    #[arg(long, short, value_name = "PORT", conflicts_with_all = ["builtin", "spec"])]
     pub(crate) port: Option<u16>,
     /// Port on which the program accepts TCP connections, the same on every computer; 0: Covey
     /// chooses the number, which the program gets as `PORT_TCP`
@@ -269,9 +274,10 @@ pub(crate) struct ReachArgs {
 #[derive(Debug, Args)]
 pub(crate) struct LogsArgs {
     /// Name of the agent
+    #[arg(value_name = "AGENT")]
     pub(crate) name: Name,
     /// Number of lines, at most 1,000
-    #[arg(long, short = 'n', default_value_t = 50)]
+    #[arg(long, short = 'n', visible_alias = "tail", default_value_t = 50)]
     pub(crate) lines: u32,
     /// Follow the log
     #[arg(long, short)]
@@ -284,6 +290,7 @@ pub(crate) struct LogsArgs {
 #[derive(Debug, Args)]
 pub(crate) struct MoveArgs {
     /// Name of the agent
+    #[arg(value_name = "AGENT")]
     pub(crate) name: Name,
     /// Name, id or id prefix of the node
     #[arg(required_unless_present = "anywhere")]

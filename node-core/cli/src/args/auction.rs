@@ -22,7 +22,7 @@ pub(crate) enum AuctionVerb {
         #[arg(value_parser = credits)]
         amount: Credits,
         /// Agent of this node that bids with its own credits
-        #[arg(long, value_name = "NAME")]
+        #[arg(long, value_name = "AGENT")]
         agent: Option<Name>,
     },
     /// Accept the current price (dutch)
@@ -33,7 +33,7 @@ pub(crate) enum AuctionVerb {
         #[arg(long, value_name = "CREDITS", value_parser = credits)]
         max: Credits,
         /// Agent of this node that buys with its own credits
-        #[arg(long, value_name = "NAME")]
+        #[arg(long, value_name = "AGENT")]
         agent: Option<Name>,
     },
     /// Place a sealed bid, which this node reveals in time (`first_price`, `vickrey`)
@@ -113,7 +113,7 @@ pub(crate) struct CreateArgs {
 #[derive(Debug, Subcommand)]
 pub(crate) enum LedgerVerb {
     /// List all accounts and balances
-    #[command(alias = "ls")]
+    #[command(aliases = ["ls", "list"])]
     Accounts,
     /// Show the postings of an account
     Statement {

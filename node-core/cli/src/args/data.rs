@@ -21,6 +21,7 @@ pub(crate) enum DataVerb {
     /// List the agents with data, the snapshots of an agent, or the files of a snapshot
     Ls {
         /// Name of the agent
+        #[arg(value_name = "AGENT")]
         name: Option<Name>,
         /// Snapshot whose files are listed
         snapshot: Option<String>,
@@ -32,6 +33,7 @@ pub(crate) enum DataVerb {
     #[command(allow_missing_positional = true)]
     Get {
         /// Name of the agent
+        #[arg(value_name = "AGENT")]
         name: Name,
         /// Snapshot; default: newest
         snapshot: Option<String>,
@@ -44,6 +46,7 @@ pub(crate) enum DataVerb {
     /// Replace the files of an agent by a copy of a folder; the present files stay in the history
     Put {
         /// Name of the agent, which stops meanwhile
+        #[arg(value_name = "AGENT")]
         name: Name,
         /// Folder of this computer
         folder: PathBuf,
@@ -51,6 +54,7 @@ pub(crate) enum DataVerb {
     /// Put the files of a snapshot back; the present files stay in the history
     Restore {
         /// Name of the agent, which stops meanwhile
+        #[arg(value_name = "AGENT")]
         name: Name,
         /// Snapshot
         snapshot: String,
@@ -61,6 +65,7 @@ pub(crate) enum DataVerb {
     /// List the files that were added, removed or changed from one snapshot to another
     Diff {
         /// Name of the agent
+        #[arg(value_name = "AGENT")]
         name: Name,
         /// First snapshot
         from: String,
@@ -70,6 +75,7 @@ pub(crate) enum DataVerb {
     /// Delete the other side of a conflict, or the data of a removed agent, for good
     Discard {
         /// Name of the agent
+        #[arg(value_name = "AGENT")]
         name: Name,
         /// Id of the snapshot, or its first digits
         id: String,
@@ -77,6 +83,7 @@ pub(crate) enum DataVerb {
     /// Start an agent that waits for a lost computer from the best snapshot, without later changes
     AcceptLoss {
         /// Name of the agent
+        #[arg(value_name = "AGENT")]
         name: Name,
     },
     /// Write agents with their newest snapshots to a folder outside Covey, in place of earlier exports
@@ -84,6 +91,7 @@ pub(crate) enum DataVerb {
         /// Folder of this computer, best on another disk
         folder: PathBuf,
         /// Names of agents; default: all with data
+        #[arg(value_name = "AGENT")]
         names: Vec<Name>,
     },
     /// Start the agents of an export with their data
@@ -91,6 +99,7 @@ pub(crate) enum DataVerb {
         /// Folder that `covey data export` wrote
         folder: PathBuf,
         /// Names of agents; default: all in the folder
+        #[arg(value_name = "AGENT")]
         names: Vec<Name>,
     },
 }

@@ -117,7 +117,7 @@ pub(crate) struct FilterArgs {
     #[arg(long)]
     pub(crate) node: Option<String>,
     /// Only events about this agent
-    #[arg(long)]
+    #[arg(long, value_name = "AGENT")]
     pub(crate) name: Option<Name>,
     /// Only events with this correlation id
     #[arg(long, value_name = "ID")]

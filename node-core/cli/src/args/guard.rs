@@ -8,7 +8,7 @@ pub(crate) enum GuardVerb {
     /// Close the circuit breaker of an agent on every node
     Reset {
         /// Name of the agent
-        #[arg(required_unless_present = "all")]
+        #[arg(required_unless_present = "all", value_name = "AGENT")]
         name: Option<Name>,
         /// Close the circuit breakers of all agents
         #[arg(long, conflicts_with = "name")]

@@ -30,7 +30,7 @@ pub(crate) struct RunArgs {
     #[arg(long, short)]
     pub(crate) no_input: bool,
     /// Return at once and print the number of the job, which continues
-    #[arg(long, conflicts_with = "fetch")]
+    #[arg(long, short, conflicts_with = "fetch")]
     pub(crate) detach: bool,
     #[command(flatten)]
     pub(crate) job: JobArgs,
@@ -89,7 +89,7 @@ pub(crate) struct JobArgs {
     #[arg(long, value_name = "K=V", value_parser = pair)]
     pub(crate) needs: Vec<(String, String)>,
     /// Environment variable of the command
-    #[arg(long, value_name = "K=V", value_parser = pair)]
+    #[arg(long, short, value_name = "K=V", value_parser = pair)]
     pub(crate) env: Vec<(String, String)>,
     /// Secret that the command gets as an environment variable; set by `covey secret set`
     #[arg(long, value_name = "NAME")]
@@ -119,6 +119,11 @@ pub(crate) enum JobVerb {
         /// Follow the output until the job ends
         #[arg(long, short)]
         follow: bool,
+    },
+    /// Wait until a job ends, and return its exit code
+    Wait {
+        /// Number of the job
+        job: u64,
     },
     /// End jobs on their computers
     Cancel {

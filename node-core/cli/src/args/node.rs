@@ -70,6 +70,7 @@ pub(crate) struct NodeArgs {
 #[derive(Debug, Args)]
 pub(crate) struct AskArgs {
     /// Name, id or id prefix of the node, as in `covey node nearby`
+    #[arg(value_name = "NEARBY")]
     pub(crate) node: String,
     /// Wait until a person there has answered
     #[arg(long)]
@@ -113,8 +114,8 @@ pub(crate) enum NodeVerb {
     Ls,
     /// Show a member of the cluster
     Show {
-        /// Name, id or id prefix of the node
-        node: String,
+        /// Name, id or id prefix of the node; default: this node
+        node: Option<String>,
     },
     /// List nearby nodes that are not members
     Nearby,
@@ -127,6 +128,7 @@ pub(crate) enum NodeVerb {
     /// Refuse a join request
     Refuse {
         /// Name, id or id prefix of the node, or the six digits of its code
+        #[arg(value_name = "CODE")]
         node: String,
     },
     /// Create an invite link that admits one node, once, without a person
@@ -224,7 +226,7 @@ pub(crate) enum NodeVerb {
         /// Name, id or id prefix of the node; default: this node
         node: Option<String>,
         /// Number of lines, at most 1,000
-        #[arg(long, short = 'n', default_value_t = 50)]
+        #[arg(long, short = 'n', visible_alias = "tail", default_value_t = 50)]
         lines: u32,
         /// Print only lines that contain this text, regardless of case
         #[arg(long)]

@@ -28,7 +28,7 @@ pub(crate) enum SessionVerb {
         /// Number of the session
         session: u64,
     },
-    /// Wait until a session ends; exit code 4 if it still runs
+    /// Wait until a session ends; exit code 1 after a rejection or without a decision, 4 if it still runs
     Wait {
         /// Number of the session
         session: u64,
@@ -79,7 +79,7 @@ pub(crate) struct SessionArgs {
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(crate) about: String,
     /// Names of the participants
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', required_unless_present = "cap")]
+    #[arg(long, value_name = "AGENT", value_delimiter = ',', required_unless_present = "cap")]
     pub(crate) with: Option<Vec<Name>>,
     /// All agents with this capability take part; if repeated, with all of them
     #[arg(long, value_name = "CAPABILITY", conflicts_with = "with")]
@@ -88,7 +88,7 @@ pub(crate) struct SessionArgs {
     #[arg(short, long = "option", value_name = "NAME=VALUE", value_parser = pair)]
     pub(crate) options: Vec<(String, String)>,
     /// Substitutes for participants that fail
-    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    #[arg(long, value_name = "AGENT", value_delimiter = ',')]
     pub(crate) spares: Vec<Name>,
     /// Abort the session when a participant fails
     #[arg(long, conflicts_with = "spares")]
@@ -118,7 +118,7 @@ pub(crate) struct SessionArgs {
     /// Tag for searches
     #[arg(long = "tag", value_name = "WORD")]
     pub(crate) tags: Vec<String>,
-    /// Time to wait for the end of the session; exit code 4 if it still runs
+    /// Time to wait for the end of the session; the exit code is that of `covey session wait`
     #[arg(long, value_name = "SPAN", value_parser = parse_span)]
     pub(crate) wait: Option<Duration>,
 }

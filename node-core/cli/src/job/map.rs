@@ -13,6 +13,7 @@ use covey_node::control::{ErrorCode, RunJobs, to_json};
 use covey_state::balancer::JobView;
 use covey_types::{Name, job::JobSpec};
 use futures::{FutureExt as _, StreamExt as _, stream};
+use indicatif::{ProgressBar, ProgressStyle};
 use tokio::{sync::watch, task::spawn_blocking, time::sleep};
 
 use super::{
@@ -73,6 +74,8 @@ struct JobSeries<'a> {
     /// Number of printed jobs.
     printed: usize,
     failed: usize,
+    /// Progress line on a terminal; dropping it clears the line.
+    progress: Option<ProgressBar>,
 }
 
 /// Runs a job for each argument. The exit code is the number of failed jobs.
@@ -104,6 +107,7 @@ pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<
         ended: BTreeMap::new(),
         printed: 0,
         failed: 0,
+        progress: None,
     };
     let specs = stream::iter(0..series.total);
     let mut specs = pin!(specs.then(|place| source.spec(client, place)));
@@ -133,6 +137,7 @@ pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<
         if is_over || out.closed() {
             break;
         }
+        series.show_progress();
     }
     series.finish()
 }
@@ -214,6 +219,16 @@ impl JobSeries<'_> {
         self.printed + self.ended.len() + self.count_open()
     }
 
+    fn show_progress(&mut self) {
+        let bar = self.progress.get_or_insert_with(|| {
+            let style = ProgressStyle::with_template("{bar:20} {pos} of {len} jobs ended, {msg}");
+            let style = style.unwrap_or_else(|_| ProgressStyle::default_bar());
+            ProgressBar::new(self.total as u64).with_style(style)
+        });
+        bar.update(|state| state.set_pos((self.printed + self.ended.len()) as u64));
+        bar.set_message(format!("{} failed", self.failed));
+    }
+
     /// Counts the next job as failed.
     fn skip(&mut self, error: CliError) {
         self.failed += 1;
@@ -243,8 +258,6 @@ impl JobSeries<'_> {
                     }
                     self.ended.extend(places.into_iter().map(|place| (place, Ok(view.clone()))));
                 }
-                let (done, failed) = (self.printed + self.ended.len(), self.failed);
-                self.out.progress(&format!("{done} of {} jobs ended, {failed} failed", self.total));
             }
             // Only `JobSocket::print` requests output.
             JobMessage::Output(..) | JobMessage::OutputEnd => {}
@@ -257,10 +270,10 @@ impl JobSeries<'_> {
             && (all || *entry.key() == self.printed)
         {
             let (place, ended) = entry.remove_entry();
-            self.out.progress("");
+            self.progress = None;
             match ended {
                 Ok(view) => self.print_one(place, &view).await?,
-                Err(error) => self.out.note(&failure(&error)),
+                Err(error) => self.out.error(&error),
             }
             self.printed += 1;
         }
@@ -295,8 +308,8 @@ impl JobSeries<'_> {
         Ok(())
     }
 
-    fn finish(self) -> CliResult<()> {
-        self.out.progress("");
+    fn finish(mut self) -> CliResult<()> {
+        self.progress = None;
         let open = self.total - self.printed;
         if open > 0 && !self.out.closed() {
             let rest = format!("{open} jobs were not run to their end; `--keep-going` runs all");

@@ -16,6 +16,7 @@ use crate::{args::json, words::parse_span};
   covey agent call greeter greet --trace")]
 pub(crate) struct CallArgs {
     /// Name of the agent
+    #[arg(value_name = "AGENT")]
     pub(crate) name: Name,
     /// Method to call
     pub(crate) method: String,
@@ -54,7 +55,7 @@ pub(crate) struct BroadcastArgs {
     #[arg(default_value = "null", value_parser = json)]
     pub(crate) params: serde_json::Value,
     /// Names of the agents
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', required_unless_present = "cap")]
+    #[arg(long, value_name = "AGENT", value_delimiter = ',', required_unless_present = "cap")]
     pub(crate) to: Option<Vec<Name>>,
     /// All agents with this capability; if repeated, with all of them
     #[arg(long, value_name = "CAPABILITY", conflicts_with = "to")]

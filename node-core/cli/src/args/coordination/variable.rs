@@ -105,7 +105,7 @@ pub(crate) struct RuleArgs {
     boolean: bool,
     /// A JSON document
     #[arg(long)]
-    json: bool,
+    document: bool,
 }
 
 impl RuleArgs {
@@ -116,7 +116,7 @@ impl RuleArgs {
             ValueRule::OneOf { values: self.one_of.into_iter().collect() }
         } else if self.boolean {
             ValueRule::Boolean
-        } else if self.json {
+        } else if self.document {
             ValueRule::Json
         } else {
             ValueRule::Text

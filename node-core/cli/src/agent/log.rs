@@ -1,0 +1,178 @@
+//! Implements `covey logs`.
+
+use std::collections::BTreeSet;
+
+use covey_node::control::{AgentLogs, Topic};
+use covey_types::{
+    Name, NodeId,
+    agent::{LogFilter, LogLine, LogStream},
+};
+use futures::future::try_join_all;
+use serde::Serialize;
+
+use super::instance_names;
+use crate::{
+    CliError, CliResult,
+    args::LogsArgs,
+    client::Client,
+    node,
+    out::Out,
+    words::{self, NodeNameTable},
+};
+
+/// Log line with the agent or replica that wrote it.
+#[derive(Serialize)]
+struct AgentLine<'a> {
+    agent: &'a Name,
+    #[serde(flatten)]
+    line: LogLine,
+}
+
+/// Newest lines of one or several agents, oldest first.
+#[derive(Default, Serialize)]
+struct MergedLog<'a> {
+    lines: Vec<AgentLine<'a>>,
+    /// Live nodes that did not respond.
+    silent: BTreeSet<NodeId>,
+}
+
+/// Prints or follows the log of an agent, or the logs of all replicas of a service.
+pub(super) async fn run(client: &Client, out: &Out, args: LogsArgs) -> CliResult<()> {
+    let agents = instance_names(client, &args.name).await?;
+    let names = node::names_for(client, out).await?;
+    if args.follow {
+        try_join_all(agents.iter().map(|agent| follow(client, out, agent, &args, &names))).await?;
+        return Ok(());
+    }
+    let log = newest_lines(client, &agents, &args).await?;
+    for node in &log.silent {
+        out.note(&format!("no answer from {}: lines may be missing", names.of(*node)));
+    }
+    out.result(&log, || text(&log.lines, &args.name, &mut None, &names));
+    Ok(())
+}
+
+async fn newest_lines<'a>(
+    client: &Client,
+    agents: &'a [Name],
+    args: &LogsArgs,
+) -> CliResult<MergedLog<'a>> {
+    let mut log = MergedLog::default();
+    for agent in agents {
+        let request = AgentLogs {
+            name: agent.clone(),
+            lines: Some(args.lines),
+            search: args.search.clone(),
+            before: None,
+        };
+        let page = client.request(&request).await?;
+        log.lines.extend(page.lines.into_iter().map(|line| AgentLine { agent, line }));
+        log.silent.extend(page.silent);
+    }
+    if agents.len() > 1 {
+        log.lines.sort_by_key(|line| line.line.at);
+        let limit = usize::try_from(args.lines).unwrap_or(usize::MAX);
+        log.lines.drain(..log.lines.len().saturating_sub(limit));
+    }
+    Ok(log)
+}
+
+async fn follow(
+    client: &Client,
+    out: &Out,
+    agent: &Name,
+    args: &LogsArgs,
+    names: &NodeNameTable,
+) -> CliResult<()> {
+    let filter = LogFilter { search: args.search.clone(), before: None };
+    let mut source = None;
+    let mut limit = usize::try_from(args.lines).unwrap_or(usize::MAX);
+    let mut feed = client.watch(&Topic::Logs { name: agent.clone() }).await?;
+    while let Some(rows) = feed.next_rows(out).await? {
+        let lines = rows.into_iter().map(serde_json::from_value::<LogLine>);
+        let lines: Vec<_> =
+            lines.collect::<Result<_, _>>().map_err(|_invalid| CliError::Garbled)?;
+        let lines = filter.newest(lines, limit).into_iter();
+        let lines: Vec<_> = lines.map(|line| AgentLine { agent, line }).collect();
+        // Only the first frame has lines that were written before.
+        limit = usize::MAX;
+        if out.json {
+            lines.iter().for_each(|line| out.json_line(line));
+        } else if !lines.is_empty() {
+            out.line(&text(&lines, &args.name, &mut source, names));
+        }
+    }
+    Ok(())
+}
+
+/// Formats the log of `name`. Each line of a service begins with its replica.
+fn text(
+    lines: &[AgentLine<'_>],
+    name: &Name,
+    source: &mut Option<NodeId>,
+    names: &NodeNameTable,
+) -> String {
+    if lines.iter().all(|line| line.agent == name) {
+        let lines: Vec<_> = lines.iter().map(|line| line.line.clone()).collect();
+        return log_text(&lines, source, names);
+    }
+    let lines = lines.iter().map(|line| format!("{}  {}", line.agent, log_line(&line.line)));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+/// Formats log lines, with a heading where the lines of another node than `source` begin.
+fn log_text(lines: &[LogLine], source: &mut Option<NodeId>, names: &NodeNameTable) -> String {
+    let first = lines.first().and_then(|line| line.node);
+    if source.is_none() && lines.iter().all(|line| line.node == first) {
+        *source = first;
+    }
+    let mut text = Vec::new();
+    for line in lines {
+        if line.node != *source {
+            *source = line.node;
+            text.extend(line.node.map(|node| format!("--- {} ---", names.of(node))));
+        }
+        text.push(log_line(line));
+    }
+    text.join("\n")
+}
+
+fn log_line(line: &LogLine) -> String {
+    let mark = match line.stream {
+        LogStream::Stdout | LogStream::Stderr | LogStream::Log => "",
+        LogStream::Host => "covey: ",
+    };
+    let times = if line.times > 1 { format!("  ({} times)", line.times) } else { String::new() };
+    format!("{}  {mark}{}{times}", words::format_time(line.at), line.text)
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::Wall;
+
+    use super::*;
+
+    #[test]
+    fn log_names_a_node_where_its_lines_begin_among_others() {
+        let line = |node, seq: u64| LogLine {
+            seq,
+            at: Wall(0),
+            stream: LogStream::Stdout,
+            text: format!("line {seq}"),
+            times: 1,
+            node: Some(NodeId([node; 32])),
+        };
+        let text = |lines: &[LogLine], source: &mut Option<NodeId>| {
+            log_text(lines, source, &NodeNameTable::default())
+        };
+        let mut source = None;
+
+        let alone = text(&[line(1, 1), line(1, 2)], &mut source);
+        let next = text(&[line(2, 3)], &mut source);
+        let both = text(&[line(1, 1), line(2, 2)], &mut None);
+
+        assert_eq!(alone.lines().count(), 2, "{alone}");
+        assert_eq!(next.lines().next(), Some("--- 02020202 ---"));
+        assert_eq!(both.lines().count(), 4, "{both}");
+    }
+}

@@ -1,0 +1,100 @@
+//! Implements `covey show`.
+
+use std::time::Duration;
+
+use covey_core::node::AgentView;
+use covey_node::control::{GetAgentLease, to_json};
+use covey_os::clock;
+use covey_raft::AgentLeaseView;
+use covey_types::{Name, Wall, agent::Runtime};
+use serde::Serialize;
+use serde_json::json;
+
+use super::{addresses_at, agent_table, instances};
+use crate::{
+    CliError, CliResult,
+    client::Client,
+    data, node,
+    out::Out,
+    words::{self, NodeNameTable},
+};
+
+/// Agent or replica, as programs get it.
+#[derive(Serialize)]
+struct AgentDetails<'a> {
+    agent: &'a AgentView,
+    lease: Option<AgentLeaseView>,
+}
+
+/// Prints an agent, or a service with all its replicas, and returns them.
+pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Vec<AgentView>> {
+    let agents = instances(client, name).await?;
+    let missing = || CliError::Failed(format!("there is no agent {name}; `covey ls` lists all"));
+    let first = agents.first().ok_or_else(missing)?;
+    let mut details = Vec::new();
+    for agent in &agents {
+        let lease = client.request(&GetAgentLease { name: agent.id.clone() }).await?;
+        details.push(AgentDetails { agent, lease });
+    }
+    let reply = match details.as_slice() {
+        [only] if only.agent.id == *name => to_json(only),
+        replicas => json!({ "replicas": to_json(&replicas) }),
+    };
+    let names = node::names_for(client, out).await?;
+    let addresses = addresses_at(client, name, &first.ports)?;
+    out.result(&reply, || {
+        let mut parts = vec![agent_table(&agents, &names, clock::wall())];
+        parts.push(specification_text(&first.runtime, &addresses));
+        let leases = details.iter().filter_map(|details| details.lease.as_ref());
+        parts.extend(leases.map(|lease| lease_line(lease, &names)));
+        parts.join("\n\n")
+    });
+    for agent in &agents {
+        data::describe(client, out, &agent.id).await?;
+    }
+    Ok(agents)
+}
+
+/// Lists what the agent runs and its addresses, one per line. Values of variables may be passwords,
+/// and are left to `--json`.
+fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
+    let quoted =
+        |words: &[String]| shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
+    let mut fields = match runtime {
+        Runtime::Builtin { agent } => {
+            vec![("builtin", to_json(agent).as_str().unwrap_or_default().to_owned())]
+        }
+        Runtime::Program(program) => vec![
+            ("command", quoted(&program.command)),
+            ("folder", program.folder.clone().unwrap_or_default()),
+            ("variables", program.env.keys().cloned().collect::<Vec<_>>().join(" ")),
+        ],
+        Runtime::Container(container) => vec![
+            ("image", container.image.clone()),
+            ("command", quoted(&container.command)),
+            ("volumes", quoted(&container.volumes)),
+            ("variables", container.env.keys().cloned().collect::<Vec<_>>().join(" ")),
+        ],
+        Runtime::Endpoint { port, url } => {
+            vec![("server", url.clone().unwrap_or_else(|| format!("localhost:{port}")))]
+        }
+    };
+    fields.push(("addresses", addresses.join(" ")));
+    fields.retain(|(_, value)| !value.is_empty());
+    let lines: Vec<_> = fields.iter().map(|(name, value)| format!("{name:<10} {value}")).collect();
+    lines.join("\n")
+}
+
+fn lease_line(lease: &AgentLeaseView, names: &NodeNameTable) -> String {
+    let span = |ms: u64| words::span(Duration::from_millis(ms));
+    let AgentLeaseView { node, token, lease_ms, remaining_ms } = lease;
+    let until = remaining_ms.map_or_else(String::new, |left| {
+        let ends = Wall(clock::wall().0.saturating_add(left));
+        format!(", ends at {} unless renewed", words::format_time(ends))
+    });
+    format!(
+        "Lease: held by {}, token {token}, duration {}{until}.",
+        names.of(*node),
+        span(*lease_ms)
+    )
+}

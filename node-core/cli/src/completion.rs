@@ -1,0 +1,110 @@
+//! Completion in shells.
+//!
+//! The script of `covey completion` calls `covey` at each Tab, with the variable [`VARIABLE`] set.
+//! Arguments whose value is called `AGENT` or `NODE` are completed with names from the running node.
+
+use std::{env, ffi::OsString, time::Duration};
+
+use clap::{Arg, Command, CommandFactory as _};
+use clap_complete::{
+    ArgValueCandidates, CompleteEnv, CompletionCandidate,
+    env::{Bash, EnvCompleter, Fish, Zsh},
+};
+use covey_node::control::{CommandRequest, ListAgents, ListNodes};
+use tokio::runtime::Builder;
+
+use super::{
+    CliError, CliResult,
+    args::{Covey, NodeSelector, Shell},
+    out::Out,
+};
+
+/// Environment variable by which a shell requests candidates.
+const VARIABLE: &str = "COVEY_COMPLETE";
+/// Timeout of the request for names. The shell is blocked meanwhile.
+const TIMEOUT: Duration = Duration::from_secs(1);
+/// End of the script for zsh. A file in `fpath` is loaded at the first Tab, and must answer it too.
+const ZSH_AUTOLOAD: &str = r#"[[ $funcstack[1] != _covey ]] || _clap_dynamic_completer_covey "$@""#;
+
+/// Prints the script that registers the completion in a shell.
+pub(super) fn print_script(out: &Out, shell: Shell) -> CliResult<()> {
+    let (completer, end): (&dyn EnvCompleter, _) = match shell {
+        Shell::Bash => (&Bash, ""),
+        Shell::Zsh => (&Zsh, ZSH_AUTOLOAD),
+        Shell::Fish => (&Fish, ""),
+    };
+    let mut script = Vec::new();
+    completer
+        .write_registration(VARIABLE, "covey", "covey", "covey", &mut script)
+        .map_err(|source| CliError::Io { what: "write the script", source })?;
+    out.text(&format!("{}{end}", String::from_utf8_lossy(&script)));
+    Ok(())
+}
+
+/// Prints the candidates and returns `true` if a shell has started this process to get them.
+///
+/// This changes the environment, and must therefore run before any thread starts.
+pub(super) fn answer_shell() -> bool {
+    let completion = CompleteEnv::with_factory(|| with_names(Covey::command())).var(VARIABLE);
+    // An error message would garble the line that the user is typing.
+    completion.try_complete(env::args_os(), env::current_dir().ok().as_deref()).unwrap_or(true)
+}
+
+/// Attaches the names of agents and computers to the arguments of `command`, at every depth.
+fn with_names(command: Command) -> Command {
+    let attach = |argument: Arg| {
+        let value_name = argument.get_value_names().and_then(|names| names.first());
+        match value_name.map(|name| name.as_str()) {
+            Some("AGENT") => argument.add(ArgValueCandidates::new(agents)),
+            Some("NODE") => argument.add(ArgValueCandidates::new(nodes)),
+            Some(_) | None => argument,
+        }
+    };
+    command.mut_args(attach).mut_subcommands(with_names)
+}
+
+/// Returns the names of all agents, and of the services whose replicas they are.
+fn agents() -> Vec<CompletionCandidate> {
+    let agents = request(&ListAgents {}).unwrap_or_default();
+    let names = agents.into_iter().flat_map(|agent| agent.replica_of.into_iter().chain([agent.id]));
+    candidates(names.map(|name| name.to_string()).collect())
+}
+
+fn nodes() -> Vec<CompletionCandidate> {
+    let nodes = request(&ListNodes {}).unwrap_or_default();
+    // Other computers choose their names, and bash inserts a candidate without quotes.
+    let is_plain = |name: &str| name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c));
+    let word = |name: &str, id: String| if is_plain(name) { name.to_owned() } else { id };
+    candidates(nodes.iter().map(|node| word(&node.name, node.id.short())).collect())
+}
+
+fn candidates(mut names: Vec<String>) -> Vec<CompletionCandidate> {
+    names.sort();
+    names.dedup();
+    names.into_iter().map(CompletionCandidate::new).collect()
+}
+
+/// Sends a request to the node that the typed line selects; returns `None` after any failure.
+fn request<R: CommandRequest>(request: &R) -> Option<R::Reply> {
+    let selector = NodeSelector {
+        profile: typed_value("--profile").and_then(|profile| profile.into_string().ok()),
+        data: typed_value("--data").map(Into::into),
+    };
+    let client = selector.client().ok()?;
+    let runtime = Builder::new_current_thread().enable_all().build().ok()?;
+    runtime.block_on(client.request_within(request, TIMEOUT)).ok()
+}
+
+/// Returns the value of `option` in the typed line, which is too incomplete for the parser.
+fn typed_value(option: &str) -> Option<OsString> {
+    // Bash splits `--data=DIR` into three words.
+    let mut words = env::args_os().filter(|word| word != "=");
+    while let Some(word) = words.next() {
+        match word.to_str().and_then(|word| word.strip_prefix(option)) {
+            Some("") => return words.next(),
+            Some(rest) if rest.starts_with('=') => return rest.get(1..).map(OsString::from),
+            Some(_) | None => {}
+        }
+    }
+    None
+}

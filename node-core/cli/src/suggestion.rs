@@ -1,0 +1,261 @@
+//! Suggestions for unknown commands and options.
+//!
+//! clap suggests words with a similar spelling. This module adds the words of other tools, such as
+//! `docker` and `systemctl`, and commands that exist under another noun.
+
+#[cfg(test)]
+mod tests;
+
+use std::ffi::OsString;
+
+use clap::{
+    Command, CommandFactory as _,
+    error::{ContextKind, ContextValue, ErrorKind},
+};
+
+use super::args::Covey;
+
+/// Stands in [`TIPS`] for any unknown word.
+const ANY: &str = "*";
+
+/// Tips by the command and the unknown word after it. The first match counts.
+const TIPS: &[(&str, &[&str], &str)] = &[
+    (
+        "",
+        &["kill", "pause", "disable"],
+        "`covey stop AGENT` stops an agent, and kills it after its stop timeout",
+    ),
+    (
+        "",
+        &["resume", "unpause", "enable"],
+        "`covey start AGENT` starts a stopped agent; it also starts again after a reboot",
+    ),
+    ("", &["reload"], "`covey restart AGENT` restarts an agent"),
+    (
+        "",
+        &["create", "deploy", "add", "new"],
+        "`covey start NAME -- PROGRAM` starts an agent; `covey node invite` adds a computer",
+    ),
+    (
+        "",
+        &["scale", "replicas"],
+        "start the agent again with the new number: `covey start NAME --replace --replicas COUNT -- PROGRAM`",
+    ),
+    (
+        "",
+        &["update", "edit", "upgrade", "rollout", "replace"],
+        "`covey start NAME --replace -- PROGRAM` replaces an agent; `covey show AGENT` prints its command",
+    ),
+    (
+        "",
+        &["exec", "ssh", "shell", "sh"],
+        "`covey run --on NODE -- COMMAND` runs a command on a computer; `covey ls` names the computer of an agent",
+    ),
+    (
+        "",
+        &["attach", "tail", "journal", "follow"],
+        "`covey logs -f AGENT` follows the log of an agent; `covey event tail` follows the cluster",
+    ),
+    (
+        "",
+        &["cp", "copy", "volume", "volumes"],
+        "`covey data get AGENT FOLDER` copies the files of an agent here, and `covey data put AGENT FOLDER` replaces them",
+    ),
+    (
+        "",
+        &["backup", "save", "snapshot", "snapshots"],
+        "`covey data export FOLDER` writes a backup; `covey data ls AGENT` lists the snapshots",
+    ),
+    (
+        "",
+        &["up", "compose", "apply", "stack"],
+        "`covey import compose.yaml` starts the services of a compose file",
+    ),
+    (
+        "",
+        &["down", "shutdown", "destroy", "prune"],
+        "`covey rm AGENT` removes an agent; `covey node stop` stops this node",
+    ),
+    (
+        "",
+        &["service", "services", "container", "containers", "pods", "list-units", "get"],
+        "services and containers are agents: `covey ls`, `covey show AGENT`, `covey start NAME -- PROGRAM`",
+    ),
+    (
+        "",
+        &["image", "images", "pull", "build"],
+        "`covey start NAME --image IMAGE` pulls an image and runs it",
+    ),
+    ("", &["port", "ports"], "`covey url AGENT` prints the addresses of an agent"),
+    (
+        "",
+        &["info", "cluster", "health", "system", "cluster-info"],
+        "`covey status` shows the cluster and its problems; `covey nodes` lists its computers",
+    ),
+    ("", &["is-active", "is-failed"], "`covey status AGENT` exits with 0 if the agent runs"),
+    (
+        "",
+        &["init", "daemon", "serve", "swarm"],
+        "`covey node` runs a node, which is a cluster of one until `covey join ADDRESS`",
+    ),
+    (
+        "",
+        &["hosts", "machines", "peers", "remote"],
+        "`covey nodes` lists the computers of the cluster",
+    ),
+    (
+        "",
+        &["events", "history"],
+        "`covey event tail` follows the events; `covey event query` searches them",
+    ),
+    (
+        "",
+        &["cron", "crontab", "timer", "list-timers"],
+        "`covey schedule add NAME CRON -- COMMAND` adds a schedule; `covey schedule ls` lists them",
+    ),
+    ("", &["dashboard", "panel", "ui", "web"], "`covey open` opens the panel"),
+    ("", &["load"], "`covey top` shows the load; `covey metric get NODE` prints its history"),
+    ("", &["-v"], "`covey version` prints the version"),
+    ("ls", &["-a", "--all"], "`covey ls` lists all agents, also those that are stopped"),
+    (
+        "rm",
+        &["-f"],
+        "`covey rm AGENT` also removes a running agent; `--force` accepts the loss of data",
+    ),
+    (
+        "logs",
+        &["-t", "--timestamps", "-u", "--since"],
+        "`covey logs AGENT -n 200` prints the newest lines, each with its time",
+    ),
+    (
+        "top",
+        &[ANY],
+        "`covey top` shows all; `covey metric get --agent AGENT` prints the load of one agent",
+    ),
+    (
+        "start",
+        &["--name", "-d", "--detach", ANY],
+        "the name comes first, and the program follows `--`: `covey start NAME -- PROGRAM`, or `covey start NAME --image IMAGE`",
+    ),
+    (
+        "run",
+        &["--name", "-p", "--port", "-v", "--restart", "--image", "--replicas"],
+        "`covey run -- COMMAND` runs a job once; a service is `covey start NAME --port PORT --image IMAGE`, or `covey start NAME -- PROGRAM`",
+    ),
+    ("run", &["--node", "--host"], "`covey run --on NODE -- COMMAND` chooses the computer"),
+    (
+        "run",
+        &[ANY],
+        "the command follows `--`: `covey run -- COMMAND`; a container is `covey start NAME --image IMAGE`",
+    ),
+    ("map", &[ANY], "the command follows `--`: `covey map -- COMMAND ::: ARGUMENTS`"),
+    ("schedule add", &[ANY], "the command follows `--`: `covey schedule add NAME CRON -- COMMAND`"),
+    ("job", &["run", "start", "submit", "create"], "`covey run -- COMMAND` starts a job"),
+    ("job", &["kill", "stop", "rm"], "`covey job cancel JOB` ends a job"),
+    ("node", &["start", "run", "up", "init"], "`covey node` alone runs a node"),
+    (
+        "node",
+        &["add", "create", "join", "accept", "token"],
+        "`covey node invite` prints a link, and `covey join LINK` on the other computer uses it",
+    ),
+    (
+        "node",
+        &["rm", "remove", "delete"],
+        "`covey node revoke NODE` removes a computer for good; `covey node drain NODE` only moves its agents away",
+    ),
+    (
+        "node",
+        &["update"],
+        "`covey node drain NODE` moves the agents away; `covey node label KEY=VALUE` sets labels",
+    ),
+    ("move", &["--to", "--on", "--node"], "the computer follows the name: `covey move AGENT NODE`"),
+    ("event tail", &["-f", "--follow"], "`covey event tail` always follows"),
+    ("lock", &["ls", "list"], "`covey coordination` lists the locks"),
+    ("counter", &["ls", "list"], "`covey coordination` lists the counters"),
+    ("variable", &["ls", "list"], "`covey coordination` lists the variables"),
+    ("node", &["top", "stats"], "`covey top` shows the load"),
+    (
+        "secret",
+        &["add", "create"],
+        "`covey secret set NAME` reads the value from the terminal or from standard input",
+    ),
+    (
+        "secret set",
+        &[ANY],
+        "`covey secret set NAME` reads the value from the terminal or from standard input, which keeps it out of the history",
+    ),
+];
+
+/// Adds a tip to an error about an unknown word among `arguments`, in place of similar spellings.
+pub(super) fn add_to(error: &mut clap::Error, arguments: &[OsString]) {
+    if !matches!(error.kind(), ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument) {
+        return;
+    }
+    let unknown =
+        error.get(ContextKind::InvalidSubcommand).or_else(|| error.get(ContextKind::InvalidArg));
+    let Some(ContextValue::String(unknown)) = unknown else { return };
+    let root = Covey::command();
+    let mut words = arguments.iter().skip(1).filter_map(|word| word.to_str());
+    let mut path = Vec::new();
+    let mut command = &root;
+    for word in words.by_ref().take_while(|word| word != unknown) {
+        if let Some(verb) = command.find_subcommand(word) {
+            command = verb;
+            path.push(verb.get_name());
+        }
+    }
+    // The everyday verbs are the same with and without their noun.
+    let path = path.strip_prefix(&["agent"]).unwrap_or(&path).join(" ");
+    let swapped = match words.next() {
+        Some(next) if path.is_empty() => noun_first(&root, next, unknown),
+        Some(_) | None => noun_first(&root, unknown, &path),
+    };
+    let has_similar = error.get(ContextKind::SuggestedSubcommand).is_some();
+    let tip = swapped
+        .or_else(|| listed_tip(&path, unknown))
+        .or_else(|| elsewhere(&root, &path, unknown))
+        .or_else(|| verbs_of(command, &path).filter(|_| !has_similar && !unknown.starts_with('-')));
+    if let Some(tip) = tip {
+        error.remove(ContextKind::SuggestedSubcommand);
+        error.remove(ContextKind::SuggestedArg);
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    }
+}
+
+fn listed_tip(path: &str, unknown: &str) -> Option<String> {
+    let is_match = |word: &&str| *word == unknown || (*word == ANY && !unknown.starts_with('-'));
+    let mut tips = TIPS.iter().filter(|(command, ..)| *command == path);
+    tips.find(|(_, words, _)| words.iter().any(is_match)).map(|(.., tip)| (*tip).to_owned())
+}
+
+/// Returns the command with verbs whose name is `word`, in the singular or the plural.
+fn find_noun<'a>(root: &'a Command, word: &str) -> Option<&'a Command> {
+    let names = [word, word.strip_suffix('s').unwrap_or(word)];
+    names.iter().filter_map(|name| root.find_subcommand(name)).find(|noun| noun.has_subcommands())
+}
+
+/// Suggests `covey job ls` for `covey ls jobs` and `covey get jobs`.
+fn noun_first(root: &Command, noun: &str, verb: &str) -> Option<String> {
+    let noun = find_noun(root, noun)?;
+    let verb = noun.find_subcommand(if verb == "get" { "ls" } else { verb })?;
+    Some(format!("the noun comes first: `covey {} {}`", noun.get_name(), verb.get_name()))
+}
+
+/// Suggests the commands that have the name `word` in another place.
+fn elsewhere(root: &Command, path: &str, word: &str) -> Option<String> {
+    if let Some(noun) = find_noun(root, word) {
+        let name = noun.get_name();
+        let verb = if noun.find_subcommand("ls").is_some() { "ls" } else { "--help" };
+        return Some(format!("the command is `covey {name}`, as in `covey {name} {verb}`"));
+    }
+    let nouns = root.get_subcommands().filter(|noun| noun.find_subcommand(word).is_some());
+    let lines: Vec<_> = nouns.map(|noun| format!("`covey {} {word}`", noun.get_name())).collect();
+    (path.is_empty() && !lines.is_empty()).then(|| format!("try {}", lines.join(" or ")))
+}
+
+/// Lists the verbs of a noun.
+fn verbs_of(noun: &Command, path: &str) -> Option<String> {
+    let verbs: Vec<&str> = noun.get_subcommands().map(Command::get_name).collect();
+    let is_noun = !path.is_empty() && !verbs.is_empty();
+    is_noun.then(|| format!("the verbs of `covey {path}` are {}", verbs.join(", ")))
+}

@@ -1,0 +1,83 @@
+//! Habits from `docker`, `systemctl` and `git` work, or lead to the right command.
+
+use super::{ErrorKind, OsString, TIPS};
+use crate::args::Covey;
+
+#[test]
+fn commands_of_other_tools_work() {
+    for line in [
+        "ps",
+        "list",
+        "agent list",
+        "inspect web",
+        "status web",
+        "start web",
+        "stop web db",
+        "restart web",
+        "remove web",
+        "log web",
+        "logs -f --tail 20 web",
+        "logs -n 20 web",
+        "top",
+        "stats",
+        "nodes",
+        "node list",
+        "node inspect attic",
+        "node log",
+        "version",
+        "job list",
+        "secret delete KEY",
+        "config set log.level=debug",
+        "run -d -e A=1 -- make",
+        "start web --image nginx -p 80 -e A=1 -v site:/srv",
+    ] {
+        assert_eq!(parse(line).err().map(|error| error.to_string()), None, "{line}");
+    }
+}
+
+#[test]
+fn unknown_word_gets_the_command_that_was_meant() {
+    for (line, meant) in [
+        ("kill web", "`covey stop AGENT`"),
+        ("agent kill web", "`covey stop AGENT`"),
+        ("--json --profile second exec web sh", "`covey run --on NODE -- COMMAND`"),
+        ("scale web=3", "--replace --replicas COUNT"),
+        ("cp web:/a .", "`covey data get AGENT FOLDER`"),
+        ("ps -a", "`covey ls` lists all"),
+        ("rm -f web", "also removes a running agent"),
+        ("run uname -a", "`covey run -- COMMAND`"),
+        ("run -d --name web nginx", "--image IMAGE"),
+        ("start web python3 app.py", "`covey start NAME -- PROGRAM`"),
+        ("start web --replica 3", "'--replicas'"),
+        ("node rm attic", "`covey node revoke NODE`"),
+        ("drain attic", "`covey node drain`"),
+        ("jobs", "`covey job ls`"),
+        ("ls nodes", "`covey node ls`"),
+        ("get secrets", "`covey secret ls`"),
+        ("job schedule ls", "`covey schedule`"),
+        ("workflow rm release", "are start, ls, show, cancel"),
+        ("restrat web", "'restart'"),
+    ] {
+        let error = parse(line).unwrap_err().to_string();
+
+        assert!(error.contains(meant), "{line}: {error}");
+    }
+}
+
+#[test]
+fn tips_name_only_commands_and_options_that_exist() {
+    let spans = TIPS.iter().flat_map(|(.., tip)| tip.split('`'));
+    for line in spans.filter_map(|span| span.strip_prefix("covey ")) {
+        // Placeholders are no valid names, and would end the parsing early.
+        let line = line.replace("COUNT", "2").replace("PORT", "80").to_lowercase();
+
+        let kind = parse(&line).err().map(|error| error.kind());
+
+        assert!(matches!(kind, None | Some(ErrorKind::ValueValidation)), "{line}: {kind:?}");
+    }
+}
+
+fn parse(line: &str) -> Result<Covey, clap::Error> {
+    let arguments: Vec<_> = format!("covey {line}").split(' ').map(OsString::from).collect();
+    crate::parse(&arguments)
+}
