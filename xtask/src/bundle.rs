@@ -3,11 +3,14 @@
 //! The bundler of Tauri comes from npm, in the version of the lock file, and needs no packaging
 //! tools of the system.
 
-use std::{env, fs, path::PathBuf};
+use std::{
+    env, fs,
+    path::{Path, PathBuf},
+};
 
 use crate::{
     files, javascript, packages, places, run,
-    shell::{Failure, cargo, io_failure, print_line},
+    shell::{Failure, cargo, cmd, io_failure, print_line},
 };
 
 /// Build profile of a bundle.
@@ -82,6 +85,23 @@ fn stage(profile: Profile) -> Result<(), Failure> {
         let name = format!("{program}{}", env::consts::EXE_SUFFIX);
         let from = places::target().join(profile.folder()).join(&name);
         fs::copy(&from, folder.join(name)).map_err(|source| io_failure(&from, source))?;
+    }
+    if cfg!(target_os = "linux") { stage_help(&folder) } else { Ok(()) }
+}
+
+/// Has the command line in `folder` write its manual pages and completion scripts beside itself.
+fn stage_help(folder: &Path) -> Result<(), Failure> {
+    let covey = || cmd("env").arg(folder.join("covey"));
+    let pages = folder.join("man1");
+    if pages.exists() {
+        fs::remove_dir_all(&pages).map_err(|source| io_failure(&pages, source))?;
+    }
+    fs::create_dir(&pages).map_err(|source| io_failure(&pages, source))?;
+    covey().arg("manual").arg(&pages).run()?;
+    for shell in ["bash", "zsh", "fish"] {
+        let script = covey().arg("completion").arg(shell).read()?;
+        let path = folder.join(format!("completion.{shell}"));
+        fs::write(&path, script).map_err(|source| io_failure(&path, source))?;
     }
     Ok(())
 }

@@ -11,11 +11,16 @@ use crate::{
 };
 
 /// Files that the package installs, besides icons.
-const HOLDS: [&str; 4] = [
+const HOLDS: [&str; 9] = [
     "usr/bin/covey",
     "usr/bin/covey-guard",
     "usr/bin/covey-desktop",
     "usr/share/applications/Covey.desktop",
+    "usr/share/man/man1/covey.1",
+    "usr/share/man/man1/covey-start.1",
+    "usr/share/bash-completion/completions/covey",
+    "usr/share/zsh/vendor-completions/_covey",
+    "usr/share/fish/vendor_completions.d/covey.fish",
 ];
 
 /// Parts of the desktop entry by which a desktop opens links of Covey.

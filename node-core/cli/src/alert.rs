@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use covey_core::monitor::AlertState;
 use covey_node::control::{
-    AcknowledgeAlert, AlertEpisode, AlertRow, AlertRuleRow, AlertTargetOutcome, GetStatus, ListAlertRules,
-    ListAlerts, ListPastAlerts, MuteAlert, TestAlertTargets, UnmuteAlert,
+    AcknowledgeAlert, AlertEpisode, AlertRow, AlertRuleRow, AlertTargetOutcome, GetStatus,
+    ListAlertRules, ListAlerts, ListPastAlerts, MuteAlert, TestAlertTargets, UnmuteAlert,
 };
 use covey_types::alert::Subject;
 
