@@ -155,9 +155,6 @@ test("budget that runs out is marked, and costs name what was paid for", async (
     await own.getByText("7 h", { exact: true }).waitFor();
 
     await go("#/auctions?view=costs");
-    await own
-      .filter({ hasText: "Hosting of planner-3" })
-      .getByText("120")
-      .waitFor();
+    await own.filter({ hasText: "Tasks" }).getByText("120").waitFor();
   });
 });

@@ -394,9 +394,9 @@ fn print_placement(out: &Out, reply: &PlacementView) {
 
 /// Formats the placement criterion: the score, or the ask of the node.
 fn rating(place: &CandidateView) -> String {
-    match (place.score, place.hosting_fee) {
+    match (place.score, place.ask) {
         (None, _) => "-".to_owned(),
-        (Some(_), Some(fee)) => format!("{fee} credits/min"),
+        (Some(_), Some(ask)) => format!("{} credits/s", crate::words::thousandths(u64::from(ask.get()))),
         (Some(score), None) => score.to_string(),
     }
 }

@@ -37,7 +37,7 @@ pub(super) use agent::{
     AgentVerb, BroadcastArgs, CallArgs, EverydayVerb, LogsArgs, MoveArgs, StartArgs, TopicVerb,
 };
 pub(super) use alert::{AlertArgs, AlertVerb};
-pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb, credits};
+pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb};
 pub(super) use coordination::{
     BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, ElectionVerb, HoldArgs, LockVerb,
     PrimitiveVerb, SemaphoreVerb, VariableVerb,

@@ -539,7 +539,6 @@ impl RaftTransport for Port {
     fn confirms(&self, assertion: Assertion) -> BoxFuture<'_, bool> {
         let holds = match assertion {
             Assertion::Owned { agent, owner } => self.host_of(&agent).unwrap().0 == owner,
-            Assertion::Unpaid { agent } => self.host_of(&agent).is_none(),
         };
         Box::pin(ready(holds))
     }

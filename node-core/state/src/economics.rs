@@ -1,4 +1,4 @@
-//! Ledger, auctions and hosting fees of the cluster, replicated through the Raft log.
+//! Ledger and auctions of the cluster, replicated through the Raft log.
 //!
 //! [`Economics`] is a deterministic state machine: nodes that applied the same entries hold the
 //! same balances, holds, open auctions and outcomes.
@@ -9,7 +9,7 @@
 //!   [`Account::Issue`](covey_types::account::Account::Issue) is negative, by the amount issued.
 //! - **$2 Held is there.** The balance of
 //!   [`Account::Escrow`](covey_types::account::Account::Escrow) equals the sum of the open holds.
-//!   Each hold ends at a deadline, or with the auction, task or agent minute that it belongs to.
+//!   Each hold ends at a deadline, or with the auction or task that it belongs to.
 //! - **$3 One outcome.** An auction ends once, in one entry, which also makes the payments.
 //! - **$4 Sealed.** Before its reveal, a sealed bid is known here only by its commitment.
 //! - **$5 In one's own name.** A node spends from its owner's account and from those of its agents.
@@ -35,7 +35,6 @@
 pub mod auction;
 mod command;
 mod due;
-pub mod hosting;
 pub mod ledger;
 mod machine;
 #[cfg(test)]

@@ -247,9 +247,6 @@ pub enum EventKind {
     AlertUnmuted { rule: AlertRule, subject: Subject },
     /// A user acknowledged an alert.
     AlertAcknowledged { rule: AlertRule, subject: Subject },
-    /// The account cannot pay the next minute of an agent's placement: the agent stops until it
-    /// can.
-    AgentUnpaid { name: Name, reason: Excerpt },
     /// A user set or changed a secret.
     SecretSet { name: SecretName },
     /// A user removed a secret.

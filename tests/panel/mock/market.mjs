@@ -197,7 +197,6 @@ export class Market {
   post(debit, credit, amount, reason, auction = null) {
     this.postings.push({
       task: null,
-      hosted_agent: null,
       posting: this.postings.length + 1,
       at: 1_764_295_200_000 + 1_000 * this.postings.length,
       proposal: 1_200 + this.postings.length,
@@ -357,17 +356,17 @@ export class Market {
     }));
   }
 
-  /** This node's owner pays for the place of an agent, and some auctions were paid. */
+  /** This node's owner pays for tasks, and some auctions were paid. */
   costs() {
     const paid = this.postings.filter(({ reason }) => reason.captured);
     const cost = (account, purpose, paid, received) => ({
       ...{ account, purpose, paid, received },
     });
     if (paid.length === 0) return [];
-    const hosting = { kind: "hosting", agent: "planner-3" };
+    const task = { kind: "task" };
     return [
-      cost(this.me, hosting, 120, 0),
-      cost(this.other, hosting, 0, 120),
+      cost(this.me, task, 120, 0),
+      cost(this.other, task, 0, 120),
       ...paid.map(({ debit, amount }) =>
         cost(debit, { kind: "auction" }, amount, 0),
       ),

@@ -266,7 +266,6 @@ export class World {
       restarts: 0,
       last_exit: null,
       replica_of: null,
-      hosting_fee: null,
       waiting: [],
       ...over,
     };
@@ -553,7 +552,7 @@ export class World {
         ...{ strategy: "rendezvous", os: [], arch: [], labels: {} },
         ...{ capabilities: [], free_memory_mib: 0, free_cpu_percent: 0 },
         ...{ near: [], apart: [], spread_by: null },
-        ...{ redistribute: false, pay_per_minute: 0 },
+        ...{ redistribute: false },
       },
       limits: {
         ...{ memory_mib: 512, handle_ms: 60_000, start_ms: 10_000 },
@@ -732,7 +731,7 @@ export class World {
         node: node.id,
         name: node.name,
         score: excluded.length > 0 ? null : score,
-        hosting_fee: null,
+        ask: null,
         colocated_replicas: 0,
         excluded,
         hosts: node.id === holder,

@@ -157,7 +157,7 @@
       {:else}
         <Empty
           title="No credits yet"
-          text="Credits pay for auctions, tasks and hosting. To issue some, an admin enters an account and an amount above."
+          text="Credits pay for auctions and tasks. To issue some, an admin enters an account and an amount above."
         />
       {/if}
     {:else if view === "costs"}

@@ -7,7 +7,7 @@ use covey_state::economics::{
     },
     ledger::{AccountView, CreditHoldView, LedgerAudit, Statement},
 };
-use covey_types::{Name, account::Account};
+use covey_types::account::Account;
 
 use crate::{
     out::table,
@@ -200,7 +200,7 @@ pub(super) fn holds(holds: &[CreditHoldView], names: &NodeNameTable) -> String {
         return "No holds.".to_owned();
     }
     let row = |it: &CreditHoldView| {
-        let end = context((it.auction, it.task), it.hosted_agent.as_ref())
+        let end = context(it.auction, it.task)
             .unwrap_or_else(|| remaining(it.remaining_ms));
         let to = it.to.as_ref().map_or_else(String::new, |to| account(to, names));
         vec![it.hold.to_string(), account(&it.from, names), to, it.amount.to_string(), end]
@@ -209,19 +209,15 @@ pub(super) fn holds(holds: &[CreditHoldView], names: &NodeNameTable) -> String {
     table(&["HOLD", "FROM", "FOR", "CREDITS", "ENDS"], &rows)
 }
 
-/// Names the auction, task or agent that a hold or posting belongs to.
-fn context(
-    (auction, task): (Option<u64>, Option<u64>),
-    hosted_agent: Option<&Name>,
-) -> Option<String> {
+/// Names the auction or task that a hold or posting belongs to.
+fn context(auction: Option<u64>, task: Option<u64>) -> Option<String> {
     let auction = auction.map(|number| format!("auction {number}"));
-    let task = task.map(|number| format!("task {number}"));
-    auction.or(task).or_else(|| hosted_agent.map(|agent| format!("hosting fee of {agent}")))
+    auction.or(task.map(|number| format!("task {number}")))
 }
 
 pub(super) fn statement(statement: &Statement, names: &NodeNameTable) -> String {
     let row = |line: &covey_state::economics::ledger::StatementLine| {
-        let within = context((line.auction, line.task), line.hosted_agent.as_ref());
+        let within = context(line.auction, line.task);
         let within = within.map(|within| format!(", {within}"));
         vec![
             line.posting.to_string(),

@@ -4,7 +4,7 @@ use covey_state::cluster_state::Assertion;
 
 use crate::{
     node::Node,
-    supervision::{desired_state, stored_agent},
+    supervision::desired_state,
 };
 
 impl Node {
@@ -14,9 +14,6 @@ impl Node {
         match assertion {
             Assertion::Owned { agent, owner } => desired_state(&self.gossip, agent)
                 .is_some_and(|wanted| wanted.intent.owner == *owner),
-            Assertion::Unpaid { agent } => {
-                stored_agent(&self.gossip, agent).is_none_or(|(spec, _)| spec.pays().is_zero())
-            }
         }
     }
 }

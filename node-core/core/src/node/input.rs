@@ -24,7 +24,6 @@ use crate::{
     outbox::DialFailure,
     problems::ProblemView,
     records::Breach,
-    supervision::PaidPlacements,
 };
 
 /// Input of a node; handled one at a time, with its time.
@@ -138,8 +137,6 @@ pub enum Input {
     },
     /// Response to [`Effect::Agree`](crate::Effect::Agree).
     NamesAgreed { ticket: Ticket, result: Result<name_leases::NameLeaseResponse, NameCommandError> },
-    /// Complete list of paid agent placements, applied from the Raft log.
-    Rented(PaidPlacements),
     /// Number of reachable voters of the Raft group.
     Voters(Voters),
     /// The operating system announced the imminent sleep of the machine.

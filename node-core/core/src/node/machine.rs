@@ -223,7 +223,6 @@ impl Node {
             }
             Input::NamesHeld { index, whole, names } => self.on_grants(now, (index, whole), names),
             Input::NamesAgreed { ticket, result } => self.on_name_response(now, (ticket, result)),
-            Input::Rented(paid_placements) => self.supervision.on_paid_placements(paid_placements),
             Input::Voters(voters) => self.on_voters(now, voters),
             Input::Uplink(uplink) => self.on_uplink(now, uplink),
             Input::Suspending => self.on_suspending(now),

@@ -1,8 +1,7 @@
 //! Views of a node, computed on request.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
-use covey_state::economics::hosting::PayingAgents;
 use covey_types::{
     agent::{
         AgentPhase, AgentSpec, DataSetId, DataStart, Intent, Program, Runtime, SnapshotFiles,
@@ -355,7 +354,6 @@ impl Node {
             pin: intent.pin,
             owner: intent.owner,
             restarts: status.map_or(0, |status| status.restarts),
-            hosting_fee: inputs.paid_placements.get(name).map(|site| site.price),
             last_exit: status
                 .and_then(|status| status.last_exit.clone())
                 .or(failure.map(|(_, exit)| exit)),
@@ -432,17 +430,6 @@ impl Node {
                 .is_some_and(|wanted| may_have_state(&wanted, member, self.tables()))
     }
 
-    /// Returns the state of the agents behind the hosting orders `orders`, for the steward of
-    /// hosting fees; `None` until this node has synchronized, since agents unknown to it may run.
-    #[must_use]
-    pub fn paying_agents(&self, orders: &BTreeSet<Name>) -> Option<PayingAgents> {
-        let places = self.supervision.places(self.tables());
-        let candidates = self.supervision.candidates(self.tables());
-        places.then(|| {
-            self.supervision.decision_inputs(self.tables(), &candidates).paying_agents(orders)
-        })
-    }
-
     /// Explains the placement of an agent; returns `None` if the agent is unknown.
     #[must_use]
     pub fn explain(&self, name: &Name) -> Option<PlacementView> {
@@ -478,7 +465,7 @@ impl Node {
                 .excluded
                 .is_empty()
                 .then(|| u32::try_from(place.rating.max(0)).unwrap_or(u32::MAX)),
-            hosting_fee: inputs.ask_per_minute(wanted, place.node),
+            ask: inputs.auction_ask(wanted, place.node),
             colocated_replicas: place.replicas,
             excluded: place.excluded.iter().map(ToString::to_string).collect(),
             hosts: holder == Some(place.node),

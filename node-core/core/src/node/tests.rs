@@ -3,7 +3,6 @@
 mod events;
 mod jobs;
 mod problems;
-mod rented;
 mod secrets;
 mod settings;
 mod tcp_ports;

@@ -7,7 +7,7 @@ use covey_types::{
     ContentId,
     agent::{AgentExit, AgentPhase, Port, ProgramPolicy, RestartRule, Runtime, SupervisionGroup},
     certificate::Role,
-    credits::{Ask, Credits},
+    credits::Ask,
     ids::{ClusterId, Name, NodeId},
     node_summary::DiskState,
     time::Wall,
@@ -222,8 +222,6 @@ pub struct AgentView {
     pub owner: NodeId,
     /// Restarts since the last start by a user.
     pub restarts: u32,
-    /// Hosting fee per minute, in credits; `None` for an unpaid or unplaced agent.
-    pub hosting_fee: Option<Credits>,
     pub last_exit: Option<AgentExit>,
     pub replica_of: Option<Name>,
     /// Reasons why the agent does not run although it should, as sentences.
@@ -264,9 +262,9 @@ pub struct CandidateView {
     /// Score by the agent's strategy, the highest wins; `None` for an excluded node. Rendezvous
     /// score, idle percent of a processor, or share of the node that the agent would have.
     pub score: Option<u32>,
-    /// Ask for a minute, in credits, which is the score of an auctioned agent: the lowest wins,
-    /// raised by placements since the ask.
-    pub hosting_fee: Option<Credits>,
+    /// Ask of the node, if the agent is placed by auction: the lowest wins, raised by placements
+    /// since the ask.
+    pub ask: Option<Ask>,
     /// Number of other replicas of the agent in the same location; the fewest take precedence over
     /// the highest score.
     pub colocated_replicas: u32,

@@ -90,7 +90,6 @@ impl DecisionInputs<'_> {
         }
         let generation = wanted.intent.generation;
         match self.choose(wanted, false) {
-            TargetChoice::Node(node) if self.lacks_placement(wanted, node) => Decision::Wait,
             TargetChoice::Node(node) if node == self.me && self.lacks_lease(wanted) => {
                 Decision::Claim(wanted.own_spec())
             }
@@ -116,7 +115,7 @@ impl DecisionInputs<'_> {
                     && candidate.node != self.me
                     && placement::exclusions(wanted.spec, &wanted.intent, candidate).is_empty()
             });
-            if self.lacks_lease(wanted) || self.is_unpaid(wanted) || self.is_barred_away(wanted) {
+            if self.lacks_lease(wanted) || self.is_barred_away(wanted) {
                 return Decision::Stop;
             }
             return Decision::Renew((!elsewhere).then(|| (wanted.own_spec(), generation)));

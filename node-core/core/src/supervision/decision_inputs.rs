@@ -10,7 +10,7 @@ use crate::{
     records::{PeerState, SharedKey, SharedValue},
     supervision::{
         DesiredState, Tables, agent_leases::AgentLeases, desired_state, holders::ReportingNodes,
-        majority::PartitionTracker, paid_placements::PaidPlacements, placement::PlacementCandidate,
+        majority::PartitionTracker, placement::PlacementCandidate,
         relations::Relations, steward::PendingAssignments, stored_agent,
     },
 };
@@ -33,7 +33,6 @@ pub struct DecisionInputs<'a> {
     pub assignments: &'a PendingAssignments,
     /// Leases granted to this node.
     pub agent_leases: &'a AgentLeases,
-    pub paid_placements: &'a PaidPlacements,
 }
 
 impl<'a> DecisionInputs<'a> {

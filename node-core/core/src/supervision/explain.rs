@@ -67,9 +67,6 @@ impl DecisionInputs<'_> {
         match self.choose(wanted, false) {
             TargetChoice::Nowhere(hold) => holds.push(hold),
             _ if !holds.is_empty() => {}
-            TargetChoice::Node(node) if self.lacks_placement(wanted, node) => {
-                holds.push(HoldReason::Unpaid(node));
-            }
             TargetChoice::Node(node) => holds.push(match self.agent_leases.refused(&wanted.name) {
                 Some(holder) if node == self.me => HoldReason::Lease(holder),
                 _ => HoldReason::Starts(node),
@@ -175,10 +172,6 @@ impl DecisionInputs<'_> {
             }
             HoldReason::Away => "may run at home, and this computer is away".to_owned(),
             HoldReason::Nowhere => "no eligible node".to_owned(),
-            HoldReason::Unpaid(node) => format!(
-                "waits for the hosting fee of {}: this needs a quorum and enough credits",
-                title(node)
-            ),
             HoldReason::Starts(node) => format!("starting on {}", title(node)),
             HoldReason::AnyOf(nodes) => {
                 let titles: Vec<String> = nodes.iter().map(title).collect();

@@ -55,8 +55,6 @@ pub enum HoldReason {
     Away,
     /// Constraints exclude every node.
     Nowhere,
-    /// The agent pays a hosting fee, and no minute at this node is held for it.
-    Unpaid(NodeId),
     /// This node was selected and is about to start the agent.
     Starts(NodeId),
     /// The target would be drawn from these nodes.
@@ -164,7 +162,7 @@ impl DecisionInputs<'_> {
         if wanted.spec.class == PartitionClass::MajorityOnly && !self.side().is_majority() {
             return HostedDecision::Stop;
         }
-        if self.lacks_lease(wanted) || self.is_unpaid(wanted) || self.is_barred_away(wanted) {
+        if self.lacks_lease(wanted) || self.is_barred_away(wanted) {
             return HostedDecision::Stop;
         }
         let uses_folder = hosted.spec.data.is_some() && hosted.status.phase == AgentPhase::Running;

@@ -26,7 +26,7 @@ use crate::{
     outbox::{Effect, InternalEvent, Outbox},
     records::{AgentAssignment, NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     supervision::{
-        AgentLeases, DecisionInputs, HostedAgent, PaidPlacements, PartitionTracker,
+        AgentLeases, DecisionInputs, HostedAgent, PartitionTracker,
         PendingAssignments, Relations, ReportingNodes,
         decision::Decision,
         is_leaving,
@@ -62,7 +62,6 @@ pub struct Supervision {
     partition: PartitionTracker,
     assignments: PendingAssignments,
     agent_leases: AgentLeases,
-    paid_placements: PaidPlacements,
     /// Latest status of ended agents: their restart counts move with them to the next node.
     ended_agents: BTreeMap<Name, Arc<AgentStatus>>,
     /// Agents whose programs cannot run on this node, with the time of the next attempt.
@@ -105,7 +104,6 @@ impl Supervision {
             partition: PartitionTracker::new(now),
             assignments: PendingAssignments::default(),
             agent_leases: AgentLeases::default(),
-            paid_placements: PaidPlacements::default(),
             ended_agents: BTreeMap::new(),
             start_failures: BTreeMap::new(),
             settles_at: (!alone).then(|| now.at + SETTLE_TIMEOUT),
@@ -183,7 +181,6 @@ impl Supervision {
             partition,
             assignments,
             agent_leases,
-            paid_placements,
             ..
         } = self;
         DecisionInputs {
@@ -195,7 +192,6 @@ impl Supervision {
             partition,
             assignments,
             agent_leases,
-            paid_placements,
         }
     }
 

@@ -237,6 +237,13 @@ impl DecisionInputs<'_> {
         }
     }
 
+    /// Returns the ask of a node; `None` unless the agent is placed by auction.
+    #[must_use]
+    pub fn auction_ask(&self, wanted: &DesiredState<'_>, node: NodeId) -> Option<Ask> {
+        let is_auctioned = wanted.spec.placement.strategy == PlacementStrategy::Auction;
+        self.candidate(node).filter(|_| is_auctioned)?.summary?.ask
+    }
+
     /// Returns the terms of a node's rating as phrases; none if the rating is random or a price.
     #[must_use]
     pub fn rating_terms(&self, wanted: &DesiredState<'_>, node: NodeId) -> Vec<String> {

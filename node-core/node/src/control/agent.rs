@@ -7,13 +7,10 @@ use covey_core::{
     node::{AgentView, PlacementView},
     problems::Operation,
 };
-use covey_raft::{AgentLeaseView, Freshness, ProposeError};
-use covey_state::economics::{Economics, EconomicsCommand, hosting};
+use covey_raft::{AgentLeaseView, Freshness};
 use covey_types::{
     Name, NodeId,
-    account::Account,
     agent::{AgentSpec, LogFilter, LogLine, LogPosition, PartitionClass},
-    certificate::Role,
 };
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep_until};
@@ -22,6 +19,7 @@ use ts_rs::TS;
 use super::{
     ApiError, ApiResult, Control, ErrorCode,
     core::{up_to, wait_time},
+    market::close_account,
     precondition,
     requests::requests_with,
 };
@@ -146,9 +144,10 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     let wait_ms = wait_for_quorum_ms.unwrap_or(0);
     let wait = wait_time("wait_for_quorum_ms", wait_ms, StartAgent::MAX_WAIT)?;
     let deadline = Instant::now() + wait;
-    let command = Command::StartAgent { spec: Box::new(spec.clone()), pin, replace };
+    let class = spec.class;
+    let command = Command::StartAgent { spec: Box::new(spec), pin, replace };
     loop {
-        let done = order_and_start(control, (&spec, replace), command.clone()).await;
+        let done = try_start(control, class, command.clone()).await;
         let lacks = matches!(
             &done,
             Err(error) if matches!(error.cause, ErrorCode::NoQuorum { .. } | ErrorCode::NoLeader)
@@ -160,13 +159,8 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     }
 }
 
-async fn order_and_start(
-    control: &Control,
-    (spec, replace): (&AgentSpec, bool),
-    start: Command,
-) -> ApiResult<()> {
-    order_hosting(control, spec, replace).await?;
-    if spec.class == PartitionClass::Exclusive {
+async fn try_start(control: &Control, class: PartitionClass, start: Command) -> ApiResult<()> {
+    if class == PartitionClass::Exclusive {
         confirm_majority(control).await?;
     }
     control.done(start).await
@@ -175,27 +169,7 @@ async fn order_and_start(
 /// Confirms a majority by a linearizable read: the local view counts lost voters as reachable until
 /// they have been silent for long enough.
 async fn confirm_majority(control: &Control) -> ApiResult<()> {
-    Ok(control.caller.market.read(Freshness::Linearizable, |_, _| ()).await?)
-}
-
-/// Proposes that this node's owner pays the hosting fee, if the specification offers a fee. An
-/// existing agent that is not replaced needs no new order.
-pub(super) async fn order_hosting(
-    control: &Control,
-    spec: &AgentSpec,
-    replace: bool,
-) -> ApiResult<()> {
-    let max = spec.pays();
-    if max.is_zero() {
-        return Ok(());
-    }
-    control.authorise(Role::Operator).await?;
-    let views = control.view_now().await?;
-    let of = |agent: &AgentView| agent.replica_of.as_ref().unwrap_or(&agent.id) == &spec.name;
-    if replace || !views.agents.iter().any(of) {
-        let act = hosting::HostingCommand::Order { agent: spec.name.clone(), max };
-        control.caller.market.propose(act, None).await?;
-    }
+    control.node.primitives().read_all(Freshness::Linearizable, |_| ()).await?;
     Ok(())
 }
 
@@ -218,26 +192,9 @@ pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult
     let views = control.view_now().await?;
     let of = |agent: &&AgentView| *agent.replica_of.as_ref().unwrap_or(&agent.id) == request.name;
     for agent in views.agents.iter().filter(of) {
-        if has_stake(control, &agent.id).await? {
-            let act = EconomicsCommand::Close { agent: agent.id.clone(), owner: agent.owner };
-            control.caller.market.propose(act, None).await?;
-        }
+        close_account(control, &agent.id, agent.owner).await?;
     }
     control.done(Command::RemoveAgent { name: request.name }).await
-}
-
-/// Reads the replicated ledger; falls back to the local copy without a quorum.
-async fn has_stake(control: &Control, agent: &Name) -> ApiResult<bool> {
-    let account = Account::Agent(agent.clone());
-    for freshness in [Freshness::Linearizable, Freshness::Stale] {
-        let look = |economics: &Economics, _| economics.has_stake(&account);
-        match control.caller.market.read(freshness, look).await {
-            Err(ProposeError::NoQuorum { .. } | ProposeError::NoLeader) => {}
-            has => return Ok(has?),
-        }
-    }
-    // A node outside any Raft group has no ledger.
-    Ok(false)
 }
 
 pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult<()> {

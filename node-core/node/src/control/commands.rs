@@ -562,7 +562,7 @@ commands! {
         ["csv", "json", "entries"];
     "ledger.costs" market::costs: GetCosts => Vec<CostView>,
         Observer T0 "Show costs" "Sum the payments of each account by purpose."
-        ["budget", "spending", "price", "hosting", "money"];
+        ["budget", "spending", "price", "money"];
     "metrics.list" metrics::list: ListMetrics => Vec<MetricRow>,
         Observer T0 "List metrics" "List the metrics of nodes and agents with their units."
         ["measure", "monitor", "names"];

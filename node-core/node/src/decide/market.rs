@@ -7,14 +7,12 @@
 
 mod bidders;
 mod exchange;
-mod hosting_fees;
 mod seal;
 mod sealed_bids;
 mod steward;
 
 pub use exchange::Market;
 pub(crate) use exchange::{MarketError, TradingParty};
-pub(crate) use hosting_fees::run_hosting_steward;
 pub use seal::{SealError, SealedOpening, seal};
 pub(crate) use sealed_bids::{SealedBidStore, StoreOpeningError};
 pub(crate) use steward::run;

@@ -375,9 +375,6 @@ fn start_stewardships(
     (inputs, messages, market): (&mpsc::Sender<Input>, &Messages, Market),
 ) {
     let stewardship = |part| Stewardship::new((me, part), parts.consensus.clone(), inputs.clone());
-    let fees = stewardship(StatePart::Economics);
-    let fees = market::run_hosting_steward(fees, messages.request_queue().clone(), inputs.clone());
-    drop(tokio::spawn(fees));
     drop(tokio::spawn(market::run(stewardship(StatePart::Economics), market, parts.host.clone())));
     drop(tokio::spawn(sessions::follow(stewardship(StatePart::Sessions), parts.rpc.clone())));
     drop(tokio::spawn(schedules::follow(

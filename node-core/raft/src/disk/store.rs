@@ -29,7 +29,7 @@ use crate::{
 
 /// Readable formats, from the oldest to the one that is written. A version with data that an older
 /// one must not read, such as a new kind of entry, adds a format.
-const FORMATS: RangeInclusive<u32> = 15..=15;
+const FORMATS: RangeInclusive<u32> = 16..=16;
 /// Memory for unsorted data, and for blocks that were read: the content is read once, when the
 /// store opens.
 const MEMTABLE: u64 = 4 * 1024 * 1024;

@@ -9,7 +9,7 @@ use covey_state::{
     },
     cluster_state::{ApplyResponse, Proposal, ProposalEntry},
     coordination::{CoordinationCommand, CoordinationResponse},
-    economics::{self, Party, hosting, ledger},
+    economics::{self, Party, ledger},
     sessions::{self, ParticipantAnswer, ParticipantResponse, Session, SessionPlan},
 };
 use covey_types::{Credits, Epoch, Name, account::Account, certificate::Role};
@@ -32,12 +32,12 @@ async fn member_reports_only_on_its_own_agents_and_work() {
             .into()
     };
     let around = site.around[&leader].borrow().clone();
-    let is_victims =
-        |agent: &Name| around.steward(id(leader), &format!("rent/{agent}")) == Some(id(victim));
-    let agent = (0..).map(|number| name(&format!("a{number}"))).find(is_victims).unwrap();
-    let cancel = || -> Proposal {
-        economics::EconomicsCommand::from(hosting::HostingCommand::Cancel { agent: agent.clone() })
-            .into()
+    let is_victims = |session: &u64| {
+        around.steward(id(leader), &Session::steward_key(*session)) == Some(id(victim))
+    };
+    let session = (1..).find(is_victims).unwrap();
+    let report = || -> Proposal {
+        sessions::SessionCommand::Hear { session, round: 1, heard: Vec::new() }.into()
     };
 
     let party = || Party::Agent { name: name(&format!("on-{victim}")), epoch: Epoch(u64::MAX) };
@@ -58,8 +58,8 @@ async fn member_reports_only_on_its_own_agents_and_work() {
         let answer = site.group(leader).propose_for(id(other), entry).await;
         assert_eq!(answer, Err(ProposeError::NoLeader));
     }
-    assert_eq!(propose(other, cancel()).await, ProposeError::Forbidden);
-    for own in [say(), spend(), cancel()] {
+    assert_eq!(propose(other, report()).await, ProposeError::Forbidden);
+    for own in [say(), spend(), report()] {
         let refused = propose(victim, own).await;
         assert!(matches!(refused, ProposeError::Refused(_)), "there is none: {refused:?}");
     }

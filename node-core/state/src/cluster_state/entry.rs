@@ -72,7 +72,7 @@ pub enum StatePart {
     Names,
     /// Settings, and resets of rate limits.
     Settings,
-    /// Accounts, auctions and hosting fees.
+    /// Accounts and auctions.
     Economics,
     /// Sessions.
     Sessions,

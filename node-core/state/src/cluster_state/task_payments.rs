@@ -78,7 +78,7 @@ impl ClusterState {
     /// tasks.
     #[must_use]
     pub fn audit(&self) -> LedgerAudit {
-        let mut audit = self.economics.audit();
+        let mut audit = self.economics.ledger().audit();
         audit.faults.extend(self.economics.ledger().audit_tasks(self.tasks.held_credits()));
         audit
     }

@@ -8,7 +8,7 @@ use covey_types::ids::{Name, NodeId};
 use super::{ClusterState, Proposal};
 use crate::{
     balancer::{self, Task},
-    economics::{self, Party, hosting},
+    economics::{self, Party},
     questions,
     schedules::Schedules,
     sessions::{self, Session},
@@ -19,8 +19,6 @@ use crate::{
 pub enum Assertion {
     /// The user of the node started the agent.
     Owned { agent: Name, owner: NodeId },
-    /// The placement of the agent costs nothing.
-    Unpaid { agent: Name },
 }
 
 impl Proposal {
@@ -74,12 +72,8 @@ impl Proposal {
             economics::EconomicsCommand::Close { agent, owner } => {
                 Some(Assertion::Owned { agent: agent.clone(), owner: *owner })
             }
-            economics::EconomicsCommand::Hosting(hosting::HostingCommand::Cancel { agent }) => {
-                Some(Assertion::Unpaid { agent: agent.clone() })
-            }
             economics::EconomicsCommand::Ledger(_)
-            | economics::EconomicsCommand::Auction(_)
-            | economics::EconomicsCommand::Hosting(_) => None,
+            | economics::EconomicsCommand::Auction(_) => None,
         }
     }
 
@@ -107,11 +101,6 @@ impl Proposal {
                 let others = ends.iter().map(|end| end.task);
                 queues(&mut others.filter(|id| !open(*id).is_some_and(is_own)))
             }
-            Self::Economics(economics::EconomicsCommand::Hosting(
-                hosting::HostingCommand::Cancel { agent }
-                | hosting::HostingCommand::Award { agent, .. }
-                | hosting::HostingCommand::Settle { agent, .. },
-            )) => [format!("rent/{agent}")].into(),
             Self::Schedules(act) if act.is_planned() => [Schedules::STEWARD_KEY.to_owned()].into(),
             Self::Sessions(_)
             | Self::Tasks(_)

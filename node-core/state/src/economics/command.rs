@@ -9,17 +9,15 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::economics::{auction, hosting, ledger};
+use crate::economics::{auction, ledger};
 
-/// Command for the ledger, an auction, or hosting fees.
+/// Command for the ledger or an auction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EconomicsCommand {
     /// Ledger command.
     Ledger(ledger::LedgerCommand),
     /// Auction command.
     Auction(auction::AuctionCommand),
-    /// Hosting-fee command.
-    Hosting(hosting::HostingCommand),
     /// Closes the account of a removed agent: its balance, its holds, holds in its favour, and the
     /// proceeds of its auctions pass to the owner.
     Close {
@@ -35,10 +33,8 @@ impl EconomicsCommand {
     pub fn required_role(&self) -> Role {
         match self {
             Self::Ledger(ledger::LedgerCommand::Issue { .. }) => Role::Admin,
-            Self::Close { .. } | Self::Hosting(hosting::HostingCommand::Order { .. }) => {
-                Role::Operator
-            }
-            Self::Ledger(_) | Self::Auction(_) | Self::Hosting(_) => Role::Worker,
+            Self::Close { .. } => Role::Operator,
+            Self::Ledger(_) | Self::Auction(_) => Role::Worker,
         }
     }
 
@@ -64,7 +60,6 @@ impl EconomicsCommand {
             }
             Self::Ledger(Ledger::Issue { .. } | Ledger::Expire { .. })
             | Self::Auction(Auction::Proceed { .. } | Auction::Asked { .. })
-            | Self::Hosting(_)
             | Self::Close { .. } => Vec::new(),
         }
     }
@@ -77,8 +72,6 @@ pub enum EconomicsResponse {
     Ledger(ledger::LedgerResponse),
     /// Auction response.
     Auction(auction::AuctionResponse),
-    /// Hosting-fee response.
-    Hosting(hosting::HostingResponse),
 }
 
 /// Error of a command, equal on every node; nothing changed.
@@ -91,9 +84,6 @@ pub enum EconomicsError {
     /// Auction error.
     #[error(transparent)]
     Auction(#[from] auction::AuctionError),
-    /// Hosting-fee error.
-    #[error(transparent)]
-    Hosting(#[from] hosting::HostingError),
 }
 
 /// Result of a command; an error leaves the state unchanged.
@@ -135,6 +125,5 @@ pub struct ProposalOrigin {
 from_commands! {
     EconomicsCommand:
     Ledger(ledger::LedgerCommand),
-    Hosting(hosting::HostingCommand),
     Auction(auction::AuctionCommand),
 }

@@ -1,20 +1,18 @@
 //! The replicated state machine.
 
-use covey_types::{account::Account, event::EventKind, ids::Name};
+use covey_types::{account::Account, event::EventKind};
 use serde::{Deserialize, Serialize};
 
 use crate::economics::{
     Auctions, EconomicsCommand, EconomicsResponse, EconomicsResult, Ledger, ProposalOrigin,
-    hosting::{self, HostingFees, PayingAgents},
-    ledger::{self, LedgerAudit},
+    ledger,
 };
 
-/// Replicated state: ledger, auctions and hosting fees.
+/// Replicated state: ledger and auctions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Economics {
     ledger: Ledger,
     auctions: Auctions,
-    rents: HostingFees,
 }
 
 impl Economics {
@@ -34,12 +32,6 @@ impl Economics {
                 Ok(EconomicsResponse::Ledger(self.ledger.apply(wished, act, facts)?))
             }
             EconomicsCommand::Auction(act) => Ok(EconomicsResponse::Auction(self.auctions.apply(
-                &mut self.ledger,
-                wished,
-                act,
-                facts,
-            )?)),
-            EconomicsCommand::Hosting(act) => Ok(EconomicsResponse::Hosting(self.rents.apply(
                 &mut self.ledger,
                 wished,
                 act,
@@ -80,33 +72,5 @@ impl Economics {
     #[must_use]
     pub fn auctions(&self) -> &Auctions {
         &self.auctions
-    }
-
-    /// Returns the hosting fees.
-    #[must_use]
-    pub fn hosting_fees(&self) -> &HostingFees {
-        &self.rents
-    }
-
-    /// Returns the proposals of the hosting-fee steward at `clock`; see [`HostingFees::round`].
-    #[must_use]
-    pub fn due_hosting_proposals(
-        &self,
-        clock: u64,
-        seen: (&PayingAgents, &PayingAgents),
-        is_mine: impl Fn(&Name) -> bool,
-    ) -> Vec<hosting::HostingCommand> {
-        self.rents.round(&self.ledger, clock, seen, is_mine)
-    }
-
-    /// Audits the ledger, and compares the holds for hosting with the prices of the running
-    /// minutes.
-    #[must_use]
-    pub fn audit(&self) -> LedgerAudit {
-        let mut audit = self.ledger.audit();
-        let minutes = self.rents.paid_minutes().iter();
-        let minutes = minutes.map(|(agent, rental)| (agent.clone(), rental.site.price));
-        audit.faults.extend(self.ledger.audit_hosting_fees(minutes));
-        audit
     }
 }

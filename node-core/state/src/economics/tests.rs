@@ -4,7 +4,6 @@
 mod auctions;
 mod ledger;
 mod parties;
-mod rents;
 mod sealed;
 mod seeds;
 

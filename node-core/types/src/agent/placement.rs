@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{credits::Credits, ids::Name};
+use crate::ids::Name;
 
 /// Constraints on the node of an agent, and the strategy that selects a permitted node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -36,9 +36,6 @@ pub struct Placement {
     /// `true` if a joining node takes over its share of the agents; only agents with state hand-off
     /// are moved.
     pub redistribute: bool,
-    /// With [`PlacementStrategy::Auction`]: maximum price per minute and replica, in credits; zero for an
-    /// unpaid agent.
-    pub pay_per_minute: Credits,
 }
 
 /// Strategy that selects a node among those permitted. All but the first two depend on existing
@@ -58,8 +55,7 @@ pub enum PlacementStrategy {
     /// Random node, with uniform probability.
     Random,
     /// Node with the lowest standing ask, raised by placements since the ask was published; nodes
-    /// without an ask are excluded. With [`Placement::pay_per_minute`] the owner pays the ask of
-    /// the runner-up for every minute, and the agent runs only while a hold covers the minute.
+    /// without an ask are excluded. No credits are paid.
     Auction,
 }
 

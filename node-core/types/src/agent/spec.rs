@@ -11,7 +11,6 @@ use crate::{
         Port, PortProtocol, PortReach, Program, RestartPolicy, RestartRule, Runtime, RuntimeKind,
         Stdio, SupervisionGroup, relative_program,
     },
-    credits::Credits,
     ids::Name,
     metadata::{self, Metadata, MetadataError},
     secret::SecretName,
@@ -277,10 +276,6 @@ impl AgentSpec {
             let needs = "the strategy spread and more than one replica";
             return Err(SpecError::Needs { field: "placement.spread_by", needs });
         }
-        if self.pays() > Credits::ZERO && self.placement.strategy != PlacementStrategy::Auction {
-            let needs = "the strategy auction";
-            return Err(SpecError::Needs { field: "placement.pay_per_minute", needs });
-        }
         bounds
             .into_iter()
             .find(|(_, value, min, max)| value < min || value > max)
@@ -508,12 +503,6 @@ impl AgentSpec {
                 Some(self.limits.concurrency)
             }
         }
-    }
-
-    /// Returns the maximum price per minute and replica; zero for an unpaid agent.
-    #[must_use]
-    pub fn pays(&self) -> Credits {
-        self.placement.pay_per_minute
     }
 
     /// Returns the number of replicas, within the bounds of this version.

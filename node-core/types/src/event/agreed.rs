@@ -89,7 +89,6 @@ impl EventKind {
             | Self::VariableChanged { variable: name, .. }
             | Self::QuestionSettled { question: name, .. }
             | Self::QuestionReopened { question: name, .. }
-            | Self::AgentUnpaid { name, .. }
             | Self::ScheduleFailed { schedule: name, .. }
             | Self::ScheduleMissed { schedule: name, .. }
             | Self::WorkflowDone { workflow: name }

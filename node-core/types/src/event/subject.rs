@@ -38,7 +38,6 @@ impl EventKind {
             | Self::StateLost { name, .. }
             | Self::AgentConflicted { name }
             | Self::BreakerChanged { name, .. }
-            | Self::AgentUnpaid { name, .. }
             | Self::DataRestored { name, .. }
             | Self::DataConflicted { name, .. }
             | Self::DataDiscarded { name, .. }

@@ -6,7 +6,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import type { AgentView, CandidateView, PlacementView } from "$lib/ipc/bindings";
   import { pinSentence } from "$lib/format/agent";
-  import { formatCredits } from "$lib/format/market";
+  import { formatAsk } from "$lib/format/market";
   import { counted } from "$lib/format/number";
   import { explainAgent } from "$lib/state/commands";
   import { nodeHref } from "$lib/state/route.svelte";
@@ -76,9 +76,9 @@
         <a class="clip" href={nodeHref(one.node)}>{one.name}</a>
         {#if one.score === null}
           <span class="why">{one.excluded.join("; ")}{one.hosts ? "; current node" : ""}</span>
-        {:else if one.hosting_fee !== null}
+        {:else if one.ask !== null}
           <span class="why"
-            >{[`${formatCredits(one.hosting_fee)} per minute`, ...besides(one)].join(", ")}</span
+            >{[formatAsk(one.ask), ...besides(one)].join(", ")}</span
           >
         {:else}
           <span class="bar" aria-hidden="true">

@@ -80,7 +80,6 @@
     faults.apart,
     faults.class,
     faults.checkpoint,
-    faults.pay,
   ]}
 >
   <NumberField
@@ -108,17 +107,6 @@
     bind:value={draft.apart}
   />
   <SelectField label="Placement strategy" options={STRATEGIES} bind:value={draft.strategy} />
-  {#if draft.strategy === "auction"}
-    <NumberField
-      label="Maximum hosting fee"
-      hint={draft.pay > 0
-        ? "Credits per minute for each running copy. The agent stops when your credits run out."
-        : "Credits per minute. 0 = none."}
-      fault={faults.pay}
-      min={0}
-      bind:value={draft.pay}
-    />
-  {/if}
   <TextField
     label="Required labels"
     hint="For example room=lab, or gpu with any value."

@@ -2,7 +2,6 @@
 <script lang="ts">
   import Properties from "$design/Properties.svelte";
   import { restartSentence, runtimeLabel } from "$lib/format/agent";
-  import { formatCredits } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { span } from "$lib/format/time";
   import type { AgentSpec, AgentView } from "$lib/ipc/bindings";
@@ -81,10 +80,6 @@
   {/if}
   <dt>Started by</dt>
   <dd><a href={nodeHref(agent.owner)}>{nodeName(agent.owner)}</a></dd>
-  {#if agent.hosting_fee !== null}
-    <dt>Hosting fee</dt>
-    <dd>{formatCredits(agent.hosting_fee)} per minute</dd>
-  {/if}
 </Properties>
 
 {#snippet lines(texts: readonly string[])}

@@ -45,7 +45,6 @@ export function draftOf(spec: AgentSpec): Draft {
     handoff: handoff.state,
     checkpointMs: handoff.checkpoint_ms,
     redistribute: placement.redistribute,
-    pay: placement.pay_per_minute,
     group: group?.name ?? "",
     groupStrategy: group?.strategy ?? "one_for_one",
     groupOrder: group?.order ?? 0,

@@ -24,7 +24,6 @@ export type Faults = Partial<
     | "near"
     | "apart"
     | "checkpoint"
-    | "pay"
     | "class"
     | "group"
     | "order"
@@ -78,7 +77,6 @@ export function faultsOf(draft: Draft): Faults {
     stop: outOfBounds(draft.stopMs ?? 0, 0, MAX_STOP_MS),
     secrets: secret && `${secret}: use letters, digits and _, as in API_TOKEN`,
     checkpoint: outOfBounds(draft.checkpointMs, 100, 3_600_000),
-    pay: outOfBounds(draft.pay, 0, Number.MAX_SAFE_INTEGER),
     class: draft.class === "exclusive" ? exclusiveFault(draft) : undefined,
     group: group === "" ? undefined : nameFault(group),
     order: outOfBounds(draft.groupOrder, 0, 4_294_967_295),

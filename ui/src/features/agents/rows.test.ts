@@ -19,7 +19,6 @@ const agent = (id: string, change: Partial<AgentView> = {}): AgentView => ({
   pin: null,
   owner: "n1",
   restarts: 0,
-  hosting_fee: null,
   last_exit: null,
   replica_of: null,
   waiting: [],

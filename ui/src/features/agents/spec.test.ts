@@ -153,16 +153,7 @@ test("spread label is omitted where it has no effect", () => {
   expect(toSpec(draft).placement?.spread_by).toBeNull();
 });
 
-test("pay is said of agents whose places are auctioned alone", () => {
-  const draft = { ...emptyDraft("echo"), strategy: "auction" as const, pay: 90 };
-
-  expect(toSpec(draft).placement?.pay_per_minute).toBe(90);
-  expect(describePlacement(draft)).toBe("one copy, up to 90 credits per minute");
-  expect(toSpec({ ...draft, strategy: "spread" }).placement?.pay_per_minute).toBe(0);
-  expect(faultsOf({ ...draft, pay: 0.5 }).pay).toMatch(/^A whole number from 0/);
-});
-
-test("values that the node would reject are marked at their fields", () => {
+test("what the node would refuse is said beside the field", () => {
   const faults = faultsOf({
     ...emptyDraft("echo"),
     replicas: 300,

@@ -57,8 +57,6 @@ export type Draft = {
   handoff: boolean;
   checkpointMs: number;
   redistribute: boolean;
-  /** The most that is paid for a minute of each copy, where places are auctioned. */
-  pay: number;
   group: string;
   groupStrategy: GroupStrategy;
   groupOrder: number;
@@ -150,7 +148,6 @@ export function emptyDraft(template: Template): Draft {
     handoff: false,
     checkpointMs: 1_000,
     redistribute: false,
-    pay: 0,
     group: "",
     groupStrategy: "one_for_one",
     groupOrder: 0,
@@ -201,7 +198,6 @@ export function toSpec(draft: Draft): SpecDraft {
       apart: splitList(draft.apart),
       spread_by: spreads(draft) && draft.spreadBy.trim() !== "" ? draft.spreadBy.trim() : null,
       redistribute: handoff && draft.redistribute,
-      pay_per_minute: draft.strategy === "auction" ? draft.pay : 0,
     },
     limits: {
       memory_mib: draft.memoryMib ?? UNLIMITED_MIB,
@@ -261,7 +257,6 @@ export function describePlacement(draft: Draft): string {
     draft.class === "exclusive" ? "exclusive" : "",
     keepsState(draft) ? "state saved" : "",
     draft.data ? "data kept" : "",
-    draft.strategy === "auction" && draft.pay > 0 ? `up to ${draft.pay} credits per minute` : "",
   ].filter((part) => part !== "");
   return parts.length === 1 ? `${parts.join()}, on any node` : parts.join(", ");
 }

@@ -87,7 +87,7 @@
     {#if (lasts(account) ?? Infinity) < SOON_MS}
       <StatusMark tone="warn" label={formatRunway(account)} />
     {:else}
-      <span title="By what hosting and tasks cost in the last hour">{formatRunway(account)}</span>
+      <span title="By what tasks cost in the last hour">{formatRunway(account)}</span>
     {/if}
   {/snippet}
 </DataGrid>

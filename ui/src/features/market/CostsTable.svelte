@@ -70,6 +70,6 @@
 {:else}
   <Empty
     title="No payments"
-    text="Hosting, tasks, auctions and transfers that were paid in this time are summed here."
+    text="Tasks, auctions and transfers that were paid in this time are summed here."
   />
 {/if}

@@ -89,7 +89,6 @@ const APPEARANCES = {
   variable_written: { category: "applications", tone: "idle" },
   reported: { category: "applications", tone: "idle" },
   credits_issued: { category: "market", tone: "active" },
-  agent_unpaid: { category: "market", tone: "warn" },
   auction_opened: { category: "market", tone: "active" },
   auction_closed: { category: "market", tone: "ok" },
   auction_cancelled: { category: "market", tone: "idle" },
@@ -170,8 +169,6 @@ export function correlationOf({ fact }: EventRecord): string | undefined {
     case "auction_closed":
     case "auction_cancelled":
       return `auction/${fact.auction}`;
-    case "agent_unpaid":
-      return fact.name;
     case "credits_issued":
       return "ledger";
     case "schedule_failed":

@@ -34,7 +34,7 @@ test("seller is warned if no other account has credits, and a bidder sees its ow
   expect(creditsOf("owner/00a9", poor)).toBe(0);
 });
 
-test("account lasts by what hosting and tasks cost it, and not by a single payment", () => {
+test("account lasts by what tasks cost it, and not by a single payment", () => {
   const cost = (kind: "task" | "transfer", paid: number, received = 0) => ({
     ...{ account: "owner/00a1", purpose: { kind }, paid, received },
   });

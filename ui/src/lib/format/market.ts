@@ -131,20 +131,22 @@ export function cancelEffect({ bidding }: AuctionView, nodeName: (id: string) =>
   return `Nothing is sold. The deposits of ${several(names, "bidder").join("")} go back.`;
 }
 
-const PURPOSES = {
-  hosting: ({ agent }) => `Hosting of ${agent}`,
-  task: () => "Tasks",
-  auction: () => "Auctions",
-  transfer: () => "Transfers",
-} satisfies {
-  [K in CostPurpose["kind"]]: (purpose: Extract<CostPurpose, { kind: K }>) => string;
-};
-
-export function describePurpose(purpose: CostPurpose): string {
-  return (PURPOSES[purpose.kind] as (purpose: CostPurpose) => string)(purpose);
+/** Formats the ask of a node, which is given in thousandths of a credit per second. */
+export function formatAsk(ask: number): string {
+  return `${ask / 1_000} ${ask === 1_000 ? "credit" : "credits"} per second`;
 }
 
-/** Time until an account is empty, if hosting and tasks go on to cost what they did within `span`
+const PURPOSES = {
+  task: "Tasks",
+  auction: "Auctions",
+  transfer: "Transfers",
+} satisfies Record<CostPurpose["kind"], string>;
+
+export function describePurpose(purpose: CostPurpose): string {
+  return PURPOSES[purpose.kind];
+}
+
+/** Time until an account is empty, if tasks go on to cost what they did within `span`
  * milliseconds; null: they cost it nothing. */
 export function lastsMs(
   { account, balance }: Pick<AccountView, "account" | "balance">,
@@ -152,7 +154,7 @@ export function lastsMs(
   span: number,
 ): number | null {
   const loss = costs
-    .filter((cost) => cost.account === account && ["hosting", "task"].includes(cost.purpose.kind))
+    .filter((cost) => cost.account === account && cost.purpose.kind === "task")
     .reduce((sum, { paid, received }) => sum + paid - received, 0);
   return loss <= 0 ? null : (span * balance) / loss;
 }
@@ -192,7 +194,6 @@ export function describeEntry(line: StatementLine): string {
   const reason =
     typeof line.reason === "string" ? line.reason : (Object.keys(line.reason)[0] ?? "");
   const label = reason.charAt(0).toUpperCase() + reason.slice(1);
-  if (line.hosted_agent !== null) return `${label}, hosting ${line.hosted_agent}`;
   if (line.task !== null) return `${label}, task ${line.task}`;
   return line.auction === null ? label : `${label}, auction ${line.auction}`;
 }

@@ -10,7 +10,7 @@ type Ending = {
 };
 
 const ENDINGS: Partial<Record<Kind, Ending>> = {
-  agent_start_requested: { by: "name", kinds: ["agent_started", "agent_exited", "agent_unpaid"] },
+  agent_start_requested: { by: "name", kinds: ["agent_started", "agent_exited"] },
   agent_restart_requested: { by: "name", kinds: ["agent_started"] },
   agent_stop_requested: { by: "name", kinds: ["agent_exited"] },
   agent_move_requested: {

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use covey_types::{
-    Credits, Name,
+    Name,
     agent::{
         AgentSpec, Dependency, GroupStrategy, OnLoss, PartitionClass, PlacementStrategy,
         SupervisionGroup,
@@ -11,7 +11,6 @@ use covey_types::{
 
 use crate::args::{
     choices::{GROUP_STRATEGIES, PARTITION_CLASSES, PLACEMENTS, choice},
-    credits,
 };
 
 #[derive(Debug, Default, Args)]
@@ -38,9 +37,6 @@ pub(crate) struct PlaceArgs {
     /// Agent that must run on another node
     #[arg(long, value_name = "AGENT")]
     apart: Vec<Name>,
-    /// With `--strategy auction`: maximum price per minute and copy, in credits
-    #[arg(long, value_name = "CREDITS", value_parser = credits)]
-    pay: Option<Credits>,
     /// Number of copies, named NAME.1, NAME.2 and so on
     #[arg(long, value_name = "COUNT")]
     replicas: Option<u32>,
@@ -76,9 +72,6 @@ impl PlaceArgs {
         let placement = &mut spec.placement;
         if let Some(strategy) = self.strategy {
             placement.strategy = strategy;
-        }
-        if let Some(most) = self.pay {
-            placement.pay_per_minute = most;
         }
         placement.capabilities.extend(self.needs.iter().cloned());
         placement.near.extend(self.near.iter().cloned());

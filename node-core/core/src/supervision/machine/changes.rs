@@ -17,7 +17,7 @@ use crate::{
     outbox::Outbox,
     records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     supervision::{
-        HostedAgent, PaidPlacements, PartitionSide, Relations, Supervision, Tables, desired_state,
+        HostedAgent, PartitionSide, Relations, Supervision, Tables, desired_state,
         spec_of,
     },
 };
@@ -206,15 +206,5 @@ impl Supervision {
     pub(crate) fn on_voters(&mut self, voters: Voters) {
         self.agent_leases.set_voters(voters);
         self.dirty.append(&mut self.waiting);
-    }
-
-    /// Applies the placements of paid agents.
-    pub(crate) fn on_paid_placements(&mut self, paid_placements: PaidPlacements) {
-        let before = std::mem::replace(&mut self.paid_placements, paid_placements);
-        let changed =
-            |(name, site): &(&Name, _), other: &PaidPlacements| other.get(*name) != Some(*site);
-        let new = self.paid_placements.iter().filter(|of| changed(of, &before));
-        let gone = before.iter().filter(|of| changed(of, &self.paid_placements));
-        self.dirty.extend(new.chain(gone).map(|(name, _)| name.clone()));
     }
 }

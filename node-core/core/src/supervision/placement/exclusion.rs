@@ -3,12 +3,11 @@
 use covey_types::{
     agent::{AgentSpec, Intent, Placement, PlacementStrategy, ProgramPolicy, RuntimeKind},
     certificate::Role,
-    credits::Credits,
     ids::{Name, NodeId},
     node_summary::NodeSummary,
 };
 
-use crate::supervision::{minute, placement::PlacementCandidate};
+use crate::supervision::placement::PlacementCandidate;
 
 /// Reason why a node cannot run an agent.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -59,14 +58,6 @@ pub enum Exclusion {
     /// The node takes no auctioned work.
     #[error("accepts no work by auction")]
     NoAsk,
-    /// The ask of the node exceeds the agent's maximum price.
-    #[error("too expensive: {asks} credits per minute, the maximum is {most}")]
-    TooDear {
-        /// Ask per minute.
-        asks: Credits,
-        /// Maximum price per minute.
-        most: Credits,
-    },
     /// The owner of the node allows no programs of remote users.
     #[error("does not accept agents from other computers")]
     Programs,
@@ -120,15 +111,8 @@ pub fn exclusions(
     if idle < needed {
         found.push(Exclusion::Cpu { idle, needed });
     }
-    if spec.placement.strategy == PlacementStrategy::Auction {
-        let most = spec.pays();
-        match summary.ask.map(minute) {
-            None => found.push(Exclusion::NoAsk),
-            Some(asks) if asks > most && !most.is_zero() => {
-                found.push(Exclusion::TooDear { asks, most });
-            }
-            Some(_) => {}
-        }
+    if spec.placement.strategy == PlacementStrategy::Auction && summary.ask.is_none() {
+        found.push(Exclusion::NoAsk);
     }
     if !is_permitted(spec, intent, (candidate.node, summary)) {
         found.push(Exclusion::Programs);

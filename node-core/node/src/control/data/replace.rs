@@ -22,7 +22,7 @@ use super::{
 use crate::{
     NodeHandle,
     content::Content,
-    control::{ApiError, ApiResult, Control, ErrorCode, agent},
+    control::{ApiError, ApiResult, Control, ErrorCode},
     work::data::{self, PutError},
 };
 
@@ -116,7 +116,7 @@ pub(super) async fn prepare_start(control: &Control, spec: &AgentSpec) -> ApiRes
     if control.node.read(move |node| node.spec(&name).is_some()).await? {
         return Err(ErrorCode::AgentExists { name: spec.name.clone() }.into());
     }
-    agent::order_hosting(control, spec, false).await
+    Ok(())
 }
 
 /// Creates agents, gives them their files, and then starts them. After an error before the first start,

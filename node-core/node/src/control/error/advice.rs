@@ -3,7 +3,7 @@
 use covey_state::{
     balancer::TaskError,
     coordination::CoordinationError,
-    economics::{self, auction, hosting, ledger},
+    economics::{self, auction, ledger},
     guard::{GuardError, Shortage},
     questions::QuestionError,
     schedules::ScheduleError,
@@ -14,7 +14,7 @@ use covey_state::{
 
 use crate::serve::wake::WakeError;
 
-/// Returns the remedy for an error of the ledger, an auction or a hosting fee.
+/// Returns the remedy for an error of the ledger or an auction.
 pub(super) fn market(refused: &economics::EconomicsError) -> &'static str {
     use auction::AuctionError as Auction;
     let refused = match refused {
@@ -22,7 +22,6 @@ pub(super) fn market(refused: &economics::EconomicsError) -> &'static str {
         | economics::EconomicsError::Auction(Auction::Ledger(refused)) => {
             return ledger_remedy(refused);
         }
-        economics::EconomicsError::Hosting(refused) => return hosting_remedy(refused),
         economics::EconomicsError::Auction(refused) => refused,
     };
     match refused {
@@ -57,17 +56,6 @@ pub(super) fn market(refused: &economics::EconomicsError) -> &'static str {
     }
 }
 
-fn hosting_remedy(refused: &hosting::HostingError) -> &'static str {
-    use hosting::HostingError as Hosting;
-    match refused {
-        Hosting::Ledger(refused) => ledger_remedy(refused),
-        Hosting::NoOrder { .. } => "Start the agent again with `--replace` and a maximum price.",
-        Hosting::TooExpensive { .. } => "Raise the maximum price, or wait for a lower one.",
-        Hosting::AlreadyPlaced { .. } | Hosting::AlreadySettled { .. } => "No action is needed.",
-        Hosting::Full { .. } => "Remove agents with hosting fees first.",
-    }
-}
-
 fn ledger_remedy(refused: &ledger::LedgerError) -> &'static str {
     use ledger::LedgerError as Ledger;
     match refused {
@@ -85,7 +73,6 @@ fn ledger_remedy(refused: &ledger::LedgerError) -> &'static str {
             "Only the beneficiary can use this hold."
         }
         Ledger::TaskHold { .. } => "Wait for the end of the task, or cancel the task.",
-        Ledger::HostingHold { .. } => "Wait for the settlement, or stop the agent.",
         Ledger::TooEarly { .. } => "Try again after that time.",
         Ledger::Full { .. } => "Empty unused accounts, or release holds first.",
     }

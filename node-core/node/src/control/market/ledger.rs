@@ -3,18 +3,18 @@
 use std::time::Duration;
 
 use covey_os::clock;
-use covey_raft::Freshness;
+use covey_raft::{Freshness, ProposeError};
 use covey_state::{
     cluster_state::ClusterState,
     economics::{
-        Economics, EconomicsResponse,
+        Economics, EconomicsCommand, EconomicsResponse,
         ledger::{
             AccountView, CostView, CreditHoldView, LedgerAudit, LedgerCommand, LedgerResponse,
             PostingView, Statement,
         },
     },
 };
-use covey_types::{Credits, account::Account, time::Wall};
+use covey_types::{Credits, Name, NodeId, account::Account, time::Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -241,4 +241,27 @@ async fn propose_posting(
         return Err(unexpected(&done));
     };
     Ok(PostingMade { posting })
+}
+
+/// Passes the credits, holds and auctions of an agent to its owner. Proposes nothing if the agent has
+/// none.
+pub(crate) async fn close_account(control: &Control, agent: &Name, owner: NodeId) -> ApiResult<()> {
+    if has_stake(control, &Account::Agent(agent.clone())).await? {
+        let command = EconomicsCommand::Close { agent: agent.clone(), owner };
+        control.caller.market.propose(command, None).await?;
+    }
+    Ok(())
+}
+
+/// Reads the replicated ledger; falls back to the local replica without a quorum.
+async fn has_stake(control: &Control, account: &Account) -> ApiResult<bool> {
+    for freshness in [Freshness::Linearizable, Freshness::Stale] {
+        let read = |economics: &Economics, _| economics.has_stake(account);
+        match control.caller.market.read(freshness, read).await {
+            Err(ProposeError::NoQuorum { .. } | ProposeError::NoLeader) => {}
+            result => return Ok(result?),
+        }
+    }
+    // A node outside any Raft group has no ledger.
+    Ok(false)
 }

@@ -15,7 +15,7 @@ use covey_state::{
 use covey_types::{Name, certificate::Role, lease::LockKey, scope::ReplicationScope};
 use serde_json::{Value, json};
 
-use super::{Site, alone, builtin, join, refused, start, until};
+use super::{Site, alone, join, refused, start, until};
 use crate::control::{
     ApiError, COMMANDS, Control, ErrorCode, InviteLink, caller::Caller, commands::dispatch_for,
 };
@@ -193,28 +193,6 @@ async fn names_for_an_agent_are_registered_for_it() {
     let held = json!({ "terms": [{ "term": "holder", "agent": "adder" }] });
     let names = control.call("name.search", held).await.unwrap();
     assert_eq!(names["names"][0]["id"], "queue");
-}
-
-/// Who has no credits for a minute is told before anything is started; and nobody orders a place for
-/// an agent that is there already.
-#[tokio::test]
-async fn place_of_an_agent_is_ordered_before_it_is_started() {
-    let (_site, control) = alone().await;
-    let owner = format!("owner/{}", control.node.id());
-    control.call("ledger.issue", json!({ "to": owner, "amount": 1_000 })).await.unwrap();
-    let start = |most: u64| {
-        let mut start = builtin("new", "echo");
-        start["spec"]["placement"] = json!({ "strategy": "auction", "pay_per_minute": most });
-        start
-    };
-
-    let poor = refused(&control, "agent.start", start(2_000)).await;
-
-    assert!(matches!(poor, ErrorCode::MarketRejected { .. }), "{poor:?}");
-    assert_eq!(control.call("agent.list", json!({})).await.unwrap(), json!([]));
-    control.call("agent.start", start(900)).await.unwrap();
-    let there = refused(&control, "agent.start", start(2_000)).await;
-    assert_eq!(there, ErrorCode::AgentExists { name: Name::new("new").unwrap() });
 }
 
 /// Giving up whatever fits takes a word about what fits.

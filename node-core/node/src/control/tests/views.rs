@@ -61,7 +61,6 @@ pub(super) fn agent(name: &str) -> AgentView {
         pin: None,
         owner: THIS,
         restarts: 0,
-        hosting_fee: None,
         last_exit: None,
         replica_of: None,
         waiting: Vec::new(),

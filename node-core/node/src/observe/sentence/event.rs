@@ -319,9 +319,6 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::CreditsIssued { to, amount } => {
             sentence![account(to), " received ", counted(amount.get(), "credit")]
         }
-        EventKind::AgentUnpaid { name, reason } => {
-            sentence![agent(name), " stopped, hosting fee not paid", detail(reason.as_str())]
-        }
         EventKind::AuctionOpened { auction, auction_kind, lot, seller } => {
             let lot = format!("{} ({})", lot.as_str(), auction_kind.replace('_', " "));
             sentence!["Auction ", Auction(*auction), " started: ", lot, " by ", account(seller)]

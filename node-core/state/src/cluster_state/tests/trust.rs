@@ -12,7 +12,7 @@ use super::{ONE, TWO, name, submission::task};
 use crate::{
     balancer::{self, NewTask, Pay, Price, TaskAssignment},
     cluster_state::{Assertion, ClusterState, Proposal, ProposalEntry},
-    economics::{self, Party, auction, hosting, ledger},
+    economics::{self, Party, auction, ledger},
     sessions,
 };
 
@@ -87,14 +87,12 @@ fn only_the_node_of_a_job_reports_its_end_besides_the_steward() {
 }
 
 #[test]
-fn closed_account_and_cancelled_order_rest_on_the_specification() {
+fn closed_account_rests_on_the_specification() {
     let (agent, owner) = (name("planner"), TWO);
     let close = economics::EconomicsCommand::Close { agent: agent.clone(), owner };
-    let cancel = hosting::HostingCommand::Cancel { agent: agent.clone() };
 
-    let owned = Assertion::Owned { agent: agent.clone(), owner };
+    let owned = Assertion::Owned { agent, owner };
     assert_eq!(Proposal::Economics(close).assertion(), Some(owned));
-    assert_eq!(economics(cancel).assertion(), Some(Assertion::Unpaid { agent }));
 }
 
 fn economics(act: impl Into<economics::EconomicsCommand>) -> Proposal {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::{account::Account, credits::Credits, ids::Name};
+use covey_types::{account::Account, credits::Credits};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -55,15 +55,6 @@ pub enum LedgerFault {
         held: Credits,
         /// Price of the task; zero without an open task.
         pays: Credits,
-    },
-    /// The hold for a minute of an agent differs from its price, or has no placement.
-    #[error("{held} credits are held for a minute of {agent}, which costs {costs}")]
-    Hosting {
-        agent: Name,
-        /// Credits on hold.
-        held: Credits,
-        /// Price of the minute; zero without a placement.
-        costs: Credits,
     },
     /// The posting numbers have a gap.
     #[error("posting {number} is not followed by the next")]
@@ -126,43 +117,15 @@ impl Ledger {
     /// Returns the inconsistencies of task holds, given the prices of all open paid tasks.
     #[must_use]
     pub fn audit_tasks(&self, pays: impl IntoIterator<Item = (u64, Credits)>) -> Vec<LedgerFault> {
-        let of = |end: &CreditHoldEnd| {
-            if let CreditHoldEnd::Task(task) = end { Some(*task) } else { None }
-        };
-        let wrong = self.mismatches(pays, of).into_iter();
-        wrong.map(|(task, held, pays)| LedgerFault::Task { task, held, pays }).collect()
-    }
-
-    /// Returns the inconsistencies of hosting holds, given the prices of all running minutes.
-    #[must_use]
-    pub fn audit_hosting_fees(
-        &self,
-        costs: impl IntoIterator<Item = (Name, Credits)>,
-    ) -> Vec<LedgerFault> {
-        let of = |end: &CreditHoldEnd| {
-            if let CreditHoldEnd::Hosting(agent) = end { Some(agent.clone()) } else { None }
-        };
-        let wrong = self.mismatches(costs, of).into_iter();
-        wrong.map(|(agent, held, costs)| LedgerFault::Hosting { agent, held, costs }).collect()
-    }
-
-    /// Returns keys with unequal sums: credits on hold, then expected credits.
-    fn mismatches<K: Ord>(
-        &self,
-        should: impl IntoIterator<Item = (K, Credits)>,
-        of: impl Fn(&CreditHoldEnd) -> Option<K>,
-    ) -> Vec<(K, Credits, Credits)> {
-        let mut sums: BTreeMap<K, (Credits, Credits)> = BTreeMap::new();
-        for (key, amount) in should {
-            sums.entry(key).or_default().1 = amount;
-        }
+        let mut sums: BTreeMap<u64, (Credits, Credits)> =
+            pays.into_iter().map(|(task, price)| (task, (Credits::ZERO, price))).collect();
         for hold in self.holds.values() {
-            if let Some(key) = of(&hold.end) {
-                let (held, _) = sums.entry(key).or_default();
+            if let CreditHoldEnd::Task(task) = hold.end {
+                let (held, _) = sums.entry(task).or_default();
                 *held = held.checked_add(hold.amount).unwrap_or(Credits::MAX);
             }
         }
-        let wrong = sums.into_iter().filter(|(_, (held, should))| held != should);
-        wrong.map(|(key, (held, should))| (key, held, should)).collect()
+        let wrong = sums.into_iter().filter(|(_, (held, pays))| held != pays);
+        wrong.map(|(task, (held, pays))| LedgerFault::Task { task, held, pays }).collect()
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::{account::Account, credits::Credits, ids::Name, time::Wall};
+use covey_types::{account::Account, credits::Credits, time::Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -21,11 +21,9 @@ pub struct CostView {
 }
 
 /// Purpose of a payment.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum CostPurpose {
-    /// Hosting of an agent.
-    Hosting { agent: Name },
     /// Work of tasks.
     Task,
     /// Lots of auctions, and forfeited deposits.
@@ -57,7 +55,7 @@ impl Ledger {
             };
             let Some(payer) = payer.filter(|_| posting.at >= since) else { continue };
             let purpose = CostPurpose::of(&posting.within);
-            let (paid, _) = sums.entry((payer, purpose.clone())).or_default();
+            let (paid, _) = sums.entry((payer, purpose)).or_default();
             *paid = sum(*paid, posting.amount);
             let (_, received) = sums.entry((&posting.credit, purpose)).or_default();
             *received = sum(*received, posting.amount);
@@ -75,9 +73,6 @@ impl Ledger {
 impl CostPurpose {
     fn of(context: &PostingContext) -> Self {
         match context {
-            PostingContext { hosted_agent: Some(agent), .. } => {
-                Self::Hosting { agent: agent.clone() }
-            }
             PostingContext { task: Some(_), .. } => Self::Task,
             PostingContext { auction: Some(_), .. } => Self::Auction,
             PostingContext { .. } => Self::Transfer,

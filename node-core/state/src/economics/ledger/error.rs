@@ -50,9 +50,6 @@ pub enum LedgerError {
     /// The hold belongs to a task, which pays or releases it.
     #[error("hold {hold} belongs to task {task}, which pays or releases it at its end")]
     TaskHold { hold: u64, task: u64 },
-    /// The hold belongs to a hosted minute, whose settlement pays or releases it.
-    #[error("hold {hold} is for the hosting fee of {agent}, which is settled each minute")]
-    HostingHold { hold: u64, agent: Name },
     /// The amount exceeds the hold.
     #[error("hold {hold} has {held} credits, and {amount} are requested")]
     ExceedsHold {

@@ -3,7 +3,7 @@
 use covey_types::{
     account::Account,
     credits::Credits,
-    ids::{Name, NodeId},
+    ids::NodeId,
     time::Wall,
 };
 use serde::{Deserialize, Serialize};
@@ -25,8 +25,6 @@ pub struct PostingView {
     pub reason: PostingReason,
     pub auction: Option<u64>,
     pub task: Option<u64>,
-    /// Agent whose hosting was paid.
-    pub hosted_agent: Option<Name>,
     /// Payer.
     pub debit: Account,
     /// Recipient.
@@ -45,7 +43,6 @@ impl From<&Posting> for PostingView {
             reason: posting.reason,
             auction: posting.within.auction,
             task: posting.within.task,
-            hosted_agent: posting.within.hosted_agent.clone(),
             debit: posting.debit.clone(),
             credit: posting.credit.clone(),
             amount: posting.amount,
@@ -57,7 +54,7 @@ impl From<&Posting> for PostingView {
 #[must_use]
 pub fn csv(postings: &[PostingView]) -> String {
     let mut text =
-        "posting,at_ms,proposal,by,reason,hold,auction,task,hosted_agent,debit,credit,amount\r\n"
+        "posting,at_ms,proposal,by,reason,hold,auction,task,debit,credit,amount\r\n"
             .to_owned();
     for posting in postings {
         let or_empty = |number: Option<u64>| number.map(|it| it.to_string()).unwrap_or_default();
@@ -70,7 +67,6 @@ pub fn csv(postings: &[PostingView]) -> String {
             or_empty(posting.reason.hold()),
             or_empty(posting.auction),
             or_empty(posting.task),
-            posting.hosted_agent.as_ref().map(ToString::to_string).unwrap_or_default(),
             posting.debit.to_string(),
             posting.credit.to_string(),
             posting.amount.to_string(),

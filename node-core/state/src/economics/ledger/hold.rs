@@ -1,6 +1,6 @@
 //! Holds: credits reserved in escrow.
 
-use covey_types::{account::Account, credits::Credits, ids::Name};
+use covey_types::{account::Account, credits::Credits};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -29,8 +29,6 @@ pub enum CreditHoldEnd {
     Auction(u64),
     /// End of a task.
     Task(u64),
-    /// Settlement of a hosted minute of an agent.
-    Hosting(Name),
 }
 
 /// Hold, for display.
@@ -38,15 +36,13 @@ pub enum CreditHoldEnd {
 pub struct CreditHoldView {
     pub hold: u64,
     pub from: Account,
-    /// Beneficiary; `None` for holds of auctions, tasks and hosting.
+    /// Beneficiary; `None` for holds of auctions and tasks.
     pub to: Option<Account>,
     pub amount: Credits,
-    /// Remaining time in milliseconds; `None` for holds of auctions, tasks and hosting.
+    /// Remaining time in milliseconds; `None` for holds of auctions and tasks.
     pub remaining_ms: Option<u64>,
     pub auction: Option<u64>,
     pub task: Option<u64>,
-    /// Agent whose hosting is paid.
-    pub hosted_agent: Option<Name>,
 }
 
 impl CreditHold {
@@ -62,16 +58,16 @@ impl CreditHold {
             CreditHoldEnd::At { clock: ends, to } => {
                 (Some(to.clone()), Some(ends.saturating_sub(clock) / 1_000_000))
             }
-            CreditHoldEnd::Auction(_) | CreditHoldEnd::Task(_) | CreditHoldEnd::Hosting(_) => {
+            CreditHoldEnd::Auction(_) | CreditHoldEnd::Task(_) => {
                 (None, None)
             }
         };
-        let (from, amount, PostingContext { auction, task, hosted_agent }) =
+        let (from, amount, PostingContext { auction, task }) =
             (self.from.clone(), self.amount, self.context());
-        CreditHoldView { hold, from, to, amount, remaining_ms, auction, task, hosted_agent }
+        CreditHoldView { hold, from, to, amount, remaining_ms, auction, task }
     }
 
-    /// Returns the auction, task or agent that the hold belongs to.
+    /// Returns the auction or task that the hold belongs to.
     pub(super) fn context(&self) -> PostingContext {
         let nothing = PostingContext::default();
         match &self.end {
@@ -80,9 +76,6 @@ impl CreditHold {
                 PostingContext { auction: Some(*auction), ..nothing }
             }
             CreditHoldEnd::Task(task) => PostingContext { task: Some(*task), ..nothing },
-            CreditHoldEnd::Hosting(agent) => {
-                PostingContext { hosted_agent: Some(agent.clone()), ..nothing }
-            }
         }
     }
 }

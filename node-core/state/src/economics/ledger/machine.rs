@@ -402,9 +402,6 @@ impl Ledger {
                 Err(LedgerError::AuctionHold { hold: number, auction: *auction })
             }
             CreditHoldEnd::Task(task) => Err(LedgerError::TaskHold { hold: number, task: *task }),
-            CreditHoldEnd::Hosting(agent) => {
-                Err(LedgerError::HostingHold { hold: number, agent: agent.clone() })
-            }
             CreditHoldEnd::At { clock, to } => Ok((hold.amount, to, *clock)),
         }
     }

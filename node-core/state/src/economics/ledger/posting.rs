@@ -3,7 +3,7 @@
 use covey_types::{
     account::Account,
     credits::Credits,
-    ids::{Name, NodeId},
+    ids::NodeId,
     time::Wall,
 };
 use serde::{Deserialize, Serialize};
@@ -22,7 +22,7 @@ pub struct Posting {
     /// Proposing node.
     pub by: NodeId,
     pub reason: PostingReason,
-    /// Related auction, task or agent.
+    /// Related auction or task.
     pub within: PostingContext,
     /// Payer.
     pub debit: Account,
@@ -31,13 +31,11 @@ pub struct Posting {
     pub amount: Credits,
 }
 
-/// Auction, task or agent that a posting or hold belongs to; empty for a direct payment.
+/// Auction or task that a posting or hold belongs to; empty for a direct payment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PostingContext {
     pub auction: Option<u64>,
     pub task: Option<u64>,
-    /// Agent whose hosting is paid.
-    pub hosted_agent: Option<Name>,
 }
 
 /// Reason of a posting.

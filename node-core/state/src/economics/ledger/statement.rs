@@ -3,7 +3,7 @@
 use covey_types::{
     account::Account,
     credits::Credits,
-    ids::{Name, NodeId},
+    ids::NodeId,
     time::Wall,
 };
 use serde::{Deserialize, Serialize};
@@ -53,8 +53,6 @@ pub struct StatementLine {
     pub reason: PostingReason,
     pub auction: Option<u64>,
     pub task: Option<u64>,
-    /// Agent whose hosting was paid.
-    pub hosted_agent: Option<Name>,
     /// Counterparty.
     pub counterparty: Account,
     /// Change in credits; negative for a payment.
@@ -118,7 +116,6 @@ fn line(account: &Account, posting: &Posting, balance: i64) -> StatementLine {
         reason: posting.reason,
         auction: posting.within.auction,
         task: posting.within.task,
-        hosted_agent: posting.within.hosted_agent.clone(),
         counterparty: if gives { posting.credit.clone() } else { posting.debit.clone() },
         change: if gives { amount.saturating_neg() } else { amount },
         balance,

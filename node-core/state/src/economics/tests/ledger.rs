@@ -125,11 +125,8 @@ fn costs_name_the_payer_of_a_hold_and_omit_released_credits() {
 
     let (ada, ben) = (Account::Owner(ADA), Account::Owner(BEN));
     let direct = CostPurpose::Transfer;
-    assert_eq!(
-        costs(0),
-        [(ada.clone(), direct.clone(), 60, 5), (ben.clone(), direct.clone(), 5, 60)]
-    );
-    assert_eq!(costs(log.number), [(ada, direct.clone(), 0, 5), (ben, direct, 5, 0)]);
+    assert_eq!(costs(0), [(ada.clone(), direct, 60, 5), (ben.clone(), direct, 5, 60)]);
+    assert_eq!(costs(log.number), [(ada, direct, 0, 5), (ben, direct, 5, 0)]);
 }
 
 #[test]
@@ -171,7 +168,7 @@ fn table_has_a_line_for_each_posting() {
 
     assert_eq!(table.lines().count(), 4);
     let owner = Account::Owner(ADA);
-    let line = format!("1,1,1,{ADA},issued,,,,,issue,{owner},1000");
+    let line = format!("1,1,1,{ADA},issued,,,,issue,{owner},1000");
     assert_eq!(table.lines().nth(1), Some(line.as_str()));
 }
 
