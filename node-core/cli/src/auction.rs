@@ -6,10 +6,10 @@ mod tables;
 use covey_node::{
     control::{
         AcceptPrice, BidInAuction, CancelAuction, CloseAuction, CommitBid, CreateAuction,
-        GetAuction, GetMarketKey, GetStatement, GetStatus, ListAuctionKinds, ListAuctions,
+        GetAuction, GetStatement, GetStatus, ListAuctionKinds, ListAuctions,
         RevealBid,
     },
-    decide::market,
+    decide::market::BidOpening,
 };
 use covey_os::entropy;
 use covey_state::economics::auction::{AuctionView, OfferTaken, commitment};
@@ -83,7 +83,7 @@ async fn create(client: &Client, out: &Out, args: CreateArgs) -> CliResult<()> {
     client.show(out, &asked, |opened| opened.auction.to_string()).await
 }
 
-/// Commits to a sealed bid; the amount leaves this program only encrypted.
+/// Commits to a sealed bid. With `by_hand`, the amount does not leave this program.
 async fn seal(
     client: &Client,
     out: &Out,
@@ -100,17 +100,14 @@ async fn seal(
             "you have {balance} credits, and the bid is {amount}"
         )));
     }
-    let failed = |error: &dyn std::fmt::Display| CliError::Failed(error.to_string());
-    let nonce = entropy::bytes::<32>().map_err(|error| failed(&error))?;
+    let nonce = entropy::bytes::<32>().map_err(|error| CliError::Failed(error.to_string()))?;
     let sealed = commitment(auction, &account, amount, &nonce);
     let opening = if by_hand {
         // Printed before the bid is sent: without the nonce the deposit is lost.
         out.note(&format!("nonce {}", hex(&nonce)));
         None
     } else {
-        let key = client.request(&GetMarketKey {}).await?.key;
-        let opening = market::seal(&key, &sealed, (amount, &nonce));
-        Some(opening.map_err(|error| failed(&error))?)
+        Some(BidOpening { amount, nonce: hex(&nonce) })
     };
     let asked = CommitBid { auction, commitment: hex(&sealed), opening, key: None };
     client.show(out, &asked, |bid| offer_result(bid.outcome)).await

@@ -2,12 +2,6 @@
 
 import { Refused } from "./refused.mjs";
 
-const PUBLIC_KEY =
-  "04" +
-  // The generator of P-256: any point serves to seal for a node that never opens.
-  "6b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c296" +
-  "4fe342e2fe1a7f9b8ee7eb4a7c0f9e162bce33576b315ececbb6406837bf51f5";
-
 const option = (
   name,
   unit,
@@ -101,7 +95,7 @@ export class Market {
   static COMMANDS = new Set([
     ...["auction.create", "auction.bid", "auction.accept", "auction.commit"],
     ...["auction.close", "auction.cancel", "auction.list", "auction.get"],
-    ...["auction.kinds", "market.key", "ledger.accounts", "ledger.statement"],
+    ...["auction.kinds", "ledger.accounts", "ledger.statement"],
     ...["ledger.issue", "ledger.transfer", "ledger.costs"],
   ]);
 
@@ -234,8 +228,6 @@ export class Market {
         return this.view(this.find(args.auction), true);
       case "auction.kinds":
         return KINDS;
-      case "market.key":
-        return { key: PUBLIC_KEY };
       case "ledger.accounts":
         return this.accounts();
       case "ledger.costs":

@@ -38,7 +38,7 @@ pub(crate) enum AuctionVerb {
     },
     /// Place a sealed bid, which this node reveals in time (`first_price`, `vickrey`)
     ///
-    /// The amount leaves this program only encrypted; the node decrypts it when bids are revealed.
+    /// Only this node knows the amount until the bids are revealed.
     Seal {
         /// Number of the auction
         auction: u64,

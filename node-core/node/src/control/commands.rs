@@ -529,9 +529,6 @@ commands! {
     "auction.kinds" market::kinds: ListAuctionKinds => Vec<AuctionKindView>,
         Observer T0 "List kinds of auctions" "List the kinds of auctions with their rules and \
         options." ["market", "rules", "options"] Caller;
-    "market.key" market::key_of: GetMarketKey => MarketKey,
-        Observer T0 "Show the key for sealed bids" "Show the public key that encrypts the sealed \
-        bids of this node's user." ["seal", "commit", "envelope"];
     "ledger.accounts" market::accounts: ListAccounts => Vec<AccountView>,
         Observer T0 "List accounts" "List all accounts and balances."
         ["balance", "money", "credits"];

@@ -59,8 +59,6 @@ requests_with! {
     GetGuard
     /// Lists the kinds of auctions with their options.
     ListAuctionKinds
-    /// Reads the public key that encrypts openings for this node's user.
-    GetMarketKey
     /// Lists the open holds, including those of auctions.
     ListHolds
     /// Audits the ledger: recomputes every balance and reports discrepancies.

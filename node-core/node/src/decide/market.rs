@@ -2,17 +2,16 @@
 //! steward.
 //!
 //! The state is replicated by the Raft group ([`covey_state::economics`]); this module stores none.
-//! Sealed bids of this node's user are the exception: the encrypted opening stays in the data
-//! folder, and is read only in the reveal phase.
+//! Sealed bids of this node's user are the exception: their openings stay in the data folder
+//! until the reveal phase.
 
 mod bidders;
 mod exchange;
-mod seal;
 mod sealed_bids;
 mod steward;
 
 pub use exchange::Market;
 pub(crate) use exchange::{MarketError, TradingParty};
-pub use seal::{SealError, SealedOpening, seal};
-pub(crate) use sealed_bids::{SealedBidStore, StoreOpeningError};
+pub use sealed_bids::BidOpening;
+pub(crate) use sealed_bids::SealedBidStore;
 pub(crate) use steward::run;

@@ -29,7 +29,7 @@
     sealed: {
       action: "Send sealed bid",
       label: "Your bid",
-      hint: "Encrypted until bidding ends.",
+      hint: "Hidden from others until bidding ends.",
     },
   } as const;
 

@@ -108,9 +108,7 @@ class Market {
     if (bidding?.kind === "descending")
       return ask("auction.accept", { auction, max_price: amount, ...by });
     if (bidding?.kind === "ascending") return ask("auction.bid", { auction, amount, ...by });
-    const key = await ask("market.key", {});
-    if (!key.ok) return key;
-    const sealed = await seal(key.value.key, auction, `owner/${me}`, amount);
+    const sealed = await seal(auction, `owner/${me}`, amount);
     return ask("auction.commit", { auction, ...sealed });
   }
 

@@ -20,7 +20,7 @@ use covey_types::{agent::SpecError, certificate::Role, event::ReportError};
 use super::{ApiError, ErrorCode};
 use crate::{
     archive::{ArchiveError, ReplayError},
-    decide::market::{MarketError, SealError, StoreOpeningError},
+    decide::market::MarketError,
     handle::{AskError, ChangeError, DialAddressError, SendMessageError},
     rpc::AgentCallError,
     settings::LocalSettingsError,
@@ -201,23 +201,8 @@ impl From<MarketError> for ApiError {
         match error {
             MarketError::Propose(error) => error.into(),
             MarketError::Refused(refused) => EconomicsError::from(refused).into(),
-            MarketError::Keep(error) => error.into(),
+            MarketError::Disk(source) => ErrorCode::ReadOnly { reason: source.to_string() }.into(),
         }
-    }
-}
-
-impl From<StoreOpeningError> for ApiError {
-    fn from(error: StoreOpeningError) -> Self {
-        match error {
-            StoreOpeningError::Disk(source) => ErrorCode::ReadOnly { reason: source.to_string() },
-            StoreOpeningError::Seal(SealError::Entropy(error)) => {
-                ErrorCode::Unavailable { reason: error.to_string() }
-            }
-            StoreOpeningError::Seal(error @ (SealError::NotAKey | SealError::Unreadable)) => {
-                ErrorCode::BadArguments { reason: error.to_string() }
-            }
-        }
-        .into()
     }
 }
 
@@ -355,11 +340,9 @@ mod tests {
 
     #[test]
     fn opening_that_was_not_stored_is_reported_with_its_reason() {
-        let unreadable = ApiError::from(StoreOpeningError::from(SealError::Unreadable));
         let full = std::io::Error::from(std::io::ErrorKind::StorageFull);
-        let full = ApiError::from(StoreOpeningError::from(full));
+        let full = ApiError::from(MarketError::from(full));
 
-        assert!(matches!(unreadable.cause, ErrorCode::BadArguments { .. }), "{unreadable}");
         assert!(matches!(full.cause, ErrorCode::ReadOnly { .. }), "{full}");
     }
 

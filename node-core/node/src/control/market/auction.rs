@@ -6,7 +6,7 @@ use covey_state::economics::{
     Economics, EconomicsError, EconomicsResponse,
     auction::{
         AuctionCommand, AuctionError, AuctionKindView, AuctionOffer, AuctionPhase,
-        AuctionQualification, AuctionResponse, AuctionTerms, AuctionView, OfferTaken,
+        AuctionQualification, AuctionResponse, AuctionTerms, AuctionView, OfferTaken, commitment,
     },
 };
 use covey_types::{Credits, Name, account::Account, ids::unhex};
@@ -15,11 +15,11 @@ use ts_rs::TS;
 
 use crate::{
     control::{
-        ApiResult, Control, ErrorCode, GetMarketKey, ListAuctionKinds,
+        ApiResult, ErrorCode, ListAuctionKinds,
         caller::Caller,
         core::{freshness, key, unexpected},
     },
-    decide::market::{SealedOpening, TradingParty},
+    decide::market::{BidOpening, TradingParty},
 };
 
 /// Opens an auction; the seller is this node's user or the requesting agent.
@@ -87,7 +87,7 @@ pub struct AcceptPrice {
     pub key: Option<String>,
 }
 
-/// Places a sealed bid. The client computes the commitment, so that the amount remains secret.
+/// Places a sealed bid. Other nodes learn only the commitment until the bid is revealed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -95,8 +95,8 @@ pub struct CommitBid {
     pub auction: u64,
     /// Commitment, 64 hexadecimal digits.
     pub commitment: String,
-    /// Opening of the bid, encrypted with `market.key`: this node reveals the bid automatically.
-    pub opening: Option<SealedOpening>,
+    /// Opening of the bid: this node keeps it secret, and reveals the bid automatically.
+    pub opening: Option<BidOpening>,
     /// Idempotency key: a repeated request returns the first response.
     pub key: Option<String>,
 }
@@ -168,13 +168,6 @@ pub struct GetAuction {
     pub stale: bool,
 }
 
-/// Public key for openings of sealed bids.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct MarketKey {
-    /// Uncompressed point of P-256, 130 hexadecimal digits.
-    pub key: String,
-}
-
 pub(crate) async fn create(caller: &Caller, asked: CreateAuction) -> ApiResult<AuctionOpened> {
     let CreateAuction { kind, lot, duration_ms, options, capability, bidders, solicit, .. } = asked;
     let duration = Duration::from_millis(duration_ms);
@@ -200,16 +193,25 @@ pub(crate) async fn accept(caller: &Caller, asked: AcceptPrice) -> ApiResult<Bid
     offer(caller, &party, (auction, AuctionOffer::Accept(max_price)), key).await
 }
 
-/// Submits a sealed bid, and stores its encrypted opening. The node reveals sealed bids of its user;
-/// agents reveal bids themselves.
-pub(crate) async fn commit(caller: &Caller, asked: CommitBid) -> ApiResult<BidTaken> {
-    let CommitBid { auction, commitment, opening, key: text } = asked;
+/// Submits a sealed bid, and stores its opening. The node reveals sealed bids of its user; agents
+/// reveal their own.
+pub(crate) async fn commit(caller: &Caller, request: CommitBid) -> ApiResult<BidTaken> {
+    let CommitBid { auction, opening, .. } = request;
     if opening.is_some() && caller.agent().is_some() {
         let reason = "an agent reveals its bids itself, and sends no `opening`".to_owned();
         return Err(ErrorCode::BadArguments { reason }.into());
     }
-    let sealed = (auction, digits("commitment", &commitment)?);
-    let outcome = caller.market.commit(&caller.party, sealed, opening, key(text)?).await?;
+    let committed = digits("commitment", &request.commitment)?;
+    if let Some(BidOpening { amount, nonce }) = &opening {
+        // A bid that cannot be revealed would cost the bidder the deposit.
+        let account = Account::Owner(caller.market.node());
+        if commitment(auction, &account, *amount, &digits("nonce", nonce)?) != committed {
+            let reason = "the opening does not match the commitment".to_owned();
+            return Err(ErrorCode::BadArguments { reason }.into());
+        }
+    }
+    let key = key(request.key)?;
+    let outcome = caller.market.commit(&caller.party, (auction, committed), opening, key).await?;
     Ok(BidTaken { outcome })
 }
 
@@ -279,10 +281,6 @@ pub(crate) async fn get(caller: &Caller, asked: GetAuction) -> ApiResult<Auction
 
 pub(crate) async fn kinds(_: &Caller, _: ListAuctionKinds) -> ApiResult<Vec<AuctionKindView>> {
     Ok(AuctionKindView::all())
-}
-
-pub(crate) async fn key_of(control: &Control, _: GetMarketKey) -> ApiResult<MarketKey> {
-    Ok(MarketKey { key: control.caller.market.key() })
 }
 
 fn phase_after(done: &EconomicsResponse) -> ApiResult<AuctionPhaseNow> {

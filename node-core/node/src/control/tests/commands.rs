@@ -102,7 +102,7 @@ async fn agents_act_under_their_own_names_and_as_workers() {
     let lock = json!({ "lock": door(), "session": "you" });
     let refusal = dispatch_for(&agent, "lease.acquire", lock).await.unwrap_err();
     assert!(refusal.why.contains("its own name, me"), "{refusal}");
-    let opening = json!({ "key": "", "iv": "", "sealed": "" });
+    let opening = json!({ "amount": 5, "nonce": "" });
     let bid = json!({ "auction": 1, "commitment": "", "opening": opening });
     let refusal = dispatch_for(&agent, "auction.commit", bid).await.unwrap_err();
     assert!(matches!(refusal.cause, ErrorCode::BadArguments { .. }), "{refusal}");

@@ -12,7 +12,7 @@ use covey_state::{
 };
 use covey_types::{ClusterId, Name, NodeId, account::Account};
 
-use super::{SealedBidStore, SealedOpening, StoreOpeningError};
+use super::{BidOpening, SealedBidStore};
 use crate::handle::NodeHandle;
 
 /// Client for the ledger and the auctions; cheap to clone, and does not keep the node running.
@@ -41,8 +41,8 @@ pub(crate) enum MarketError {
     #[error(transparent)]
     Refused(#[from] auction::AuctionError),
     /// The opening of the sealed bid could not be stored.
-    #[error(transparent)]
-    Keep(#[from] StoreOpeningError),
+    #[error("the opening cannot be stored")]
+    Disk(#[from] std::io::Error),
 }
 
 impl NodeHandle {
@@ -82,12 +82,6 @@ impl Market {
     #[must_use]
     pub fn node(&self) -> NodeId {
         self.primitives.node()
-    }
-
-    /// Returns the public key for sealing openings for this node.
-    #[must_use]
-    pub fn key(&self) -> String {
-        self.sealed_bids.key()
     }
 
     pub(crate) fn sealed_bids(&self) -> &SealedBidStore {
@@ -178,17 +172,17 @@ impl Market {
         Ok(results.pop().ok_or(ProposeError::Unknown)??)
     }
 
-    /// Commits to a sealed bid, after storing the sealed opening, if given.
+    /// Commits to a sealed bid, after storing its opening, if given.
     pub(crate) async fn commit(
         &self,
         trader: &TradingParty,
         (number, commitment): (u64, [u8; 32]),
-        opening: Option<SealedOpening>,
+        opening: Option<BidOpening>,
         key: Option<IdempotencyKey>,
     ) -> Result<OfferTaken, MarketError> {
         if let Some(opening) = opening {
             let cluster = self.cluster().ok_or(ProposeError::NoLeader)?;
-            self.sealed_bids.store((cluster, number), &commitment, opening).await?;
+            self.sealed_bids.store(cluster, number, &commitment, &opening).await?;
         }
         self.offer(trader, (number, AuctionOffer::Commit(commitment)), key).await
     }

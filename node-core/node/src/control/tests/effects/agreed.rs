@@ -177,6 +177,10 @@ pub(super) async fn auctions(person: &Person<'_>) {
     let (me, amount) = (Account::Owner(person.control.node.id()), Credits::new(5).unwrap());
     let commitment = commitment(sealed.as_u64().unwrap(), &me, amount, &[7; 32]);
     let commitment = covey_types::ids::hex(&commitment);
+    let opening = json!({ "amount": 6, "nonce": "07".repeat(32) });
+    let mismatched = json!({ "auction": sealed, "commitment": commitment, "opening": opening });
+    let error = person.control.call("auction.commit", mismatched).await.unwrap_err();
+    assert!(error.why.contains("does not match"), "{error}");
     person.run("auction.commit", json!({ "auction": sealed, "commitment": commitment })).await;
     ask(&adder, "auction.close", json!({ "auction": sealed })).await;
     phase(&sealed, "revealing").await;
@@ -195,5 +199,4 @@ pub(super) async fn auctions(person: &Person<'_>) {
         assert_eq!(person.run(ending, json!({ "auction": own })).await["phase"], end);
     }
     person.lists("auction.kinds", "name", "vickrey").await;
-    assert_eq!(person.run("market.key", json!({})).await["key"].as_str().unwrap().len(), 130);
 }

@@ -83,7 +83,7 @@ async fn reveal(
     one: &UnrevealedBid,
 ) -> Option<(Party, AuctionOffer)> {
     let Some(agent) = &one.agent else {
-        let kept = market.sealed_bids().opening((market.cluster()?, auction), &one.commitment)?;
+        let kept = market.sealed_bids().opening(market.cluster()?, auction, &one.commitment)?;
         let offer = AuctionOffer::Reveal { amount: kept.amount, nonce: unhex(&kept.nonce)? };
         return Some((Party::Owner, offer));
     };
