@@ -143,7 +143,6 @@ fn nodes_with_one_join_key_become_one_cluster_by_themselves() {
         let mut setup = setup(seed, 3 + usize::try_from(seed % 5).unwrap());
         setup.pairing = PairingSettings {
             join_key: Some("correct horse battery staple".to_owned()),
-            auto_join: true,
         };
         let mut world = World::new(setup);
 

@@ -87,13 +87,6 @@ const SCHEMA = [
     "Agents without metrics and alerts: `ticker, shop/*`.",
   ],
   [
-    "pairing.auto_join",
-    "node",
-    { kind: "boolean" },
-    "false",
-    "A node without other members sends join requests to a nearby cluster automatically.",
-  ],
-  [
     "placement.max_agents",
     "node",
     { kind: "count", min: 0, max: 100_000, unit: "agents" },

@@ -284,12 +284,7 @@ impl Node {
                     cluster_name,
                     founded,
                     addresses,
-                    unasked,
                 } => {
-                    // No user chose this cluster, so its programs are not trusted yet.
-                    if unasked {
-                        self.profile.programs.get_or_insert(ProgramPolicy::Own);
-                    }
                     self.join_cluster(now, certificate, (cluster_name, founded));
                     self.reset_homes();
                     self.add_member(now, host_id, host, addresses);

@@ -10,7 +10,6 @@ use crate::{event_store::Retention, node::Node};
 impl Node {
     /// Applies new settings.
     pub(super) fn on_settings(&mut self, now: Now, values: Values) {
-        self.pairing.set_automatic_join(now, values.auto_join);
         let weight = u8::try_from(values.weight).unwrap_or(u8::MAX);
         let share = (weight, values.max_agents, values.market_ask);
         let machine = &mut self.machine;

@@ -16,7 +16,7 @@ use super::{
     invite::Invites,
     join_attempt::JoinAttempt,
     join_requests::{IssuedCertificate, JoinRequest, RequestStage},
-    machine::{JoinInitiative, PendingRequestKind},
+    machine::PendingRequestKind,
     secret::{PairingSecret, ProofSide},
 };
 use crate::{
@@ -177,7 +177,6 @@ impl Pairing {
         (request, transcript): (&JoinRequest, &Transcript),
     ) -> LobbyAnswer {
         let code = transcript.code();
-        self.limit_initiative(JoinInitiative::JoinKey);
         self.push(PairingOutput::Fact(EventKind::JoinRequested {
             node: from,
             name: request.hello.name.clone(),
@@ -280,7 +279,6 @@ impl Pairing {
 
     fn accept_request(&mut self, now: Now, node: NodeId, role: Role) -> Result<(), Refusal> {
         let request = self.displayed_request(node)?.clone();
-        self.limit_initiative(JoinInitiative::JoinKey);
         self.issue(now, node, (&request.hello.name, role, None))
     }
 
@@ -351,7 +349,6 @@ impl Pairing {
         let mut secret = [0; 16];
         self.rng.fill_bytes(&mut secret);
         let id = self.invites.add(now, secret, (role, ttl));
-        self.limit_initiative(JoinInitiative::JoinKey);
         self.push(PairingOutput::Fact(EventKind::InviteCreated { role }));
         Ok(CommandOutcome::Invite { secret, id })
     }

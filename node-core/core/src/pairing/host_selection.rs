@@ -1,4 +1,4 @@
-//! Choice of the host that a lone node asks without a user.
+//! Choice of the host that a lone node with a join key asks to join.
 
 use std::time::Duration;
 
@@ -10,8 +10,7 @@ use rand_chacha::rand_core::Rng as _;
 
 use super::{
     OwnRequestPhase, Pairing,
-    join_attempt::{JoinAttempt, JoinInitiator},
-    machine::JoinInitiative,
+    join_attempt::JoinAttempt,
     nearby::NearbyNode,
     secret::PairingSecret,
 };
@@ -21,15 +20,10 @@ use crate::message::{Hello, Refusal, SecretId};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct HostCandidate {
     node: NodeId,
-    cause: JoinInitiator,
     pub(super) due: Instant,
 }
 
 impl Pairing {
-    /// Maximum number of hosts remembered as asked; beyond, join requests need a user or a join
-    /// key.
-    const ASKED_CAPACITY: usize = 256;
-
     pub(super) fn join_key_id(&self) -> Option<SecretId> {
         self.join_key.as_ref().map(PairingSecret::id)
     }
@@ -61,52 +55,31 @@ impl Pairing {
         })
     }
 
-    /// Returns the next host to ask without a user; `None` if this node asks no host. Nodes with
-    /// the join key come first; of several that are due at `at`, the node in the cluster with most
-    /// members, then the oldest, then the smallest id.
+    /// Returns the next host with the same join key to ask; `None` if this node asks no host. Of
+    /// several that are due at `at`, the node in the cluster with most members comes first, then the
+    /// oldest, then the smallest id.
     pub(super) fn candidate(&self, at: Instant) -> Option<HostCandidate> {
         let asking = self.attempt.as_ref().is_some_and(JoinAttempt::is_live);
-        let bound = self.initiative == JoinInitiative::None || self.new_certificate.is_some();
+        let bound = self.has_left || self.new_certificate.is_some();
         if asking || bound || !self.is_alone() {
             return None;
         }
         let settled = self.first_sighting? + Self::SETTLE_TIMEOUT;
         let due = |known: &NearbyNode| known.retry_at.max(settled).max(at);
-        let by_key = self
-            .preferred_hosts()
+        self.preferred_hosts()
             .filter(|(_, known)| self.shares_key(&known.hello))
             .min_by_key(|(node, known)| (due(known), known.hello.join_preference(), *node))
-            .map(|(node, known)| HostCandidate {
-                node,
-                cause: JoinInitiator::JoinKey,
-                due: due(known),
-            });
-        let unasked = self.auto_join
-            && self.initiative == JoinInitiative::Any
-            && self.join_requests.is_empty();
-        by_key.or_else(|| {
-            self.preferred_hosts()
-                .filter(|(node, known)| {
-                    unasked && known.may_admit() && !self.answered_hosts.contains(node)
-                })
-                .min_by_key(|(node, known)| (due(known), known.hello.join_preference(), *node))
-                .map(|(node, known)| HostCandidate {
-                    node,
-                    cause: JoinInitiator::Itself,
-                    due: due(known),
-                })
-        })
+            .map(|(node, known)| HostCandidate { node, due: due(known) })
     }
 
     pub(super) fn start_automatic_join(&mut self, now: Now) {
         let Some(candidate) = self.candidate(now.at).filter(|next| next.due <= now.at) else {
             return;
         };
-        let by_key = candidate.cause == JoinInitiator::JoinKey;
-        let secret = self.join_key.clone().filter(|_| by_key);
+        let secret = self.join_key.clone();
         // Only a node without a standing, or between two clusters, cannot ask; such a node has no
         // candidate.
-        let started = self.start_join_request(now, candidate.node, (candidate.cause, secret));
+        let started = self.start_join_request(now, candidate.node, secret);
         assert!(started.is_ok(), "P3: a node that cannot ask chose whom to ask");
     }
 
@@ -115,7 +88,7 @@ impl Pairing {
     pub(super) fn record_request_end(
         &mut self,
         at: Instant,
-        (host, cause): (NodeId, JoinInitiator),
+        host: NodeId,
         phase: OwnRequestPhase,
     ) {
         let reason = match phase {
@@ -131,17 +104,6 @@ impl Pairing {
         let jitter = Duration::from_millis(self.rng.next_u64() % 1000);
         if let Some(known) = self.nearby.get_mut(host) {
             if passing { known.hold(at, jitter) } else { known.bar(at) }
-        }
-        if cause == JoinInitiator::Itself {
-            if matches!(reason, Some(Refusal::Refused | Refusal::Expired)) {
-                self.limit_initiative(JoinInitiative::JoinKey);
-            }
-            if !matches!(reason, None | Some(Refusal::Busy)) {
-                self.answered_hosts.insert(host);
-                if self.answered_hosts.len() >= Self::ASKED_CAPACITY {
-                    self.limit_initiative(JoinInitiative::JoinKey);
-                }
-            }
         }
     }
 }

@@ -11,7 +11,7 @@ use covey_types::{
 use super::{
     LocalIdentity, OwnRequestPhase, OwnRequestView, Pairing, PairingCode, PairingOutput,
     Transcript,
-    machine::{JoinInitiative, PendingRequestKind},
+    machine::PendingRequestKind,
     nearby::sanitize,
     secret::{PairingSecret, ProofSide},
 };
@@ -29,7 +29,6 @@ pub(super) struct JoinAttempt {
     host: NodeId,
     name: String,
     cluster_name: String,
-    pub(super) cause: JoinInitiator,
     secret: Option<PairingSecret>,
     /// Cluster that a user chose, unless the host alone forms the cluster and may have left.
     chosen: Option<ClusterId>,
@@ -47,17 +46,6 @@ pub(super) struct JoinAttempt {
     last_answer: Instant,
     /// Time at which this node gives up.
     deadline: Instant,
-}
-
-/// Initiator of a join request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum JoinInitiator {
-    /// A user.
-    Person,
-    /// The join key: this node and the host were started with the same key.
-    JoinKey,
-    /// This node, as configured.
-    Itself,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -195,7 +183,7 @@ impl Pairing {
             return Ok(Some(CommandOutcome::Done));
         }
         let secret = self.join_key.clone().filter(|_| shares_key);
-        self.start_join_request(now, peer, (JoinInitiator::Person, secret))?;
+        self.start_join_request(now, peer, secret)?;
         Ok(Some(CommandOutcome::Done))
     }
 
@@ -206,7 +194,7 @@ impl Pairing {
             Err(CommandError::Invalid { field: "host", value: host.to_string() })
         } else {
             let secret = Some(PairingSecret::of_invite(secret));
-            self.start_join_request(now, host, (JoinInitiator::Person, secret))
+            self.start_join_request(now, host, secret)
                 .map_err(CommandError::Pairing)
         };
         self.reply(ticket, result.map(|()| CommandOutcome::Done));
@@ -215,7 +203,6 @@ impl Pairing {
 
     /// Withdraws the join request, or clears the result of the last one.
     pub fn withdraw(&mut self, now: Now, ticket: Ticket) {
-        self.limit_initiative(JoinInitiative::JoinKey);
         self.drop_join_request(now);
         self.reply(ticket, Ok(CommandOutcome::Done));
         self.advance(now);
@@ -254,7 +241,7 @@ impl Pairing {
         &mut self,
         now: Now,
         host: NodeId,
-        (cause, secret): (JoinInitiator, Option<PairingSecret>),
+        secret: Option<PairingSecret>,
     ) -> Result<(), Refusal> {
         let Some(standing) = self.identity.as_ref().filter(|_| self.new_certificate.is_none())
         else {
@@ -263,12 +250,9 @@ impl Pairing {
         if standing.members.len() > 1 {
             return Err(Refusal::Member);
         }
-        if cause == JoinInitiator::Person {
-            self.limit_initiative(JoinInitiative::JoinKey);
-        }
         self.drop_join_request(now);
         // The proof of a secret identifies the host.
-        let by_code = cause == JoinInitiator::Person && secret.is_none();
+        let by_code = secret.is_none();
         let known = self.nearby.get(host);
         let offers = known.is_some_and(|known| known.offers);
         let (name, cluster_name) = known.map_or_else(Default::default, |known| {
@@ -278,7 +262,6 @@ impl Pairing {
             host,
             name,
             cluster_name,
-            cause,
             secret,
             chosen: self.shared_cluster(host).filter(|_| by_code),
             unconfirmed: by_code && offers,
@@ -381,7 +364,7 @@ impl Pairing {
             self.end_join_request(now, OwnRequestPhase::Refused { reason });
             return;
         }
-        let (host_id, unasked) = (ask.host, ask.cause == JoinInitiator::Itself);
+        let host_id = ask.host;
         let Acceptance { certificate, host, cluster_name, founded, addresses, proof: _ } =
             acceptance;
         self.attempt = None;
@@ -395,7 +378,6 @@ impl Pairing {
             cluster_name: sanitize(&cluster_name, Hello::MAX_NAME_LEN),
             founded,
             addresses: sanitize_addresses(addresses),
-            unasked,
         });
     }
 
@@ -417,8 +399,8 @@ impl Pairing {
     fn end_join_request(&mut self, now: Now, phase: OwnRequestPhase) {
         let Some(ask) = &mut self.attempt else { return };
         ask.step = JoinStep::Ended(phase);
-        let (host, cause) = (ask.host, ask.cause);
-        self.record_request_end(now.at, (host, cause), phase);
+        let host = ask.host;
+        self.record_request_end(now.at, host, phase);
     }
 
     /// Sends the next step of a pending join request, or starts a request without a user.

@@ -166,11 +166,6 @@ impl JoinRequests {
         self.refusals.get(&node).map_or(Refusal::NoRequest, |refused| refused.reason)
     }
 
-    /// Returns `true` if no request is open.
-    pub(super) fn is_empty(&self) -> bool {
-        self.requests.is_empty()
-    }
-
     /// Closes all requests: this node joins a different cluster.
     pub(super) fn clear(&mut self) {
         let nodes: Vec<NodeId> = self.requests.keys().copied().collect();

@@ -1,7 +1,7 @@
 //! State machine of pairing.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeMap, VecDeque},
     time::Duration,
 };
 
@@ -32,7 +32,6 @@ use crate::{
 pub struct Pairing {
     pub(super) me: NodeId,
     pub(super) join_key: Option<PairingSecret>,
-    pub(super) auto_join: bool,
     pub(super) rng: ChaCha20Rng,
     pub(super) identity: Option<LocalIdentity>,
     pub(super) hello: Option<Hello>,
@@ -45,24 +44,12 @@ pub struct Pairing {
     /// Time of the first contact with a node of a different cluster, since this node entered its
     /// cluster.
     pub(super) first_sighting: Option<Instant>,
-    /// Hosts that answered a join request sent without a user.
-    pub(super) answered_hosts: BTreeSet<NodeId>,
-    pub(super) initiative: JoinInitiative,
+    /// `true` after a user had this node leave its cluster: the join key starts no request.
+    pub(super) has_left: bool,
     pub(super) started: Instant,
     pending: BTreeMap<Ticket, PendingRequest>,
     tickets: u64,
     outputs: VecDeque<PairingOutput>,
-}
-
-/// Clusters that a lone node may ask to join without a user; later variants permit fewer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum JoinInitiative {
-    /// Any nearby cluster, if configured.
-    Any,
-    /// Clusters with the same join key: a user took over, or a host refused.
-    JoinKey,
-    /// No cluster: a user had the node leave its cluster.
-    None,
 }
 
 /// Pending lobby request.
@@ -110,7 +97,6 @@ impl Pairing {
         Self {
             me,
             join_key: settings.secret(),
-            auto_join: settings.auto_join,
             rng: ChaCha20Rng::from_seed(seed),
             identity: None,
             hello: None,
@@ -120,8 +106,7 @@ impl Pairing {
             attempt: None,
             new_certificate: None,
             first_sighting: None,
-            answered_hosts: BTreeSet::new(),
-            initiative: JoinInitiative::Any,
+            has_left: false,
             started: now.at,
             pending: BTreeMap::new(),
             tickets: 0,
@@ -129,21 +114,10 @@ impl Pairing {
         }
     }
 
-    /// Permits or forbids join requests without a user, while this node is alone.
-    pub fn set_automatic_join(&mut self, now: Now, on: bool) {
-        self.auto_join = on;
-        self.advance(now);
-    }
-
     /// Forbids join requests without a user until the next restart, after a user had this node
     /// leave its cluster.
     pub fn disable_automatic_join(&mut self) {
-        self.limit_initiative(JoinInitiative::None);
-    }
-
-    /// Restricts the initiative of this node to at most `initiative`.
-    pub(super) fn limit_initiative(&mut self, initiative: JoinInitiative) {
-        self.initiative = self.initiative.max(initiative);
+        self.has_left = true;
     }
 
     /// Applies a change of the membership, the names or the addresses. A change of the cluster ends

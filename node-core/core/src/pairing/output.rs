@@ -39,8 +39,6 @@ pub enum PairingOutput {
         founded: Wall,
         /// Fabric addresses of the host.
         addresses: Vec<String>,
-        /// `true` if neither a user nor a join key chose the cluster.
-        unasked: bool,
     },
     /// Reports that this node admitted a node: the certificate is issued and must be published.
     Admitted { node: NodeId, name: String, certificate: Certificate },

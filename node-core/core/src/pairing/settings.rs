@@ -10,8 +10,6 @@ pub struct PairingSettings {
     /// the LAN can test guesses against the messages of the nodes, so the key should be random, not
     /// a phrase.
     pub join_key: Option<String>,
-    /// `true` if a lone node requests to join a nearby cluster without a user.
-    pub auto_join: bool,
 }
 
 /// Error of validating the settings of pairing; the node does not start.
@@ -55,7 +53,6 @@ impl std::fmt::Debug for PairingSettings {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("PairingSettings")
             .field("join_key", &self.join_key.as_ref().map(|_| "…"))
-            .field("auto_join", &self.auto_join)
             .finish()
     }
 }

@@ -3,7 +3,7 @@
 mod admission;
 mod asking;
 mod bounds;
-mod by_itself;
+mod join_key;
 mod code;
 mod secrets;
 mod world;

@@ -53,8 +53,6 @@ pub struct StartOptions {
     pub dns_servers: Vec<SocketAddr>,
     /// Secret that admits its holders without a person; at least 16 characters.
     pub join_key: Option<SecretText>,
-    /// Makes a lone node send join requests to a nearby cluster automatically.
-    pub auto_join: bool,
     /// Programs that this node may run for others; default: the last choice.
     pub programs: Option<ProgramPolicy>,
     /// Declares the computer portable or fixed; default: the last choice, initially by its battery.
@@ -207,8 +205,6 @@ impl StartOptions {
         let (days, mib) = (self.event_days, self.event_mib);
         state("events.age", days != default.event_days, format!("{days}d"));
         state("events.size", mib != default.event_mib, mib.to_string());
-        let asks = self.auto_join;
-        state("pairing.auto_join", asks != default.auto_join, asks.to_string());
         stated
     }
 
@@ -235,7 +231,6 @@ impl Default for StartOptions {
             dns_servers: Vec::new(),
             unusable: Vec::new(),
             join_key: None,
-            auto_join: false,
             programs: None,
             portable: None,
             labels: None,

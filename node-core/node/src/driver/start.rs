@@ -431,7 +431,6 @@ fn node_of(
         machine: with_share(machine, values),
         pairing: PairingSettings {
             join_key: options.join_key.as_ref().map(|key| key.0.clone()),
-            auto_join: values.auto_join,
         },
     };
     let clock = Clock::start();

@@ -173,9 +173,6 @@ schema! {
     monitor_exclude: Names = Names::NONE, "monitor.exclude" Node
         Names {}
         "Agents without metrics and alerts: `ticker, shop/*`.";
-    auto_join: bool = false, "pairing.auto_join" Node
-        Boolean {}
-        "A node without other members sends join requests to a nearby cluster automatically.";
     max_agents: u32 = NodeSummary::MAX_AGENTS, "placement.max_agents" Node
         Count { min: 0, max: NodeSummary::MAX_AGENTS, unit: "agents" }
         "Maximum number of agents on the node.";

@@ -465,5 +465,5 @@ pub(super) fn lone(number: u8, founded: Wall) -> LocalIdentity {
 
 /// Settings with a join key.
 pub(super) fn with_key(key: &str) -> PairingSettings {
-    PairingSettings { join_key: Some(key.to_owned()), auto_join: false }
+    PairingSettings { join_key: Some(key.to_owned()) }
 }

@@ -82,8 +82,6 @@ async fn observe(node: &Alone, key: &str) {
         "tasks.cpu" | "tasks.memory" |
         // `covey_core::node::tests::settings`.
         "loads.per_second" | "placement.weight" |
-        // `covey_core::pairing::tests::by_itself`.
-        "pairing.auto_join" |
         // `covey_node::base::logging`.
         "log.level" |
         // `tests/cluster/settings.rs`: here is nobody else to vote, and no program to write a log.

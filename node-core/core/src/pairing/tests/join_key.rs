@@ -1,4 +1,4 @@
-//! Nodes that ask by themselves.
+//! Nodes that join by their join key, without a user.
 
 use std::time::Duration;
 
@@ -6,8 +6,7 @@ use covey_types::{certificate::Role, time::Wall};
 
 use super::world::{KEY, SECOND, World, with_key};
 use crate::{
-    message::Refusal,
-    pairing::{OwnRequestPhase, PairingSettings},
+    pairing::PairingSettings,
 };
 
 #[test]
@@ -110,10 +109,8 @@ fn two_clusters_with_one_key_stay_apart() {
 
 #[test]
 fn lone_node_asks_the_largest_cluster_then_the_oldest() {
-    let settings = PairingSettings::default();
-    for (members, expected) in [([1, 1, 1], Some(0)), ([1, 2, 3], Some(2)), ([1, 2, 2], Some(1))] {
-        let mut world = World::new(3, 3, &settings);
-        world.add(3, &asking());
+    for (members, expected) in [([2, 2, 2], 0), ([2, 3, 4], 2), ([2, 3, 3], 1)] {
+        let mut world = World::new(3, 4, &with_key(KEY));
         for (node, count) in members.into_iter().enumerate() {
             let others = (0..count - 1).map(|number| super::world::id(80 + number));
             world.nodes[node].standing.members.extend(others);
@@ -121,71 +118,40 @@ fn lone_node_asks_the_largest_cluster_then_the_oldest() {
         }
         world.all_find_all(SECOND);
 
-        world.run(Duration::from_secs(5));
+        world.run(Duration::from_secs(30));
 
-        let joiner = world.nodes[3].id;
-        let asked = world.nodes.iter().position(|node| node.asked.contains(&joiner));
-        assert_eq!(asked, expected, "{members:?}");
-        assert_eq!(world.phase(3), Some(OwnRequestPhase::Waiting));
+        assert_eq!(world.clusters().len(), 3, "{members:?}");
+        let cluster = |node: usize| world.nodes[node].standing.cluster();
+        assert_eq!(cluster(3), cluster(expected), "{members:?}");
     }
 }
 
 #[test]
-fn lone_node_asks_once_it_is_told_to() {
-    let mut world = World::new(3, 2, &PairingSettings::default());
-    world.all_find_all(SECOND);
-    world.run(Duration::from_secs(10));
-    let younger = world.phase(1);
-
-    world.act(1, |pairing, now| pairing.set_automatic_join(now, true));
-    world.run(Duration::from_secs(2));
-
-    assert_eq!((younger, world.phase(1)), (None, Some(OwnRequestPhase::Waiting)));
-}
-
-#[test]
-fn eldest_of_lone_nodes_asks_nobody() {
-    let mut world = World::new(4, 3, &asking());
+fn oldest_of_lone_nodes_asks_nobody() {
+    let mut world = World::new(4, 3, &with_key(KEY));
     world.all_find_all(SECOND);
 
     world.run(Duration::from_secs(30));
 
     assert_eq!(world.phase(0), None);
-    assert_eq!(world.nodes[0].pairing.view().requests.len(), 2);
+    assert_eq!(world.nodes[0].joins, 0);
+    assert_eq!(world.clusters().len(), 1);
 }
 
 #[test]
 fn nobody_is_asked_before_two_seconds() {
-    let mut world = World::new(5, 2, &asking());
+    let mut world = World::new(5, 2, &with_key(KEY));
     world.all_find_all(Duration::ZERO);
 
     world.run(Duration::from_millis(1900));
     assert_eq!(world.phase(1), None);
     world.run(Duration::from_millis(400));
 
-    assert_eq!(world.phase(1), Some(OwnRequestPhase::Waiting));
+    assert!(world.phase(1).is_some());
 }
 
 #[test]
-fn refusal_and_expiry_are_not_asked_again() {
-    for refused in [true, false] {
-        let mut world = World::new(6, 2, &asking());
-        world.all_find_all(SECOND);
-        world.run(Duration::from_secs(5));
-
-        if refused {
-            world.refuse(0, 1);
-        }
-        world.run(Duration::from_hours(2));
-
-        let reason = if refused { Refusal::Refused } else { Refusal::Expired };
-        assert_eq!(world.phase(1), Some(OwnRequestPhase::Refused { reason }));
-        assert_eq!(world.nodes[0].asked.len(), 1);
-    }
-}
-
-#[test]
-fn node_without_leave_asks_nobody() {
+fn node_without_a_key_asks_nobody() {
     let mut world = World::new(7, 3, &PairingSettings::default());
     world.all_find_all(SECOND);
 
@@ -196,19 +162,16 @@ fn node_without_leave_asks_nobody() {
 
 #[test]
 fn member_of_a_cluster_asks_nobody() {
-    let mut world = World::new(8, 1, &PairingSettings::default());
-    world.add(1, &asking());
+    let mut world = World::new(8, 2, &with_key(KEY));
     world.nodes[1].standing.members.insert(super::world::id(80));
     world.nodes[1].standing.founded = Wall(u64::MAX);
     world.update_identity(1);
+    world.nodes[0].standing.members.extend([81, 82].map(super::world::id));
+    world.update_identity(0);
     world.all_find_all(SECOND);
 
     world.run(Duration::from_secs(30));
 
     assert!(world.nodes[0].asked.is_empty());
     assert_eq!(world.role(1), Role::Admin);
-}
-
-fn asking() -> PairingSettings {
-    PairingSettings { join_key: None, auto_join: true }
 }
