@@ -396,7 +396,7 @@ fn print_placement(out: &Out, reply: &PlacementView) {
 fn rating(place: &CandidateView) -> String {
     match (place.score, place.ask) {
         (None, _) => "-".to_owned(),
-        (Some(_), Some(ask)) => format!("{} credits/s", crate::words::thousandths(u64::from(ask.get()))),
+        (Some(_), Some(ask)) => format!("{} credits/s", node::thousandths(u64::from(ask.get()))),
         (Some(score), None) => score.to_string(),
     }
 }
@@ -417,8 +417,8 @@ mod tests {
             let reason = ExitReason::Exited { code };
             let view = serde_json::json!({
                 "id": "a", "runtime": { "kind": "builtin", "agent": "echo" }, "ports": [],
-                "capabilities": [], "restart": {}, "should_run": true, "owner": NodeId([1; 32]),
-                "waiting": [], "phase": phase, "restarts": restarts,
+                "capabilities": [], "restart": {}, "stop_ms": 0, "should_run": true,
+                "owner": NodeId([1; 32]), "waiting": [], "phase": phase, "restarts": restarts,
                 "last_exit": AgentExit { reason, tail: Vec::new(), handling: false },
             });
             serde_json::from_value(view).unwrap()

@@ -48,7 +48,7 @@ pub(super) struct RecoveryFile {
 /// Result of reading a recovery file.
 #[derive(Debug)]
 pub(super) enum FoundRecoveryFile {
-    /// No file: the node never ran here, or only with a version that wrote none.
+    /// No file: the node never ran here.
     Nothing,
     /// Damaged file.
     Damaged,

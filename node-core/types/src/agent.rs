@@ -57,6 +57,5 @@ pub struct Intent {
     /// Node whose user started the agent.
     pub owner: NodeId,
     /// Data of the agent; zero until the agent has a data folder.
-    #[serde(default)]
     pub data_set: DataSetId,
 }

@@ -126,11 +126,8 @@ pub enum EventKind {
     ClaimLost {
         name: Name,
         winner: NodeId,
-        #[serde(default)]
         reason: Precedence,
-        #[serde(default)]
         lost: Metadata,
-        #[serde(default)]
         won: Metadata,
     },
     /// A user set the backend of a namespace.

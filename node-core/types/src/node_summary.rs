@@ -43,13 +43,10 @@ pub struct NodeSummary {
     /// Pending join requests at this node, for the other admins.
     pub requests: Vec<RequestView>,
     /// `true` for a computer that is carried around.
-    #[serde(default)]
     pub portable: bool,
     /// Arrival of a portable computer in a network that is no home; `None` unless it is away.
-    #[serde(default)]
     pub away_since: Option<Stamp>,
     /// Current local networks of the machine.
-    #[serde(default)]
     pub networks: Vec<NetworkId>,
 }
 

@@ -32,7 +32,6 @@ pub struct SeriesQuery {
     pub count: u32,
     pub metrics: Vec<Metric>,
     /// Adds every metric that the subject reported itself.
-    #[serde(default)]
     pub own: bool,
 }
 

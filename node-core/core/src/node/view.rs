@@ -183,10 +183,8 @@ pub struct LinkView {
     /// `true` if the last digest of the member equalled the local digest.
     pub converged: bool,
     /// 95th percentile of the round trips of a minute, in microseconds.
-    #[serde(default)]
     pub rtt_p95_us: u32,
     /// Heartbeats of a minute without a timely reply, in percent.
-    #[serde(default)]
     pub late_percent: u32,
 }
 
@@ -202,7 +200,6 @@ pub struct AgentView {
     pub capabilities: Vec<String>,
     pub restart: RestartRule,
     /// Stop timeout in effect, in milliseconds.
-    #[serde(default)]
     #[ts(optional, as = "Option<u32>")]
     pub stop_ms: u64,
     /// `true` if the agent should run.
@@ -273,7 +270,6 @@ pub struct CandidateView {
     /// `true` if the node hosts the agent.
     pub hosts: bool,
     /// Terms of the score, as phrases.
-    #[serde(default)]
     pub terms: Vec<String>,
 }
 

@@ -34,7 +34,6 @@ pub struct ExportedState {
     /// Number of stored events of this node, which are transferred.
     pub events: u64,
     /// Secrets of this node's user, which are transferred.
-    #[serde(default)]
     pub secrets: Vec<SecretName>,
 }
 

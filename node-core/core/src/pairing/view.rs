@@ -41,7 +41,6 @@ pub struct NearbyView {
     /// Time of the latest hello.
     pub seen: Wall,
     /// `true` if a user there offers this node the membership.
-    #[serde(default)]
     pub offers: bool,
 }
 
@@ -71,7 +70,6 @@ pub struct OwnRequestView {
     /// Progress of the request.
     pub phase: OwnRequestPhase,
     /// `true` if the host offered the membership: a user of this node must confirm the code.
-    #[serde(default)]
     pub unconfirmed: bool,
 }
 

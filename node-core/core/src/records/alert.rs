@@ -37,10 +37,8 @@ pub struct Alert {
     /// Time of the clearance; `None` while active.
     pub cleared: Option<Wall>,
     /// Number of times raised, each within a day after the previous clearance.
-    #[serde(default = "default_times")]
     pub times: u32,
     /// Last change that notifications have reported.
-    #[serde(default)]
     pub notified: Option<AlertChange>,
 }
 
@@ -78,12 +76,7 @@ pub struct Acknowledged {
     pub at: Wall,
     /// Acknowledged [`Alert::episode`]: later alerts are unacknowledged.
     #[ts(skip)]
-    #[serde(default)]
     pub episode: u64,
-}
-
-fn default_times() -> u32 {
-    1
 }
 
 impl Alert {

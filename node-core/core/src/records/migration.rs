@@ -40,7 +40,6 @@ pub struct MigrationStatus {
     /// of their plan.
     pub plan: Option<(u64, Vec<MigrationFailure>)>,
     /// `true` if the node is about to leave its cluster, so that no agent waits for its return.
-    #[serde(default)]
     pub departing: bool,
 }
 

@@ -21,7 +21,6 @@ pub struct Profile {
     pub cluster_name: String,
     /// Time of the cluster's foundation.
     pub founded: Wall,
-    #[serde(default)]
     pub whereabouts: Whereabouts,
 }
 

@@ -133,7 +133,6 @@ impl AgentLogs {
 pub struct LogPage {
     pub lines: Vec<LogLine>,
     /// Live nodes that did not reply: their lines may be missing.
-    #[serde(default)]
     pub silent: Vec<NodeId>,
 }
 

@@ -24,7 +24,6 @@ pub struct RunJobs {
     /// Number of attempts that may end with the loss of the computer: default 1, at most 100.
     pub attempts: Option<u32>,
     /// Job whose program submits these jobs: they do not wait for its processor.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<u64>,
 }
 
@@ -197,17 +196,4 @@ pub(super) fn to_message(frame: OutputFrame) -> Vec<u8> {
 pub fn from_message(message: &[u8]) -> Option<(JobStream, &[u8])> {
     let (number, bytes) = message.split_first()?;
     Some((if *number == 1 { JobStream::Stdout } else { JobStream::Stderr }, bytes))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// A node that still runs an older version rejects fields that it does not know.
-    #[test]
-    fn request_outside_of_a_job_names_no_parent() {
-        let request = RunJobs { jobs: Vec::new(), name: None, attempts: None, parent: None };
-
-        assert!(serde_json::to_value(request).unwrap().get("parent").is_none());
-    }
 }

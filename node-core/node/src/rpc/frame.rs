@@ -33,7 +33,6 @@ pub(super) enum FrameHead<'a> {
     Value {
         id: u64,
         /// Signature of the answer, if requested.
-        #[serde(default)]
         seal: Option<NodeSignature>,
     },
     /// Failure of a request.
@@ -45,16 +44,14 @@ pub(super) enum FrameHead<'a> {
         /// Maximum number of lines.
         lines: u32,
         /// Selects lines of all that the node has stored; `None` for the lines in memory.
-        #[serde(default)]
         stored: Option<LogFilter>,
     },
     /// Answer to `Logs`; the body holds the lines.
     Lines { id: u64 },
-    /// State change of the sender's circuit breaker for an agent. Nodes that do not know this head
-    /// drop it, and rely on their own failures.
+    /// State change of the sender's circuit breaker for an agent.
     Turn { name: &'a str, turn: BreakerChange },
     /// Call with a key, a priority or a trace context, or a notification; the body holds the
-    /// parameters. Nodes that do not know this head drop it, and the call times out.
+    /// parameters. Plain calls use the shorter `Call`.
     Keyed {
         id: u64,
         name: &'a str,
@@ -71,15 +68,12 @@ pub(super) enum FrameHead<'a> {
         /// limits only the wait for the beginning.
         handling_ms: Option<u32>,
         /// `true` if the answer has to be signed.
-        #[serde(default)]
         signed: bool,
-        #[serde(default)]
         trace: Option<TraceContext>,
     },
     /// Request to the node itself, held by the body; answered like a call.
     Ask { id: u64 },
-    /// Copies of new log lines of an agent on the sender, held by the body. Nodes that do not know
-    /// this head drop the copies.
+    /// Copies of new log lines of an agent on the sender, held by the body.
     LogCopies { name: &'a str },
 }
 

@@ -40,7 +40,7 @@ pub enum WakeError {
     /// The computer needs no packet.
     #[error("the computer is up")]
     Up,
-    /// The computer has published no address, as it had no interface with IPv4 or an older version.
+    /// The computer has published no address, as it had no interface with IPv4.
     #[error("no member knows a hardware address of the computer")]
     UnknownAddress,
     /// The packets would not arrive.

@@ -24,7 +24,6 @@ pub struct PendingChange {
     /// `true` after a forwarded proposal without a response: the change may have been committed.
     pub handed_on: bool,
     /// Idempotency key of the request; `None` if the caller gave none.
-    #[serde(default)]
     pub key: Option<IdempotencyKey>,
 }
 

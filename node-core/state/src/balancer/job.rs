@@ -26,8 +26,7 @@ use super::{NewTask, Queue, QueueError, Task, TaskEnd, TaskPhase, TaskState, Tas
 const JOB: &str = "covey-run";
 /// Prefix of the capability that names the submitter.
 const OWNER: &str = "from:";
-/// Prefix of the capability that states the level of a job that another job submitted. It sorts before
-/// the submitter: versions without levels read it as a submitter, and then the actual one.
+/// Prefix of the capability that states the level of a job that another job submitted.
 const LEVEL: &str = "from:/";
 /// Capabilities of the runs of schedules, in place of a level: for [`AloneRule::Run`], and for
 /// [`AloneRule::Wait`].

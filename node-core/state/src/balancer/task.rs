@@ -41,7 +41,6 @@ pub struct NewTask {
     /// JSON Schema of the response; `None` accepts any response.
     pub check: Option<String>,
     /// Trace context of the submission.
-    #[serde(default)]
     pub trace: Option<TraceContext>,
 }
 
@@ -91,10 +90,8 @@ pub struct Task {
     pub prices: BTreeMap<u32, Price>,
     pub state: TaskState,
     /// Agents that cannot do the open task.
-    #[serde(default)]
     pub unable: BTreeSet<Name>,
     /// Raft clock until which a lost node may still run the task under its lease; else 0.
-    #[serde(default)]
     pub held_until: u64,
 }
 

@@ -28,7 +28,6 @@ pub struct Tasks {
     pub(super) strategy: StrategyKind,
     pub(super) chosen: BTreeMap<Queue, StrategyKind>,
     /// Highest id that each node has entered from its overlay.
-    #[serde(default)]
     pub(super) entered: BTreeMap<NodeId, u64>,
 }
 

@@ -37,11 +37,8 @@ pub struct ClusterState {
     pub(super) economics: Economics,
     sessions: Sessions,
     pub(super) tasks: Tasks,
-    #[serde(default)]
     pub(super) schedules: Schedules,
-    #[serde(default)]
     questions: Questions,
-    #[serde(default)]
     pub(super) workflows: Workflows,
 }
 

@@ -23,7 +23,6 @@ pub struct SchedulePlan {
     pub overlap: OverlapRule,
     /// Task of each run, without key and payment.
     pub task: NewTask,
-    #[serde(default)]
     pub alone: AloneRule,
 }
 

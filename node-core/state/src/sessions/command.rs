@@ -71,7 +71,6 @@ pub enum ParticipantAnswer {
         /// Answer as JSON.
         word: String,
         /// Signature of that node; `None` if the node itself reports the answer.
-        #[serde(default)]
         seal: Option<NodeSignature>,
     },
     /// The participant failed.

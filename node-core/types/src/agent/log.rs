@@ -20,7 +20,6 @@ pub struct LogLine {
     /// Number of consecutive occurrences.
     pub times: u32,
     /// Node that ran the agent; `None` if the source of the line implies the node.
-    #[serde(default)]
     pub node: Option<NodeId>,
 }
 

@@ -131,9 +131,6 @@ mod tests {
                 .is_some_and(|kind| known_as.get("took_ms").is_none() && known_as["kind"] == kind);
             assert_eq!(is_known, known.is_some(), "{known_as}");
         }
-        let older = r#"{"kind":"claim_lost","name":"a","winner":"WINNER"}"#;
-        let older = older.replace("WINNER", &"ab".repeat(32));
-        assert!(matches!(EventKind::from_json(&older).unwrap(), EventKind::ClaimLost { .. }));
         assert!(EventKind::from_json("{}").is_err() && EventKind::from_json("[1]").is_err());
     }
 

@@ -11,7 +11,6 @@ use super::DailyTokens;
 pub struct ModelReport {
     pub servers: Vec<ModelServer>,
     pub uses: Vec<(ModelUser, ModelUsage)>,
-    #[serde(default)]
     pub today: DailyTokens,
 }
 

@@ -46,13 +46,10 @@ pub(super) struct TokenMeter {
     /// Tokens for each answer of the current round.
     share: Option<u64>,
     /// Budget in thousandths of a credit.
-    #[serde(default)]
     credits: Option<u64>,
     /// Price of a token by participant, in thousandths of a credit; empty unless all have a price.
-    #[serde(default)]
     prices: Vec<u64>,
     /// Reported and reserved tokens by participant.
-    #[serde(default)]
     charged: Vec<u64>,
 }
 
