@@ -141,9 +141,8 @@ fn invite_admits_once() {
 fn nodes_with_one_join_key_become_one_cluster_by_themselves() {
     for seed in 0..50 {
         let mut setup = setup(seed, 3 + usize::try_from(seed % 5).unwrap());
-        setup.pairing = PairingSettings {
-            join_key: Some("correct horse battery staple".to_owned()),
-        };
+        setup.pairing =
+            PairingSettings { join_key: Some("correct horse battery staple".to_owned()) };
         let mut world = World::new(setup);
 
         world.boot_all();

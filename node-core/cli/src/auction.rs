@@ -6,8 +6,7 @@ mod tables;
 use covey_node::{
     control::{
         AcceptPrice, BidInAuction, CancelAuction, CloseAuction, CommitBid, CreateAuction,
-        GetAuction, GetStatement, GetStatus, ListAuctionKinds, ListAuctions,
-        RevealBid,
+        GetAuction, GetStatement, GetStatus, ListAuctionKinds, ListAuctions, RevealBid,
     },
     decide::market::BidOpening,
 };

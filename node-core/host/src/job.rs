@@ -30,9 +30,20 @@ pub enum JobError {
     /// The program cannot run on this node; the text states the cause and the remedy.
     #[error("{0}")]
     CannotRun(String),
+    /// No folder of the search path has the program.
+    #[error("{0}; install it there, or send it along (`--send`)")]
+    Missing(MissingProgram),
     /// The system did not start the program, or did not store its output.
     #[error(transparent)]
     Io(#[from] io::Error),
+}
+
+/// Error: no folder of the search path has a program. The remedy differs between agents and jobs.
+#[derive(Debug, thiserror::Error)]
+#[error("there is no {command} in {}", search_path.join(", "))]
+pub struct MissingProgram {
+    pub(crate) command: String,
+    pub(crate) search_path: Vec<String>,
 }
 
 /// Output stream of a program.

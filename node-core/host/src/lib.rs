@@ -43,7 +43,7 @@ pub use container_network::ContainerNetwork;
 pub use curl::curl_option;
 pub use event::HostEvent;
 pub use guard::{GuardProgram, guard_main};
-pub use job::{JobError, JobProgram, JobSpool, JobStream, OutputFrame};
+pub use job::{JobError, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};
 pub use log::AgentLogStore;
 pub use methods::MethodMeasure;
 pub use node_api::{AgentIdentity, AgentSecrets, FetchError, NodeApi, NodeApiError, NodeApiResult};

@@ -26,7 +26,7 @@ use std::{
 
 use bytes::Bytes;
 use covey_state::{
-    balancer::{self, NewTask},
+    balancer::{self, NewTask, TaskPayload},
     cluster_state::{ApplyResponse, Assertion, ClusterState, ProposalEntry},
     coordination::{Coordination, CoordinationCommand, CoordinationError, CoordinationResponse},
     request_key::IdempotencyKey,
@@ -463,8 +463,7 @@ async fn reads_see_what_was_acknowledged() {
 fn submit() -> balancer::TaskCommand {
     balancer::TaskCommand::Submit(vec![NewTask {
         queue: "a".parse().unwrap(),
-        method: "do".to_owned(),
-        params: "1".to_owned(),
+        payload: TaskPayload::Call { method: "do".to_owned(), params: "1".to_owned() },
         priority: TaskPriority::Normal,
         ttl_ms: None,
         timeout_ms: NewTask::TIMEOUT_MS,

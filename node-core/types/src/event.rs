@@ -123,13 +123,7 @@ pub enum EventKind {
     /// A user started, paused, resumed or cancelled a rebalancing.
     RebalanceSet { phase: PlanPhase, moves: u32 },
     /// The reporting node stopped its instance of an agent: the claim of another node won.
-    ClaimLost {
-        name: Name,
-        winner: NodeId,
-        reason: Precedence,
-        lost: Metadata,
-        won: Metadata,
-    },
+    ClaimLost { name: Name, winner: NodeId, reason: Precedence, lost: Metadata, won: Metadata },
     /// A user set the backend of a namespace.
     NamespaceSet { namespace: String, backend: NameBackend },
     /// A user removed all names and agents of a namespace.

@@ -1,7 +1,8 @@
 //! Jobs: commands that run to their end on one computer of the cluster.
 //!
-//! A job is a task: the specification is its parameters, and the [`JobResult`] its result, both as
-//! JSON.
+//! A job is a task: the [`JobSpec`] is its payload, and the [`JobResult`] its result.
+
+pub mod binary;
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -11,7 +12,7 @@ use ts_rs::TS;
 use crate::{agent::blob, content::ContentId, ids::NodeId, secret::SecretName};
 
 /// Command that runs on a computer that may run programs of the submitter.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields, default)]
 pub struct JobSpec {
     /// Program and arguments. A relative program is looked up among the sent files, any other in
@@ -100,6 +101,24 @@ impl JobSpec {
     /// Name of the file in [`Self::arguments`].
     pub const ARGUMENTS_FILE: &str = "arguments";
 
+    /// Iterates over the stored files that the job needs.
+    pub fn files(&self) -> impl Iterator<Item = ContentId> {
+        let inputs = self.inputs.iter().copied();
+        self.send.into_iter().chain(self.stdin).chain(inputs).chain(self.arguments)
+    }
+
+    /// Returns the approximate size in the [binary] encoding, in bytes.
+    #[must_use]
+    pub fn size(&self) -> usize {
+        /// Size of an empty specification: a byte for each field.
+        const EMPTY: usize = 12;
+        let maps = self.env.iter().chain(&self.needs).flat_map(|(name, value)| [name, value]);
+        let texts = self.command.iter().chain(&self.fetch).chain(maps).map(String::as_str);
+        let texts = texts.chain(self.secrets.iter().map(SecretName::as_str));
+        let ids = self.files().count() + usize::from(self.node.is_some());
+        EMPTY + texts.map(|text| text.len() + 1).sum::<usize>() + ids * size_of::<ContentId>()
+    }
+
     /// Returns a pattern of [`Self::fetch`] without `.` and empty parts; `None` if it leads out of
     /// the working folder.
     #[must_use]
@@ -112,9 +131,17 @@ impl JobSpec {
 }
 
 impl JobResult {
-    /// Maximum size in bytes of output that is part of the result: with the escapes of JSON, the
-    /// result stays below the 32 KiB of a task.
+    /// Maximum size in bytes of output that is part of the result: a quarter of the 32 KiB that the
+    /// result of a task may have, since every node keeps thousands of results.
     pub const MAX_INLINE: u64 = 8 << 10;
+
+    /// Returns the approximate size in the [binary] encoding, in bytes.
+    #[must_use]
+    pub fn size(&self) -> usize {
+        /// Size without output: three ids, and the numbers.
+        const FIXED: usize = 120;
+        FIXED + self.stdout.as_bytes().len() + self.stderr.as_bytes().len()
+    }
 }
 
 impl JobExit {

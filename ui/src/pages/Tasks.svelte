@@ -8,7 +8,7 @@
   import ScheduleTable from "$features/schedules/ScheduleTable.svelte";
   import Workflows from "$features/workflows/Workflows.svelte";
   import { count } from "$lib/format/number";
-  import { isJobQueue, STUCK_LABELS } from "$lib/format/task";
+  import { STUCK_LABELS } from "$lib/format/task";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -16,7 +16,7 @@
   import { tasks } from "$lib/state/tasks.svelte";
 
   const balance = $derived(tasks.balance);
-  const recent = $derived(tasks.page?.tasks.filter(({ queue }) => !isJobQueue(queue)));
+  const recent = $derived(tasks.page?.tasks.filter((task) => !task.is_job));
   /** Agents with their nodes; the balancer leaves out the node of an idle agent. */
   const agents = $derived(
     (balance?.agents ?? [])
@@ -28,9 +28,7 @@
       }),
   );
   const open = $derived(
-    (balance?.queues ?? []).filter(
-      ({ queue, waiting, running }) => waiting + running > 0 && !isJobQueue(queue),
-    ),
+    (balance?.queues ?? []).filter((queue) => queue.waiting + queue.running > 0 && !queue.is_job),
   );
   const auctioned = $derived(
     balance?.strategy === "auction" ||

@@ -200,8 +200,7 @@ pub(super) fn holds(holds: &[CreditHoldView], names: &NodeNameTable) -> String {
         return "No holds.".to_owned();
     }
     let row = |it: &CreditHoldView| {
-        let end = context(it.auction, it.task)
-            .unwrap_or_else(|| remaining(it.remaining_ms));
+        let end = context(it.auction, it.task).unwrap_or_else(|| remaining(it.remaining_ms));
         let to = it.to.as_ref().map_or_else(String::new, |to| account(to, names));
         vec![it.hold.to_string(), account(&it.from, names), to, it.amount.to_string(), end]
     };

@@ -2,10 +2,7 @@
 
 use covey_state::cluster_state::Assertion;
 
-use crate::{
-    node::Node,
-    supervision::desired_state,
-};
+use crate::{node::Node, supervision::desired_state};
 
 impl Node {
     /// Returns `true` if the data of this node supports the assertion.

@@ -1,6 +1,6 @@
 //! Candidates for tasks.
 
-use covey_state::balancer::{JobConstraints, NodeLoad, Queue, TaskCandidate};
+use covey_state::balancer::{JobQueue, NodeLoad, Queue, TaskCandidate};
 use covey_types::{
     agent::{AgentSpec, DataSetId, Intent, Program, Runtime},
     certificate::Role,
@@ -25,10 +25,10 @@ impl Node {
     /// [`NameQuery::MAX_LIMIT`]; for jobs, the nodes that may run them.
     #[must_use]
     pub fn task_candidates(&self, queue: &Queue) -> Vec<TaskCandidate> {
-        if queue.is_job() {
-            return queue.job().map(|job| self.job_candidates(&job)).unwrap_or_default();
-        }
-        let all: Vec<String> = queue.capabilities().map(str::to_owned).collect();
+        let all: Vec<String> = match queue {
+            Queue::Agents(capabilities) => capabilities.names().map(str::to_owned).collect(),
+            Queue::Jobs(jobs) => return self.job_candidates(jobs),
+        };
         let taken = all.len();
         let terms = vec![NameTerm::Capabilities { all }];
         let mut query = NameQuery { terms, after: None, limit: Some(NameQuery::MAX_LIMIT) };
@@ -59,7 +59,7 @@ impl Node {
 
     /// Returns the nodes that would run a program of the submitter as an agent; none if the submitter
     /// is no operator any more. Each takes as many jobs of a level as it has processors.
-    fn job_candidates(&self, job: &JobConstraints<'_>) -> Vec<TaskCandidate> {
+    fn job_candidates(&self, job: &JobQueue) -> Vec<TaskCandidate> {
         let nodes = self.supervision.candidates(self.tables());
         let is_owner = |place: &&PlacementCandidate<'_>| {
             job.is_from(place.node) && place.role >= Role::Operator

@@ -9,10 +9,7 @@ use covey_types::{
 use rand_chacha::rand_core::Rng as _;
 
 use super::{
-    OwnRequestPhase, Pairing,
-    join_attempt::JoinAttempt,
-    nearby::NearbyNode,
-    secret::PairingSecret,
+    OwnRequestPhase, Pairing, join_attempt::JoinAttempt, nearby::NearbyNode, secret::PairingSecret,
 };
 use crate::message::{Hello, Refusal, SecretId};
 
@@ -85,12 +82,7 @@ impl Pairing {
 
     /// Records the end of a join request, so that this node neither repeats refused requests nor
     /// gives up on a busy host.
-    pub(super) fn record_request_end(
-        &mut self,
-        at: Instant,
-        host: NodeId,
-        phase: OwnRequestPhase,
-    ) {
+    pub(super) fn record_request_end(&mut self, at: Instant, host: NodeId, phase: OwnRequestPhase) {
         let reason = match phase {
             OwnRequestPhase::Refused { reason } => Some(reason),
             OwnRequestPhase::Unreachable | OwnRequestPhase::Sent | OwnRequestPhase::Waiting => None,

@@ -194,8 +194,7 @@ impl Pairing {
             Err(CommandError::Invalid { field: "host", value: host.to_string() })
         } else {
             let secret = Some(PairingSecret::of_invite(secret));
-            self.start_join_request(now, host, secret)
-                .map_err(CommandError::Pairing)
+            self.start_join_request(now, host, secret).map_err(CommandError::Pairing)
         };
         self.reply(ticket, result.map(|()| CommandOutcome::Done));
         self.advance(now);

@@ -3,7 +3,7 @@
 mod admission;
 mod asking;
 mod bounds;
-mod join_key;
 mod code;
+mod join_key;
 mod secrets;
 mod world;

@@ -10,8 +10,8 @@ use crate::{
     records::{PeerState, SharedKey, SharedValue},
     supervision::{
         DesiredState, Tables, agent_leases::AgentLeases, desired_state, holders::ReportingNodes,
-        majority::PartitionTracker, placement::PlacementCandidate,
-        relations::Relations, steward::PendingAssignments, stored_agent,
+        majority::PartitionTracker, placement::PlacementCandidate, relations::Relations,
+        steward::PendingAssignments, stored_agent,
     },
 };
 

@@ -26,8 +26,8 @@ use crate::{
     outbox::{Effect, InternalEvent, Outbox},
     records::{AgentAssignment, NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     supervision::{
-        AgentLeases, DecisionInputs, HostedAgent, PartitionTracker,
-        PendingAssignments, Relations, ReportingNodes,
+        AgentLeases, DecisionInputs, HostedAgent, PartitionTracker, PendingAssignments, Relations,
+        ReportingNodes,
         decision::Decision,
         is_leaving,
         placement::{MemberReachability, PlacementCandidate},
@@ -174,15 +174,7 @@ impl Supervision {
         tables: Tables<'a>,
         candidates: &'a [PlacementCandidate<'a>],
     ) -> DecisionInputs<'a> {
-        let Self {
-            me,
-            holders,
-            relations,
-            partition,
-            assignments,
-            agent_leases,
-            ..
-        } = self;
+        let Self { me, holders, relations, partition, assignments, agent_leases, .. } = self;
         DecisionInputs {
             me: *me,
             tables,

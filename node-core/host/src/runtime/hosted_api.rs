@@ -123,6 +123,7 @@ impl HostedApi {
                     sleep(LIST_INTERVAL).await;
                     continue;
                 }
+                Err(ProgramStartError::Missing(program)) => (program.to_string(), true),
                 Err(ProgramStartError::Io(error)) => (error.to_string(), false),
                 Err(ProgramStartError::CannotRun(error)) => (error, true),
             };

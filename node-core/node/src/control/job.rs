@@ -1,7 +1,7 @@
 //! Commands about jobs, and the messages of a client that runs them.
 
 use covey_host::{JobSpool, JobStream, OutputFrame};
-use covey_state::balancer::{JobView, NewTask, TaskPhase};
+use covey_state::balancer::{JobClass, JobView, NewTask, TaskPhase};
 use covey_types::{Name, job::JobSpec};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
@@ -97,7 +97,7 @@ pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksS
         if spec.command.first().is_none_or(String::is_empty) {
             return Err(ErrorCode::bad_value("command", "").into());
         }
-        let task = NewTask::job(&spec, control.node.id()).and_then(|task| task.at_level(level));
+        let task = NewTask::job_of_class(&spec, control.node.id(), JobClass::Level(level));
         let invalid = |_| ErrorCode::bad_value("needs", needs(&spec));
         let task = task.map_err(invalid)?;
         Ok(NewTask { attempts: attempts.unwrap_or(task.attempts), session: name.clone(), ..task })

@@ -3,7 +3,7 @@
 use covey_os::clock;
 use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
 use covey_state::{
-    balancer::{NewTask, QueueError},
+    balancer::{JobClass, NewTask, QueueError, TaskPayload},
     cluster_state::{ApplyResponse, ClusterState},
     schedules::{
         AloneRule, MissedRule, OverlapRule, Schedule, ScheduleCommand, SchedulePlan,
@@ -157,7 +157,7 @@ fn job_task(job: &JobSpec, owner: NodeId, alone: AloneRule) -> ApiResult<NewTask
         return Err(ErrorCode::BadArguments { reason }.into());
     }
     let invalid = |error: QueueError| ErrorCode::BadArguments { reason: error.to_string() };
-    Ok(NewTask::job(job, owner).and_then(|task| task.scheduled(alone)).map_err(invalid)?)
+    Ok(NewTask::job_of_class(job, owner, JobClass::Scheduled(alone)).map_err(invalid)?)
 }
 
 fn view(name: &Name, schedule: &Schedule, now: Wall) -> ScheduleView {
@@ -180,12 +180,11 @@ fn view(name: &Name, schedule: &Schedule, now: Wall) -> ScheduleView {
 }
 
 fn work_text(task: &NewTask) -> String {
-    let job = || serde_json::from_str::<JobSpec>(&task.params).ok();
-    match task.queue.is_job().then(job).flatten() {
-        Some(job) => {
+    match &task.payload {
+        TaskPayload::Job(job) => {
             let words = job.command.iter().map(String::as_str);
             shlex::try_join(words).unwrap_or_else(|_| job.command.join(" "))
         }
-        None => format!("{} ({})", task.method, task.queue),
+        TaskPayload::Call { method, .. } => format!("{method} ({})", task.queue),
     }
 }

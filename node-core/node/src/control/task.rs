@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use covey_state::{
     balancer::{
-        NewTask, Pay, Queue, TaskCommand, TaskFilter, TaskPage, TaskPhase, TaskView, Tasks,
-        TasksWaited,
+        JobQueue, NewTask, Pay, Queue, TaskCommand, TaskFilter, TaskPage, TaskPayload, TaskPhase,
+        TaskView, Tasks, TasksWaited,
     },
     request_key::{IdempotencyKey, RequestKey},
 };
@@ -199,17 +199,18 @@ impl NewTaskRequest {
             check,
         } = self;
         let (agent, key) = (caller.agent(), key.as_ref().map(checked).transpose()?);
-        let queue = queue(&capabilities)?;
-        if queue.is_job() {
+        if capabilities.iter().any(|capability| capability == JobQueue::WORD) {
             // Agents submit tasks, but start no programs.
             let reason = "a task is no job: `job.run` and `schedule.add` run commands".to_owned();
             return Err(ErrorCode::BadArguments { reason }.into());
         }
         let task = NewTask {
-            queue,
-            method: open_method(method)?,
-            // `null` becomes empty.
-            params: if params.is_null() { String::new() } else { params.to_string() },
+            queue: queue(&capabilities)?,
+            payload: TaskPayload::Call {
+                method: open_method(method)?,
+                // `null` becomes empty.
+                params: if params.is_null() { String::new() } else { params.to_string() },
+            },
             priority,
             ttl_ms,
             timeout_ms: timeout_ms.unwrap_or(NewTask::TIMEOUT_MS),

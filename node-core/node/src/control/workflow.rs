@@ -7,7 +7,7 @@ use std::{
 
 use covey_raft::ProposeError;
 use covey_state::{
-    balancer::NewTask,
+    balancer::{JobClass, NewTask},
     workflows::{
         ITEM, StepCondition, StepPlan, WorkflowCommand, WorkflowError, WorkflowPlan, WorkflowRow,
         WorkflowView, shell_line,
@@ -171,8 +171,9 @@ fn new_task(
             Err("workflows of agents have tasks, and no commands".to_owned())
         }
         (Some(run), None) => {
-            let task = NewTask::job(&job_spec(run, has_value)?, caller.messages().node());
-            let task = task.and_then(|task| task.at_level(level));
+            let spec = job_spec(run, has_value)?;
+            let task =
+                NewTask::job_of_class(&spec, caller.messages().node(), JobClass::Level(level));
             let task = task.map_err(|error| error.to_string())?;
             Ok(NewTask { attempts: NewTask::ATTEMPTS, ..task })
         }

@@ -429,9 +429,7 @@ fn node_of(
         stored: StoredState { incarnation, ..loaded },
         retention: options.retention(),
         machine: with_share(machine, values),
-        pairing: PairingSettings {
-            join_key: options.join_key.as_ref().map(|key| key.0.clone()),
-        },
+        pairing: PairingSettings { join_key: options.join_key.as_ref().map(|key| key.0.clone()) },
     };
     let clock = Clock::start();
     let node = Node::new(clock.now(), restore);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use covey_state::{
     balancer::{
         AttemptEnd, Pay, Price, Queue, Settlement, StrategyKind, TaskAssignment, TaskCommand,
-        TaskResponse,
+        TaskResponse, TaskValue,
     },
     cluster_state::{ApplyResponse, Proposal, ProposalEntry},
     coordination::{CoordinationCommand, CoordinationResponse},
@@ -153,7 +153,7 @@ async fn only_the_steward_of_a_queue_settles_its_tasks() {
         site.group(steward).propose(act, None, PATIENCE).await.unwrap();
     }
     let settle = async |by: usize| {
-        let end = AttemptEnd::Done { value: "1".to_owned(), took_us: 1 };
+        let end = AttemptEnd::Done { value: TaskValue::Response("1".to_owned()), took_us: 1 };
         let settlement = Settlement { task: 1, attempt: 1, agent: agent.clone(), end };
         site.group(by).propose(TaskCommand::Settle(vec![settlement]), None, PATIENCE).await
     };

@@ -9,8 +9,8 @@ use covey_types::{
 
 use super::{
     AttemptEnd, NewTask, Queue, Settlement, StrategyKind, Task, TaskAssignment, TaskBill,
-    TaskCommand, TaskError, TaskResponse, TaskState, Tasks,
-    command::{shorten, too_long_result},
+    TaskCommand, TaskError, TaskFailure, TaskResponse, TaskState, Tasks,
+    command::shorten,
     task::{Preference, TaskEnd},
 };
 
@@ -124,8 +124,7 @@ impl Tasks {
         bills: &mut Vec<TaskBill>,
     ) -> Result<TaskResponse, TaskError> {
         self.check(&tasks)?;
-        let is_foreign =
-            |queue: &Queue| queue.is_job() && queue.job().is_none_or(|job| !job.is_from(mark.by));
+        let is_foreign = |queue: &Queue| queue.job().is_some_and(|job| !job.is_from(mark.by));
         if tasks.iter().any(|task| is_foreign(&task.queue)) {
             return Err(TaskError::InvalidField { field: "capabilities".to_owned() });
         }
@@ -153,8 +152,9 @@ impl Tasks {
     /// Checks the fields of a task.
     pub(crate) fn check_one(&self, task: &NewTask) -> Result<(), TaskError> {
         let fits = [
-            ("method", (1..=NewTask::MAX_METHOD).contains(&task.method.len())),
-            ("params", task.params.len() <= Self::MAX_TEXT),
+            ("capabilities", task.queue.is_job() == task.payload.job().is_some()),
+            ("method", (1..=NewTask::MAX_METHOD).contains(&task.payload.method().len())),
+            ("params", task.payload.params_size() <= Self::MAX_TEXT),
             ("timeout_ms", (1..=NewTask::MAX_TIMEOUT_MS).contains(&task.timeout_ms)),
             ("attempts", (1..=NewTask::MAX_ATTEMPTS).contains(&task.attempts)),
             ("check", task.check.as_ref().is_none_or(|check| check.len() <= Self::MAX_TEXT)),
@@ -252,21 +252,24 @@ impl Tasks {
         match end {
             // Accepts the result of an abandoned attempt too: the task was done.
             AttemptEnd::Done { value, took_us } if (1..=task.attempt).contains(&attempt) => {
-                if value.len() > Self::MAX_TEXT {
-                    let reason = too_long_result();
-                    return current.then(|| self.fail(id, reason, (agent, clock), bills));
+                if value.size() > Self::MAX_TEXT {
+                    return current
+                        .then(|| self.fail(id, TaskFailure::ResultTooLong, (agent, clock), bills));
                 }
-                let record = self.record_mut(&agent);
-                record.record_latency(clock, took_us);
-                record.done += 1;
-                if let Some(since) = since {
-                    record.pace.done(since, clock);
-                }
+                self.record_success(&agent, since, clock, took_us);
                 self.pay(id, attempt, bills);
                 self.end(id, TaskEnd::Done { value: Some(value) }, (Some(agent), clock), bills);
             }
             AttemptEnd::Failed { reason } if current => {
-                self.fail(id, reason, (agent, clock), bills);
+                self.fail(
+                    id,
+                    TaskFailure::Rejected { reason: shorten(reason) },
+                    (agent, clock),
+                    bills,
+                );
+            }
+            AttemptEnd::TooLong if current => {
+                self.fail(id, TaskFailure::ResultTooLong, (agent, clock), bills);
             }
             AttemptEnd::Lost { reason }
             | AttemptEnd::Late { reason }
@@ -298,6 +301,7 @@ impl Tasks {
                 self.add_to_queue(id, TaskState::Queued { not_before, last });
             }
             AttemptEnd::Done { .. }
+            | AttemptEnd::TooLong
             | AttemptEnd::Failed { .. }
             | AttemptEnd::Lost { .. }
             | AttemptEnd::Late { .. }
@@ -306,6 +310,16 @@ impl Tasks {
             | AttemptEnd::Unable { .. } => return None,
         }
         Some(())
+    }
+
+    /// Records a successful attempt; `since` is the clock at its assignment, unless it was abandoned.
+    fn record_success(&mut self, agent: &Name, since: Option<u64>, clock: u64, took_us: u64) {
+        let record = self.record_mut(agent);
+        record.record_latency(clock, took_us);
+        record.done += 1;
+        if let Some(since) = since {
+            record.pace.done(since, clock);
+        }
     }
 
     /// Pays the agreed price of the successful attempt.
@@ -321,12 +335,12 @@ impl Tasks {
     fn fail(
         &mut self,
         id: u64,
-        reason: String,
+        failure: TaskFailure,
         (agent, clock): (Name, u64),
         bills: &mut Vec<TaskBill>,
     ) {
         self.failed(id, &agent, clock);
-        self.end(id, TaskEnd::Failed { reason: shorten(reason) }, (Some(agent), clock), bills);
+        self.end(id, TaskEnd::Failed(failure), (Some(agent), clock), bills);
     }
 
     /// Records a failed attempt.
@@ -354,8 +368,8 @@ impl Tasks {
         let late = matches!(task.prefers, Some(Preference::Same(_)));
         let (failures, most) = (task.failures, task.wanted.attempts);
         if failures >= most {
-            let reason = format!("{failures} attempts failed, the last: {reason}");
-            self.fail(id, reason, (agent, clock), bills);
+            let failure = TaskFailure::OutOfAttempts { failures, last: shorten(reason) };
+            self.fail(id, failure, (agent, clock), bills);
             return;
         }
         self.failed(id, &agent, clock);

@@ -7,7 +7,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{NewTask, OverlayTasks, Queue, StrategyKind, Tasks};
+use super::{NewTask, OverlayTasks, Queue, StrategyKind, TaskValue, Tasks};
 
 /// Command that changes tasks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -107,8 +107,7 @@ pub struct Settlement {
 pub enum AttemptEnd {
     /// The agent completed the task.
     Done {
-        /// Result as JSON.
-        value: String,
+        value: TaskValue,
         /// Duration in microseconds.
         took_us: u64,
     },
@@ -126,22 +125,18 @@ pub enum AttemptEnd {
     /// The agent cannot do the task, such as a node without the program of a job: no attempt is
     /// counted, and the agent is asked again only after all others.
     Unable { reason: String },
+    /// The agent completed the task, with a result above [`Tasks::MAX_TEXT`].
+    TooLong,
 }
 
 impl AttemptEnd {
-    /// Returns the end of an attempt that completed the task with a result that is too long.
-    #[must_use]
-    pub fn too_long() -> Self {
-        Self::Failed { reason: too_long_result() }
-    }
-
     /// Replaces a result above [`Tasks::MAX_TEXT`] by a failure, and shortens a long reason, as the
     /// state machine does: neither belongs into the log.
     #[must_use]
     pub fn bounded(self) -> Self {
         match self {
-            Self::Done { value, .. } if value.len() > Tasks::MAX_TEXT => Self::too_long(),
-            done @ Self::Done { .. } => done,
+            Self::Done { value, .. } if value.size() > Tasks::MAX_TEXT => Self::TooLong,
+            end @ (Self::Done { .. } | Self::TooLong) => end,
             Self::Failed { reason } => Self::Failed { reason: shorten(reason) },
             Self::Lost { reason } => Self::Lost { reason: shorten(reason) },
             Self::Late { reason } => Self::Late { reason: shorten(reason) },
@@ -158,11 +153,6 @@ const MAX_REASON: usize = 512;
 pub(super) fn shorten(mut reason: String) -> String {
     reason.truncate(reason.floor_char_boundary(MAX_REASON));
     reason
-}
-
-/// Reason of a task whose result is too long.
-pub(super) fn too_long_result() -> String {
-    format!("a result of more than {} bytes", Tasks::MAX_TEXT)
 }
 
 /// Response to a task command.

@@ -3,18 +3,8 @@
 use std::time::Duration;
 
 use covey_types::{event::Excerpt, job::JobExit};
-use serde::Deserialize;
 
-use super::{
-    ApplyContext, NewTask, Task, TaskCommand, TaskEnd, TaskError, TaskState, Tasks,
-    command::too_long_result,
-};
-
-/// Part of [`JobResult`](covey_types::job::JobResult) that every version reads alike.
-#[derive(Deserialize)]
-struct JobEnd {
-    exit: JobExit,
-}
+use super::{ApplyContext, NewTask, Task, TaskCommand, TaskEnd, TaskError, TaskState, Tasks};
 
 impl Tasks {
     /// Accepts an unpaid task, and returns its id.
@@ -38,21 +28,7 @@ impl Tasks {
 impl Task {
     /// Returns the end of the program of a completed job.
     pub(crate) fn exit(&self) -> Option<JobExit> {
-        let TaskState::Over { ending: TaskEnd::Done { value: Some(result) }, .. } = &self.state
-        else {
-            return None;
-        };
-        let is_job = self.wanted.queue.is_job();
-        let JobEnd { exit } = is_job.then(|| serde_json::from_str(result).ok()).flatten()?;
-        Some(exit)
-    }
-
-    /// Returns `true` if the agent completed the task, which failed because its result is too long.
-    pub(crate) fn has_too_long_result(&self) -> bool {
-        let TaskState::Over { ending: TaskEnd::Failed { reason }, .. } = &self.state else {
-            return false;
-        };
-        *reason == too_long_result()
+        self.job_result().map(|result| result.exit)
     }
 
     /// Returns the reason why an ended task failed; `None` for a completed task.
@@ -67,7 +43,7 @@ impl Task {
                     Some(Excerpt::of(&format!("timeout of {:?}", Duration::from_millis(ms))))
                 }
             },
-            TaskEnd::Failed { reason } => Some(Excerpt::of(reason)),
+            TaskEnd::Failed(failure) => Some(Excerpt::of(&failure.to_string())),
             TaskEnd::Expired => Some(Excerpt::of("expired")),
             TaskEnd::Cancelled => Some(Excerpt::of("cancelled")),
         }

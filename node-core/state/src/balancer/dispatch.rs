@@ -15,7 +15,7 @@ use covey_types::{
 
 use super::{
     AgentWorker, Bid, LoadLimits, NoCandidate, NodeLoad, Pool, Preference, Price, Queue,
-    RandomSource, Task, TaskAssignment, TaskState, Tasks,
+    RandomSource, Task, TaskAssignment, TaskPayload, TaskState, Tasks,
 };
 
 /// Agent that can do the tasks of a queue.
@@ -148,7 +148,7 @@ impl Dispatcher {
                 continue;
             }
             self.carried.insert(id, task.attempt);
-            round.calls.push(task_call((id, task), agent));
+            round.calls.extend(task_call((id, task), agent));
         }
     }
 
@@ -264,17 +264,19 @@ pub fn worker(tasks: &Tasks, clock: u64, able: &TaskCandidate) -> AgentWorker {
     }
 }
 
-fn task_call((id, task): (u64, &Task), agent: &Name) -> TaskCall {
-    TaskCall {
+/// Returns the request for the current attempt; `None` for a job.
+fn task_call((id, task): (u64, &Task), agent: &Name) -> Option<TaskCall> {
+    let TaskPayload::Call { method, params } = &task.wanted.payload else { return None };
+    Some(TaskCall {
         task: id,
         attempt: task.attempt,
         agent: agent.clone(),
         key: task.call_key(id),
-        method: task.wanted.method.clone(),
-        params: task.wanted.params.clone(),
+        method: method.clone(),
+        params: params.clone(),
         check: task.wanted.check.clone(),
         priority: task.wanted.priority,
         timeout_ms: task.wanted.timeout_ms,
         trace: task.wanted.trace,
-    }
+    })
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use covey_types::ids::{Name, NodeId};
 use serde::{Deserialize, Serialize};
 
-use super::{ApplyContext, Task, TaskEnd, TaskState, Tasks};
+use super::{ApplyContext, Task, TaskEnd, TaskFailure, TaskState, Tasks};
 
 /// Tasks in the state that they have in an overlay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -128,8 +128,7 @@ impl Tasks {
 /// Returns a task for entry under another id. Its node ends a running job, whose id is gone.
 fn renumbered(task: Task, at: u64) -> Task {
     let TaskState::Running { agent, .. } = &task.state else { return task };
-    let reason = "the other computer gave its number to another job".to_owned();
-    let state =
-        TaskState::Over { ending: TaskEnd::Failed { reason }, agent: Some(agent.clone()), at };
+    let ending = TaskEnd::Failed(TaskFailure::Renumbered);
+    let state = TaskState::Over { ending, agent: Some(agent.clone()), at };
     Task { state, ..task }
 }

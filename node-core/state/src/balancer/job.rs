@@ -1,7 +1,5 @@
 //! Jobs as tasks.
 //!
-//! The queue of a job names the constraints on its node as capabilities. Jobs with equal
-//! constraints therefore wait together, and a job without a suitable node holds back no other job.
 //! Each node takes the jobs that are assigned to it from the cluster state, and reports their ends
 //! itself.
 
@@ -20,41 +18,10 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{NewTask, Queue, QueueError, Task, TaskEnd, TaskPhase, TaskState, TaskView, Tasks};
-
-/// Capability of every job.
-const JOB: &str = "covey-run";
-/// Prefix of the capability that names the submitter.
-const OWNER: &str = "from:";
-/// Prefix of the capability that states the level of a job that another job submitted.
-const LEVEL: &str = "from:/";
-/// Capabilities of the runs of schedules, in place of a level: for [`AloneRule::Run`], and for
-/// [`AloneRule::Wait`].
-const SCHEDULED: [&str; 2] = ["from:/schedule", "from:/schedule-with-majority"];
-/// Prefix of the capability that names the requested node.
-const NODE: &str = "on:";
-/// Number of hexadecimal digits that name a node: no two members share 64 bits of their keys.
-const DIGITS: usize = 16;
-
-/// Rule of a schedule for the computer without a majority, in a cluster of two whose other computer is lost.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(rename_all = "snake_case")]
-pub enum AloneRule {
-    /// Runs start. If the two computers have only lost each other, a run may start on both.
-    #[default]
-    Run,
-    /// Runs wait for a majority, and never start on both computers.
-    Wait,
-}
-
-/// Constraints on the node of a job.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct JobConstraints<'a> {
-    owner: Option<&'a str>,
-    node: Option<&'a str>,
-    /// Required labels.
-    pub labels: BTreeMap<String, String>,
-}
+use super::{
+    JobClass, JobQueue, NewTask, Queue, QueueError, Task, TaskEnd, TaskPayload, TaskPhase,
+    TaskState, TaskValue, TaskView, Tasks,
+};
 
 /// Job.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
@@ -84,101 +51,6 @@ pub struct JobView {
     pub reason: Option<String>,
 }
 
-/// Files of a [`JobSpec`].
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct JobInputs {
-    send: Option<ContentId>,
-    stdin: Option<ContentId>,
-    inputs: Vec<ContentId>,
-    arguments: Option<ContentId>,
-}
-
-impl JobConstraints<'_> {
-    /// Returns `true` if `node` submitted the job.
-    #[must_use]
-    pub fn is_from(&self, node: NodeId) -> bool {
-        self.owner == Some(digits(node).as_str())
-    }
-
-    /// Returns `true` if the submitter requested no other node than `node`.
-    #[must_use]
-    pub fn permits(&self, node: NodeId) -> bool {
-        self.node.is_none_or(|requested| requested == digits(node))
-    }
-}
-
-impl Queue {
-    /// Number of levels with their own processors. Jobs within jobs beyond the last level share its
-    /// processors, so that a command that submits itself does not fill the memory.
-    pub const JOB_LEVELS: usize = 8;
-    /// Number of job classes: the levels, and the runs of schedules.
-    pub const JOB_CLASSES: usize = Self::JOB_LEVELS + 1;
-
-    /// Returns the class of the jobs of this queue. Each node has a place per processor for every
-    /// class, so the run of a schedule waits behind no other kind of job.
-    #[must_use]
-    pub fn job_class(&self) -> usize {
-        if self.alone_rule().is_some() { Self::JOB_LEVELS } else { self.job_level() }
-    }
-
-    /// Returns the rule of the schedules whose runs are in this queue; `None` for other queues.
-    #[must_use]
-    pub fn alone_rule(&self) -> Option<AloneRule> {
-        let has = |capability| self.capabilities().any(|stated| stated == capability);
-        let [runs, waits] = SCHEDULED.map(has);
-        runs.then_some(AloneRule::Run).or(waits.then_some(AloneRule::Wait))
-    }
-
-    /// Returns `true` if a job of this queue needs a lease: it is the run of a schedule, and may
-    /// start again on another node. See [`Task::RUN_LEASE`].
-    #[must_use]
-    pub fn is_leased(&self) -> bool {
-        self.alone_rule().is_some() && self.job().is_some_and(|job| job.node.is_none())
-    }
-
-    /// Returns the number of jobs within which the jobs of this queue were submitted.
-    ///
-    /// Each node has a place per processor for every level. A job waits at most for jobs at higher levels,
-    /// so those at the highest level always end, and no two jobs wait for each other.
-    #[must_use]
-    pub fn job_level(&self) -> usize {
-        let stated = self.capabilities().find_map(|capability| capability.strip_prefix(LEVEL));
-        let level = stated.and_then(|level| level.parse::<usize>().ok());
-        level.unwrap_or(0).min(Self::JOB_LEVELS - 1)
-    }
-
-    fn of_job(spec: &JobSpec, owner: NodeId) -> Result<Self, QueueError> {
-        let mut capabilities = vec![JOB.to_owned(), format!("{OWNER}{}", digits(owner))];
-        capabilities.extend(spec.node.map(|node| format!("{NODE}{}", digits(node))));
-        capabilities.extend(spec.needs.iter().map(|(label, value)| format!("{label}={value}")));
-        Self::of(&capabilities)
-    }
-
-    /// Returns `true` for a queue of jobs, which nodes run, and no agents.
-    #[must_use]
-    pub fn is_job(&self) -> bool {
-        self.capabilities().any(|capability| capability == JOB)
-    }
-
-    /// Returns the constraints on the node of a job; `None` for tasks of agents, and for invalid
-    /// constraints.
-    #[must_use]
-    pub fn job(&self) -> Option<JobConstraints<'_>> {
-        let mut job = JobConstraints::default();
-        for capability in self.capabilities().filter(|capability| *capability != JOB) {
-            if let Some((label, value)) = capability.split_once('=') {
-                job.labels.insert(label.to_owned(), value.to_owned());
-            } else if let Some(owner) = capability.strip_prefix(OWNER) {
-                job.owner = Some(owner);
-            } else {
-                job.node = Some(capability.strip_prefix(NODE)?);
-            }
-        }
-        self.is_job().then_some(job)
-    }
-}
-
 impl Task {
     /// Time for which the run of a schedule continues after its node last confirmed the assignment:
     /// longer than a gap of the Wi-Fi, and short enough that the run continues elsewhere within two
@@ -187,6 +59,18 @@ impl Task {
     /// Time from the loss of a node until another node may get its run, in nanoseconds: the lease,
     /// and 15 s in which the node notices the end of the lease and ends the program.
     pub const RUN_HOLD: u64 = (Self::RUN_LEASE.as_secs() + 15) * 1_000_000_000;
+
+    /// Returns the result of a completed job, unless evicted.
+    #[must_use]
+    pub fn job_result(&self) -> Option<&JobResult> {
+        let TaskState::Over { ending: TaskEnd::Done { value }, .. } = &self.state else {
+            return None;
+        };
+        match value.as_ref()? {
+            TaskValue::Response(_) => None,
+            TaskValue::Job(result) => Some(result),
+        }
+    }
 }
 
 impl NewTask {
@@ -197,14 +81,30 @@ impl NewTask {
     ///
     /// See [`QueueError`], for a label with more than 64 bytes, and for more than five labels.
     pub fn job(spec: &JobSpec, owner: NodeId) -> Result<Self, QueueError> {
+        Self::job_of_class(spec, owner, JobClass::Level(0))
+    }
+
+    /// Returns the task that runs a job in `class`. The run of a schedule starts again on another
+    /// node after the loss of its node.
+    ///
+    /// # Errors
+    ///
+    /// See [`QueueError`]: outside level 0, a job with a requested node may have only four labels.
+    pub fn job_of_class(
+        spec: &JobSpec,
+        owner: NodeId,
+        class: JobClass,
+    ) -> Result<Self, QueueError> {
         Ok(Self {
-            queue: Queue::of_job(spec, owner)?,
-            method: "run".to_owned(),
-            params: params(spec),
+            queue: Queue::Jobs(JobQueue::new(spec, owner, class)?),
+            payload: TaskPayload::Job(Box::new(JobSpec { timeout_ms: None, ..spec.clone() })),
             priority: TaskPriority::default(),
             ttl_ms: None,
             timeout_ms: spec.timeout_ms.unwrap_or(Self::MAX_TIMEOUT_MS),
-            attempts: 1,
+            attempts: match class {
+                JobClass::Level(_) => 1,
+                JobClass::Scheduled(_) => Self::ATTEMPTS,
+            },
             key: None,
             session: None,
             pay: None,
@@ -213,57 +113,24 @@ impl NewTask {
         })
     }
 
-    /// Returns a job of level 0 for submission at `level`, see [`Queue::job_level`].
-    ///
-    /// # Errors
-    ///
-    /// See [`QueueError`]: above level 0, a job with a requested node may have only four labels.
-    pub fn at_level(self, level: usize) -> Result<Self, QueueError> {
-        if level == 0 {
-            return Ok(self);
-        }
-        self.with_capability(&format!("{LEVEL}{level}"))
-    }
-
-    /// Returns a job of level 0 as the run of a schedule, which starts again on another node after
-    /// the loss of its node.
-    ///
-    /// # Errors
-    ///
-    /// See [`Self::at_level`].
-    pub fn scheduled(self, alone: AloneRule) -> Result<Self, QueueError> {
-        let [runs, waits] = SCHEDULED;
-        let capability = if alone == AloneRule::Run { runs } else { waits };
-        Self { attempts: Self::ATTEMPTS, ..self }.with_capability(capability)
-    }
-
     /// Returns the time limit of an attempt in milliseconds, unless it is the maximum.
     #[must_use]
     pub fn stated_timeout_ms(&self) -> Option<u64> {
         Some(self.timeout_ms).filter(|timeout| *timeout < Self::MAX_TIMEOUT_MS)
     }
 
-    fn with_capability(self, capability: &str) -> Result<Self, QueueError> {
-        let queue = Queue::of(&self.queue.capabilities().chain([capability]).collect::<Vec<_>>())?;
-        Ok(Self { queue, ..self })
-    }
-
     /// Returns the files that a job needs; none for tasks of agents.
-    pub(crate) fn job_inputs(&self) -> impl Iterator<Item = ContentId> + use<> {
-        let inputs = Some(&self.params).filter(|_| self.queue.is_job());
-        let inputs = inputs.and_then(|params| serde_json::from_str(params).ok());
-        let JobInputs { send, stdin, inputs, arguments } = inputs.unwrap_or_default();
-        send.into_iter().chain(stdin).chain(inputs).chain(arguments)
+    pub(crate) fn job_inputs(&self) -> impl Iterator<Item = ContentId> {
+        self.payload.job().into_iter().flat_map(JobSpec::files)
     }
 }
 
 impl JobView {
     /// Returns the view of a job at `clock`; `None` for other tasks.
     fn new(id: u64, task: &Task, clock: u64) -> Option<Self> {
-        let spec = Some(&task.wanted).filter(|wanted| wanted.queue.is_job())?;
-        let timeout_ms = spec.stated_timeout_ms();
-        let spec = JobSpec { timeout_ms, ..serde_json::from_str(&spec.params).ok()? };
-        let TaskView { state, agent, by, session, at, elapsed_ms, value, reason, .. } =
+        let timeout_ms = task.wanted.stated_timeout_ms();
+        let spec = JobSpec { timeout_ms, ..task.wanted.payload.job()?.clone() };
+        let TaskView { state, agent, by, session, at, elapsed_ms, reason, .. } =
             TaskView::new(id, task, clock);
         Some(Self {
             job: id,
@@ -274,7 +141,7 @@ impl JobView {
             by,
             at,
             elapsed_ms,
-            result: value.and_then(|value| serde_json::from_value(value).ok()),
+            result: task.job_result().cloned(),
             reason,
         })
     }
@@ -332,56 +199,32 @@ impl Tasks {
     /// name before, and whose result is still there.
     #[must_use]
     pub fn successful_jobs(&self, name: &Name, jobs: &[NewTask]) -> Vec<Option<u64>> {
-        let mut found: BTreeMap<&str, Option<u64>> =
-            jobs.iter().map(|job| (job.params.as_str(), None)).collect();
+        let mut successful = BTreeMap::new();
         for (id, task) in &self.tasks {
-            if task.wanted.session.as_ref() != Some(name) || !task.wanted.queue.is_job() {
-                continue;
-            }
-            let Some(equal) = found.get_mut(task.wanted.params.as_str()) else { continue };
-            if let TaskState::Over { ending: TaskEnd::Done { value: Some(value) }, .. } =
-                &task.state
-                && serde_json::from_str(value).is_ok_and(|result: JobResult| {
-                    result.exit.is_success()
-                        && (result.fetched.is_some() || !fetches(&task.wanted.params))
-                })
+            if task.wanted.session.as_ref() == Some(name)
+                && let Some(spec) = task.wanted.payload.job()
+                && let Some(result) = task.job_result()
+                && result.exit.is_success()
+                && (result.fetched.is_some() || spec.fetch.is_empty())
             {
-                *equal = Some(*id);
+                successful.insert(spec, *id);
             }
         }
-        jobs.iter().map(|job| found.get(job.params.as_str()).copied().flatten()).collect()
+        jobs.iter().map(|job| successful.get(job.payload.job()?).copied()).collect()
     }
-}
-
-/// Returns `true` if the specification `params` asks for files.
-fn fetches(params: &str) -> bool {
-    serde_json::from_str(params).is_ok_and(|spec: JobSpec| !spec.fetch.is_empty())
-}
-
-/// Returns a specification as JSON without its empty fields: a submission contains hundreds. The
-/// timeout is a field of the task, so jobs that differ only in it are equal.
-fn params(spec: &JobSpec) -> String {
-    let mut spec = serde_json::to_value(spec).unwrap_or_default();
-    if let Some(fields) = spec.as_object_mut() {
-        fields.remove("timeout_ms");
-        fields.retain(|_, value| {
-            let is_empty = value.as_array().is_some_and(Vec::is_empty)
-                || value.as_object().is_some_and(serde_json::Map::is_empty);
-            !value.is_null() && !is_empty
-        });
-    }
-    spec.to_string()
-}
-
-fn digits(node: NodeId) -> String {
-    node.to_string().chars().take(DIGITS).collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use covey_types::{
+        job::{JobExit, JobOutput},
+        wire,
+    };
+
     use super::*;
     use crate::balancer::{
-        ApplyContext, AttemptEnd, Dispatcher, LoadLimits, Settlement, TaskCandidate, TaskCommand,
+        AloneRule, ApplyContext, AttemptEnd, Dispatcher, LoadLimits, Settlement, TaskCandidate,
+        TaskCommand, TaskError,
     };
 
     const OWN: NodeId = NodeId([1; 32]);
@@ -399,11 +242,12 @@ mod tests {
         assert!(job.is_from(OWN) && !job.is_from(OTHER));
         assert!(job.permits(OTHER) && !job.permits(OWN));
         assert_eq!(job.labels, spec.needs);
-        assert_eq!(serde_json::from_str::<JobSpec>(&task.params).unwrap(), spec);
+        assert_eq!(task.payload.job(), Some(&spec));
         assert_eq!(Queue::of(&["gpu=yes"]).unwrap().job(), None);
-        let nested = task.clone().at_level(1).unwrap();
+        let nested = NewTask::job_of_class(&spec, OWN, JobClass::Level(1)).unwrap();
         assert_eq!((task.queue.job_level(), nested.queue.job_level()), (0, 1));
-        assert_eq!(nested.queue.job(), task.queue.job());
+        let nested = nested.queue.job().unwrap();
+        assert!(nested.is_from(OWN) && !nested.permits(OWN) && nested.labels == spec.needs);
     }
 
     #[test]
@@ -415,7 +259,7 @@ mod tests {
         let mut tasks = Tasks::default();
         let mut begin_after_two_more = |parent: Option<u64>| -> Vec<u64> {
             let level = parent.map_or(0, |job| tasks.level_within(job));
-            let job = NewTask::job(&spec, OWN).unwrap().at_level(level).unwrap();
+            let job = NewTask::job_of_class(&spec, OWN, JobClass::Level(level)).unwrap();
             let submission = TaskCommand::Submit(vec![job.clone(), job]);
             tasks.apply(mark, submission, &mut Vec::new()).unwrap();
             let queues = tasks.lines().map(|(queue, _)| (queue.clone(), vec![node.clone()]));
@@ -435,7 +279,8 @@ mod tests {
     #[test]
     fn run_of_a_schedule_does_not_wait_behind_other_jobs() {
         let job = NewTask::job(&JobSpec::default(), OWN).unwrap();
-        let run = job.clone().scheduled(AloneRule::Run).unwrap();
+        let class = JobClass::Scheduled(AloneRule::Run);
+        let run = NewTask::job_of_class(&JobSpec::default(), OWN, class).unwrap();
         let (agent, places) = (Name::of_node(OWN), Some(1));
         let node = TaskCandidate { agent, node: OWN, extra: 0, node_load: None, ask: None, places };
         let able = [&job, &run].map(|task| (task.queue.clone(), vec![node.clone()])).into();
@@ -464,7 +309,7 @@ mod tests {
 
         tasks.apply(mark, TaskCommand::Submit(jobs.to_vec()), &mut Vec::new()).unwrap();
 
-        assert_eq!(jobs[0].params, jobs[1].params);
+        assert_eq!(jobs[0].payload, jobs[1].payload);
         assert_eq!([1, 2].map(|id| tasks.job(id, 1).unwrap().spec), [JobSpec::default(), limited]);
     }
 
@@ -517,5 +362,37 @@ mod tests {
         tasks.apply(mark, TaskCommand::Cancel(vec![ids[0]]), &mut Vec::new()).unwrap();
 
         assert_eq!(tasks.job_inputs(OWN), files[1..]);
+    }
+
+    #[test]
+    fn job_in_a_queue_of_agents_is_rejected_and_so_is_the_reverse() {
+        let job = NewTask::job(&JobSpec::default(), OWN).unwrap();
+        let call = TaskPayload::Call { method: "run".to_owned(), params: String::new() };
+        let for_agents = NewTask { queue: Queue::of(&["work"]).unwrap(), ..job.clone() };
+
+        for task in [for_agents, NewTask { payload: call, ..job }] {
+            let error = TaskError::InvalidField { field: "capabilities".to_owned() };
+            assert_eq!(Tasks::default().check_one(&task), Err(error));
+        }
+    }
+
+    #[test]
+    fn specification_and_result_survive_the_wire() {
+        let id = Some(ContentId([3; 32]));
+        let spec = JobSpec { command: vec!["true".to_owned()], stdin: id, ..JobSpec::default() };
+        let result = JobResult {
+            exit: JobExit::Signal(9),
+            node: OWN,
+            took_ms: 1,
+            stdout: JobOutput::default(),
+            stderr: JobOutput::new(vec![0xff, 0]),
+            out: None,
+            fetched: id,
+        };
+        let job = (TaskPayload::Job(Box::new(spec)), TaskValue::Job(Box::new(result)));
+
+        let bytes = wire::to_bytes(&job).unwrap();
+
+        assert_eq!(wire::from_bytes::<(TaskPayload, TaskValue)>(&bytes).unwrap(), job);
     }
 }

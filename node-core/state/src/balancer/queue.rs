@@ -1,11 +1,23 @@
-//! Required capabilities of tasks.
+//! Queues: tasks that the same agents or nodes can do wait together.
 
-use std::{fmt, str::FromStr};
+use std::{collections::BTreeSet, fmt, str::FromStr};
 
-/// Queue of the tasks that require the same capabilities, written as their sorted names joined by
-/// `+`.
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
+
+use super::JobQueue;
+
+/// Queue of tasks. People read and type it as words, sorted and joined by `+`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Queue(String);
+pub enum Queue {
+    /// Tasks for the agents that have these capabilities.
+    Agents(Capabilities),
+    /// Jobs for the nodes that meet these constraints.
+    Jobs(JobQueue),
+}
+
+/// Capabilities that an agent needs for a task, sorted and joined by `+`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Capabilities(String);
 
 /// Error: the capabilities are invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -13,43 +25,73 @@ pub struct Queue(String);
 pub struct QueueError;
 
 impl Queue {
-    /// Maximum number of capabilities of a task.
+    /// Maximum number of words of a queue.
     pub const MAX: usize = 8;
-    /// Maximum length of a capability, in bytes.
+    /// Maximum length of a word, in bytes.
     pub const LEN: usize = 64;
 
-    /// Returns the queue for exactly these capabilities, in any order.
+    /// Returns the queue of exactly these words, in any order: capabilities, or the words of a
+    /// [`JobQueue`].
     ///
     /// # Errors
     ///
     /// See [`QueueError`].
-    pub fn of<T: AsRef<str>>(capabilities: &[T]) -> Result<Self, QueueError> {
-        let mut sorted: Vec<&str> = capabilities.iter().map(AsRef::as_ref).collect();
-        sorted.sort_unstable();
-        sorted.dedup();
-        let fits = |one: &&str| {
-            (1..=Self::LEN).contains(&one.len())
-                && !one.contains(|c: char| c == '+' || c.is_control() || c.is_whitespace())
-        };
-        let fit = (1..=Self::MAX).contains(&sorted.len()) && sorted.iter().all(fits);
-        fit.then(|| Self(sorted.join("+"))).ok_or(QueueError)
+    pub fn of<T: AsRef<str>>(words: &[T]) -> Result<Self, QueueError> {
+        let words = checked_words(words)?;
+        if words.contains(JobQueue::WORD) {
+            return JobQueue::from_words(&words).map(Self::Jobs).ok_or(QueueError);
+        }
+        Ok(Self::Agents(Capabilities(Vec::from_iter(words).join("+"))))
     }
 
+    /// Returns the constraints of a queue of jobs; `None` for tasks of agents.
+    #[must_use]
+    pub fn job(&self) -> Option<&JobQueue> {
+        match self {
+            Self::Agents(_) => None,
+            Self::Jobs(jobs) => Some(jobs),
+        }
+    }
+
+    /// Returns `true` for a queue of jobs, which nodes run, and no agents.
+    #[must_use]
+    pub fn is_job(&self) -> bool {
+        self.job().is_some()
+    }
+
+    /// Returns the approximate size in bytes.
+    pub(super) fn size(&self) -> usize {
+        match self {
+            Self::Agents(capabilities) => capabilities.0.len(),
+            Self::Jobs(jobs) => jobs.size(),
+        }
+    }
+}
+
+impl Capabilities {
     /// Iterates over the capabilities in order.
-    pub fn capabilities(&self) -> impl Iterator<Item = &str> {
+    pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.split('+')
     }
+}
 
-    /// Returns the text form.
-    #[must_use]
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
+/// Returns the distinct words, if they are within the bounds of a queue.
+pub(super) fn checked_words<T: AsRef<str>>(words: &[T]) -> Result<BTreeSet<&str>, QueueError> {
+    let words: BTreeSet<&str> = words.iter().map(AsRef::as_ref).collect();
+    let is_valid = |word: &&str| {
+        (1..=Queue::LEN).contains(&word.len())
+            && !word.contains(|c: char| c == '+' || c.is_control() || c.is_whitespace())
+    };
+    let are_valid = (1..=Queue::MAX).contains(&words.len()) && words.iter().all(is_valid);
+    are_valid.then_some(words).ok_or(QueueError)
 }
 
 impl fmt::Display for Queue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        match self {
+            Self::Agents(capabilities) => capabilities.fmt(f),
+            Self::Jobs(jobs) => f.write_str(&jobs.words().join("+")),
+        }
     }
 }
 
@@ -61,4 +103,47 @@ impl FromStr for Queue {
     }
 }
 
-covey_types::serde_text!(Queue);
+impl fmt::Display for Capabilities {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl FromStr for Capabilities {
+    type Err = QueueError;
+
+    fn from_str(text: &str) -> Result<Self, QueueError> {
+        match text.parse()? {
+            Queue::Agents(capabilities) => Ok(capabilities),
+            Queue::Jobs(_) => Err(QueueError),
+        }
+    }
+}
+
+covey_types::serde_text!(Capabilities);
+
+/// Binary encoding of a queue; JSON has the text.
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Queue")]
+enum BinaryQueue {
+    Agents(Capabilities),
+    Jobs(JobQueue),
+}
+
+impl Serialize for Queue {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() {
+            return serializer.collect_str(self);
+        }
+        BinaryQueue::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Queue {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        if deserializer.is_human_readable() {
+            return String::deserialize(deserializer)?.parse().map_err(D::Error::custom);
+        }
+        BinaryQueue::deserialize(deserializer)
+    }
+}

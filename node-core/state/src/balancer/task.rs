@@ -14,17 +14,15 @@ use covey_types::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{Pay, Price, Queue};
+use super::{Pay, Price, Queue, TaskFailure, TaskPayload, TaskValue};
 use crate::request_key::RequestKey;
 
 /// Submitted task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewTask {
-    /// Required capabilities.
+    /// Agents or nodes that can do the task.
     pub queue: Queue,
-    pub method: String,
-    /// Parameters as JSON.
-    pub params: String,
+    pub payload: TaskPayload,
     pub priority: TaskPriority,
     /// Time to live in milliseconds, from the commit of the submission; `None`: unlimited.
     pub ttl_ms: Option<u64>,
@@ -63,7 +61,7 @@ impl NewTask {
     #[must_use]
     pub fn size(&self) -> usize {
         let check = self.check.as_ref().map_or(0, String::len);
-        self.queue.as_str().len() + self.method.len() + self.params.len() + check
+        self.queue.size() + self.payload.method().len() + self.payload.params_size() + check
     }
 }
 
@@ -135,11 +133,11 @@ pub enum TaskState {
 pub enum TaskEnd {
     /// Completed by the agent.
     Done {
-        /// Result as JSON; `None` once evicted.
-        value: Option<String>,
+        /// Result; `None` once evicted.
+        value: Option<TaskValue>,
     },
-    /// Rejected by the agent, or out of attempts.
-    Failed { reason: String },
+    /// Failed without a further attempt.
+    Failed(TaskFailure),
     /// Expired before completion.
     Expired,
     /// Cancelled by a user or an agent.
@@ -188,9 +186,9 @@ impl Task {
     pub(crate) fn size(&self) -> usize {
         let ending = match &self.state {
             TaskState::Over { ending: TaskEnd::Done { value }, .. } => {
-                value.as_ref().map_or(0, String::len)
+                value.as_ref().map_or(0, TaskValue::size)
             }
-            TaskState::Over { ending: TaskEnd::Failed { reason }, .. } => reason.len(),
+            TaskState::Over { ending: TaskEnd::Failed(failure), .. } => failure.size(),
             TaskState::Queued { last, .. } => last.as_ref().map_or(0, String::len),
             TaskState::Running { .. } | TaskState::Over { .. } => 0,
         };

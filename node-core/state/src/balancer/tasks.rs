@@ -6,7 +6,7 @@ use covey_types::ids::{Name, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Queue, StrategyKind, Task, TaskBill, TaskRecord, TaskState,
+    Queue, StrategyKind, Task, TaskBill, TaskPayload, TaskRecord, TaskState,
     task::{TaskEnd, Urgency},
 };
 
@@ -226,8 +226,8 @@ impl Tasks {
         }
         task.state = TaskState::Over { ending, agent, at };
         // Not needed any more, except for lists of jobs.
-        if !task.wanted.queue.is_job() {
-            task.wanted.params.clear();
+        if let TaskPayload::Call { params, .. } = &mut task.wanted.payload {
+            params.clear();
         }
         task.wanted.check = None;
         task.unable.clear();
@@ -281,8 +281,8 @@ impl Tasks {
             if let Some(TaskState::Over { ending: TaskEnd::Done { value }, .. }) = state
                 && let Some(value) = value.take()
             {
-                past.bytes = past.bytes.saturating_sub(value.len());
-                self.bytes.1 = self.bytes.1.saturating_sub(value.len());
+                past.bytes = past.bytes.saturating_sub(value.size());
+                self.bytes.1 = self.bytes.1.saturating_sub(value.size());
                 return true;
             }
         }

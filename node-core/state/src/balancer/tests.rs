@@ -16,7 +16,7 @@ use covey_types::{
 
 use super::{
     ApplyContext, AttemptEnd, NewTask, Queue, Settlement, TaskAssignment, TaskCommand, TaskError,
-    TaskResponse, Tasks,
+    TaskPayload, TaskResponse, TaskValue, Tasks,
 };
 
 const NODE: NodeId = NodeId([1; 32]);
@@ -58,7 +58,7 @@ fn choice(task: u64, attempt: u32, number: usize) -> TaskAssignment {
 
 /// How many tasks end when the first agent did this one.
 fn done(tasks: &mut Tasks, clock: u64, task: u64, attempt: u32) -> u32 {
-    let end = AttemptEnd::Done { value: "42".to_owned(), took_us: 1_000 };
+    let end = AttemptEnd::Done { value: TaskValue::Response("42".to_owned()), took_us: 1_000 };
     settle(tasks, clock, (task, attempt), end)
 }
 
@@ -73,8 +73,7 @@ fn settle(tasks: &mut Tasks, clock: u64, (task, attempt): (u64, u32), end: Attem
 fn new_task(capability: &str) -> NewTask {
     NewTask {
         queue: queue(capability),
-        method: "do".to_owned(),
-        params: "{}".to_owned(),
+        payload: TaskPayload::Call { method: "do".to_owned(), params: "{}".to_owned() },
         priority: TaskPriority::Normal,
         ttl_ms: None,
         timeout_ms: NewTask::TIMEOUT_MS,

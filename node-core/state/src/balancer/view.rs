@@ -43,6 +43,10 @@ pub struct TaskView {
     pub task: u64,
     /// Required capabilities, joined by `+`.
     pub queue: String,
+    /// `true` for a job, which a node runs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>", optional)]
+    pub is_job: bool,
     pub method: String,
     pub priority: TaskPriority,
     pub state: TaskPhase,
@@ -118,6 +122,10 @@ pub struct TaskFilter {
 pub struct QueueView {
     /// Required capabilities of the tasks, joined by `+`.
     pub queue: String,
+    /// `true` for a queue of jobs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>", optional)]
+    pub is_job: bool,
     pub strategy: StrategyKind,
     /// `true` if the queue has its own strategy.
     pub own: bool,
@@ -214,16 +222,16 @@ impl TaskView {
                 agent.clone_from(had);
                 end = *at;
                 match ending {
-                    TaskEnd::Done { value: Some(text) } => {
-                        value = serde_json::from_str(text).ok();
+                    TaskEnd::Done { value: Some(result) } => {
+                        value = result.to_json();
                         TaskPhase::Done
                     }
                     TaskEnd::Done { value: None } => {
                         reason = Some("its result is no longer kept".to_owned());
                         TaskPhase::Done
                     }
-                    TaskEnd::Failed { reason: why } => {
-                        reason = Some(why.clone());
+                    TaskEnd::Failed(failure) => {
+                        reason = Some(failure.to_string());
                         TaskPhase::Failed
                     }
                     TaskEnd::Expired => TaskPhase::Expired,
@@ -235,7 +243,8 @@ impl TaskView {
         Self {
             task: id,
             queue: wanted.queue.to_string(),
-            method: wanted.method.clone(),
+            is_job: wanted.queue.is_job(),
+            method: wanted.payload.method().to_owned(),
             priority: wanted.priority,
             state: phase,
             agent,
@@ -264,7 +273,7 @@ impl Task {
             TaskState::Running { .. } => TaskPhase::Running,
             TaskState::Over { ending, .. } => match ending {
                 TaskEnd::Done { .. } => TaskPhase::Done,
-                TaskEnd::Failed { .. } => TaskPhase::Failed,
+                TaskEnd::Failed(_) => TaskPhase::Failed,
                 TaskEnd::Expired => TaskPhase::Expired,
                 TaskEnd::Cancelled => TaskPhase::Cancelled,
             },
@@ -347,6 +356,7 @@ impl Tasks {
                 first.and_then(|task| choice(&mut pool, &mut RandomSource::new(0), task).err());
             QueueView {
                 queue: queue.to_string(),
+                is_job: queue.is_job(),
                 strategy: self.strategy(queue),
                 own: self.chosen.contains_key(queue),
                 waiting: count(line.map_or(0, |line| line.waiting().len())),

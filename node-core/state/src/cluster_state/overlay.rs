@@ -161,7 +161,7 @@ impl Overlay {
         };
         match ending {
             TaskEnd::Done { .. } | TaskEnd::Cancelled => true,
-            TaskEnd::Failed { .. } => {
+            TaskEnd::Failed(_) => {
                 !task.wanted.queue.is_job() || *agent == Some(Name::of_node(self.node))
             }
             TaskEnd::Expired => false,

@@ -72,8 +72,9 @@ impl Proposal {
             economics::EconomicsCommand::Close { agent, owner } => {
                 Some(Assertion::Owned { agent: agent.clone(), owner: *owner })
             }
-            economics::EconomicsCommand::Ledger(_)
-            | economics::EconomicsCommand::Auction(_) => None,
+            economics::EconomicsCommand::Ledger(_) | economics::EconomicsCommand::Auction(_) => {
+                None
+            }
         }
     }
 

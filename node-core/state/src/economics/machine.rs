@@ -4,8 +4,7 @@ use covey_types::{account::Account, event::EventKind};
 use serde::{Deserialize, Serialize};
 
 use crate::economics::{
-    Auctions, EconomicsCommand, EconomicsResponse, EconomicsResult, Ledger, ProposalOrigin,
-    ledger,
+    Auctions, EconomicsCommand, EconomicsResponse, EconomicsResult, Ledger, ProposalOrigin, ledger,
 };
 
 /// Replicated state: ledger and auctions.

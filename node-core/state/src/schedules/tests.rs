@@ -15,8 +15,8 @@ use super::{
 };
 use crate::{
     balancer::{
-        AttemptEnd, Dispatcher, LoadLimits, NewTask, Settlement, Task, TaskAssignment,
-        TaskCandidate, TaskCommand,
+        AttemptEnd, Dispatcher, JobClass, LoadLimits, NewTask, Settlement, Task, TaskAssignment,
+        TaskCandidate, TaskCommand, TaskValue,
     },
     cluster_state::{ApplyError, ApplyResult, ClusterState, Proposal, ProposalEntry},
 };
@@ -276,7 +276,7 @@ impl Log {
     fn end(&mut self, task: u64, result: &str) {
         let choice = TaskAssignment { task, attempt: 1, agent: name(), price: None };
         self.apply(TaskCommand::Assign { choices: vec![choice], most: 1 }).unwrap();
-        let end = AttemptEnd::Done { value: result.to_owned(), took_us: 1 };
+        let end = AttemptEnd::Done { value: TaskValue::of_job(result), took_us: 1 };
         let settlement = Settlement { task, attempt: 1, agent: name(), end };
         self.apply(TaskCommand::Settle(vec![settlement])).unwrap();
     }
@@ -299,7 +299,7 @@ fn add(overlap: OverlapRule) -> ScheduleCommand {
         zone: "UTC".to_owned(),
         missed: MissedRule::Run,
         overlap,
-        task: NewTask::job(&spec, OWNER).unwrap().scheduled(AloneRule::Run).unwrap(),
+        task: NewTask::job_of_class(&spec, OWNER, JobClass::Scheduled(AloneRule::Run)).unwrap(),
         alone: AloneRule::Run,
     };
     ScheduleCommand::Add { name: name(), plan: Box::new(plan), after: Wall(10) }

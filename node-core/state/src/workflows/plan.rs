@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     StepRun, WorkflowError,
-    reference::{ITEM, find, is_name_char, split},
+    reference::{ITEM, find, find_in_payload, is_name_char, split},
 };
 use crate::balancer::{NewTask, Tasks};
 
@@ -119,7 +119,7 @@ impl WorkflowPlan {
         }
         let mut needs = step.needs.clone();
         needs.extend(step.condition.as_ref().map(|condition| condition.step().to_owned()));
-        let undo = step.undo.iter().flat_map(|undo| find(&undo.params));
+        let undo = step.undo.iter().flat_map(|undo| find_in_payload(&undo.payload));
         for reference in step.references().chain(undo.filter(|of| split(of).0 != name)) {
             let (other, _) = split(&reference);
             if other == ITEM && step.each.is_some() {
@@ -169,12 +169,13 @@ impl StepPlan {
 
     /// Returns the references that have a value before the step begins.
     fn references(&self) -> impl Iterator<Item = String> {
-        [Some(&self.task.params), self.each.as_ref()].into_iter().flatten().flat_map(|it| find(it))
+        let each = self.each.iter().flat_map(|each| find(each));
+        find_in_payload(&self.task.payload).into_iter().chain(each)
     }
 
     /// Returns the steps whose values the step uses.
     fn used(&self) -> BTreeSet<String> {
-        let undo = self.undo.iter().flat_map(|undo| find(&undo.params));
+        let undo = self.undo.iter().flat_map(|undo| find_in_payload(&undo.payload));
         let condition = self.condition.iter().map(|condition| condition.step().to_owned());
         let references = self.references().chain(undo);
         references.map(|reference| split(&reference).0.to_owned()).chain(condition).collect()

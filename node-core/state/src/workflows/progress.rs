@@ -1,14 +1,19 @@
 //! Progress of a workflow: begins steps, retries failed tasks, and undoes effects after a failure.
 
-use covey_types::{ContentId, event::Excerpt, job::JobExit};
-use serde_json::{Value, json};
+use covey_types::{
+    ContentId,
+    event::Excerpt,
+    job::{JobExit, JobOutput},
+};
+use serde_json::json;
 
 use super::{
     PartPhase, ReferencedValues, StepCondition, StepPart, StepRun, StepState, Workflow,
     WorkflowPhase, WorkflowPlan,
 };
 use crate::balancer::{
-    ApplyContext, NewTask, Task, TaskCommand, TaskEnd, TaskError, TaskState, Tasks,
+    ApplyContext, NewTask, Task, TaskCommand, TaskEnd, TaskError, TaskFailure, TaskState,
+    TaskValue, Tasks,
 };
 
 /// Tasks of the cluster, as one log entry changes them for a workflow.
@@ -76,8 +81,8 @@ impl PartEnd {
                 let reports_failure = matches!(task.exit(), Some(JobExit::Code(code)) if code != 0);
                 (has_lost_attempts || !reports_failure, true)
             }
-            TaskState::Over { ending: TaskEnd::Failed { .. }, .. } => {
-                let is_done = task.has_too_long_result();
+            TaskState::Over { ending: TaskEnd::Failed(failure), .. } => {
+                let is_done = *failure == TaskFailure::ResultTooLong;
                 (has_lost_attempts || is_done, !is_done)
             }
             TaskState::Over { ending: TaskEnd::Expired | TaskEnd::Cancelled, .. }
@@ -90,21 +95,22 @@ impl PartEnd {
 
 /// Returns the result of an ended task as JSON, and the files of a job.
 fn result(task: &Task) -> (Option<String>, Option<ContentId>) {
-    let TaskState::Over { ending: TaskEnd::Done { value: Some(text) }, .. } = &task.state else {
+    let TaskState::Over { ending: TaskEnd::Done { value: Some(value) }, .. } = &task.state else {
         return (None, None);
     };
-    let Some(exit) = task.exit() else { return (Some(text.clone()), None) };
-    let result: Value = serde_json::from_str(text).unwrap_or_default();
-    let files = result.get("fetched").and_then(Value::as_str).and_then(|id| id.parse().ok());
-    let mut value = json!({ "exit": exit.status() });
-    // Output that is not part of the result, or no text, is no value.
-    if result.get("out").is_none_or(Value::is_null)
-        && let Some(stdout) = result.get("stdout").map_or(Some(""), Value::as_str)
-        && let Some(fields) = value.as_object_mut()
-    {
-        fields.insert("stdout".to_owned(), stdout.trim().into());
-    }
-    (Some(value.to_string()), files)
+    let result = match value {
+        TaskValue::Response(json) => return (Some(json.clone()), None),
+        TaskValue::Job(result) => result,
+    };
+    let exit = result.exit.status();
+    let value = match &result.stdout {
+        JobOutput::Text(stdout) if result.out.is_none() => {
+            json!({ "exit": exit, "stdout": stdout.trim() })
+        }
+        // Output that is stored apart, or is no text, is no value.
+        JobOutput::Text(_) | JobOutput::Binary { .. } => json!({ "exit": exit }),
+    };
+    (Some(value.to_string()), result.fetched)
 }
 
 impl Workflow {

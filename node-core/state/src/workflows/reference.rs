@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, convert::Infallible};
 
+use covey_types::job::JobSpec;
+
 use super::value::ExactValue;
+use crate::balancer::TaskPayload;
 
 /// Name of the current element in a step that runs for each element of a list.
 pub const ITEM: &str = "item";
@@ -54,31 +57,68 @@ pub(super) fn find(text: &str) -> Vec<String> {
     found
 }
 
-/// Replaces the references in all texts of a JSON value. Without `is_text`, a text that is a single
-/// reference becomes the value itself.
+/// Returns the references in the parameters of a call, or in the texts of a job.
+pub(super) fn find_in_payload(payload: &TaskPayload) -> Vec<String> {
+    match payload {
+        TaskPayload::Call { params, .. } => find(params),
+        TaskPayload::Job(spec) => {
+            let texts = spec.command.iter().chain(spec.env.values()).chain(&spec.fetch);
+            texts.chain(spec.needs.values()).flat_map(|text| find(text)).collect()
+        }
+    }
+}
+
+/// Replaces the references that [`find_in_payload`] finds.
+pub(super) fn fill_payload(
+    payload: &mut TaskPayload,
+    find: &impl Fn(&str) -> Result<Option<ExactValue>, String>,
+) -> Result<(), String> {
+    match payload {
+        TaskPayload::Call { params, .. } if params.is_empty() => {}
+        TaskPayload::Call { params, .. } => {
+            let template = ExactValue::parse(params).map_err(|error| error.to_string())?;
+            *params = fill(&template, find)?.to_string();
+        }
+        TaskPayload::Job(spec) => {
+            let JobSpec { command, env, fetch, needs, .. } = &mut **spec;
+            let texts = command.iter_mut().chain(env.values_mut()).chain(fetch);
+            for text in texts.chain(needs.values_mut()) {
+                *text = fill_text(text, find)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Replaces the references in a text by their values as text.
+fn fill_text(
+    text: &str,
+    find: &impl Fn(&str) -> Result<Option<ExactValue>, String>,
+) -> Result<String, String> {
+    replace(text, |reference| Ok(find(reference)?.as_ref().map(ExactValue::to_text)))
+}
+
+/// Replaces the references in all texts of a JSON value. A text that is a single reference becomes
+/// the value itself.
 pub(super) fn fill(
     value: &ExactValue,
-    is_text: bool,
     find: &impl Fn(&str) -> Result<Option<ExactValue>, String>,
 ) -> Result<ExactValue, String> {
     match value {
         ExactValue::Text(text) => {
             let single = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
-            let single = single.filter(|reference| !is_text && is_reference(reference));
+            let single = single.filter(|reference| is_reference(reference));
             if let Some(found) = single.map(find).transpose()?.flatten() {
                 return Ok(found);
             }
-            let text_of =
-                |reference: &str| find(reference).map(|it| it.as_ref().map(ExactValue::to_text));
-            replace(text, text_of).map(ExactValue::Text)
+            fill_text(text, find).map(ExactValue::Text)
         }
         ExactValue::List(items) => {
-            let filled = items.iter().map(|item| fill(item, is_text, find));
+            let filled = items.iter().map(|item| fill(item, find));
             filled.collect::<Result<_, String>>().map(ExactValue::List)
         }
         ExactValue::Object(fields) => {
-            let filled =
-                fields.iter().map(|(name, field)| Ok((name.clone(), fill(field, is_text, find)?)));
+            let filled = fields.iter().map(|(name, field)| Ok((name.clone(), fill(field, find)?)));
             filled.collect::<Result<_, String>>().map(ExactValue::Object)
         }
         ExactValue::Null | ExactValue::Literal(_) => Ok(value.clone()),
@@ -123,15 +163,14 @@ mod tests {
         };
         let params = json!({ "n": "${add.sum}", "text": "${add.sum}: ${add.of.1} ${HOME} ${a" });
 
-        let fill = |value: Value, is_text: bool| {
-            fill(&exact(value), is_text, &find).map(|filled| filled.to_string())
-        };
+        let fill = |value: Value| fill(&exact(value), &find).map(|filled| filled.to_string());
 
         let typed = json!({ "n": 3, "text": "3: b ${HOME} ${a" }).to_string();
-        assert_eq!(fill(params, false), Ok(typed));
+        assert_eq!(fill(params), Ok(typed));
         let text = json!(["3", "a\nb"]).to_string();
-        assert_eq!(fill(json!(["${add.sum}", "${add.of}"]), true), Ok(text));
-        assert_eq!(fill(json!(["${lost.x}"]), false), Err("no value".to_owned()));
+        let filled = ["${add.sum}", "${add.of}"].map(|text| fill_text(text, &find).unwrap());
+        assert_eq!(json!(filled).to_string(), text);
+        assert_eq!(fill(json!(["${lost.x}"])), Err("no value".to_owned()));
     }
 
     #[test]

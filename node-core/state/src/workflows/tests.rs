@@ -16,7 +16,7 @@ use super::{
     Workflows,
 };
 use crate::{
-    balancer::{AttemptEnd, NewTask, Settlement, TaskAssignment, TaskCommand, Tasks},
+    balancer::{AttemptEnd, NewTask, Settlement, TaskAssignment, TaskCommand, TaskValue, Tasks},
     cluster_state::{ApplyError, ApplyResult, ClusterState, Proposal, ProposalEntry},
 };
 
@@ -40,7 +40,7 @@ fn results_and_files_reach_the_steps_that_need_them() {
     log.end(2, &json!({ "exit": { "code": 0 }, "stdout": "2" }));
 
     assert_eq!(log.command(4), "sum 2\n3");
-    assert_eq!(log.params(4)["inputs"], json!([files]));
+    assert_eq!(json!(log.spec(4).inputs), json!([files]));
     log.end(4, &json!({ "exit": { "code": 0 } }));
     assert_eq!(log.phase(), WorkflowPhase::Done);
     assert_eq!(log.events(), [EventKind::WorkflowDone { workflow: name() }]);
@@ -82,7 +82,11 @@ fn completed_step_is_undone_although_its_result_is_too_long() {
     let mut log =
         Log::start(vec![("a", StepPlan { undo: Some(job("undo")), retries: 1, ..step("a") })]);
     log.assign(1);
-    let end = AttemptEnd::Done { value: "1".repeat(Tasks::MAX_TEXT + 1), took_us: 1 }.bounded();
+    let end = AttemptEnd::Done {
+        value: TaskValue::Response("1".repeat(Tasks::MAX_TEXT + 1)),
+        took_us: 1,
+    }
+    .bounded();
     let settlement = Settlement { task: 1, attempt: 1, agent: name(), end };
 
     log.apply(TaskCommand::Settle(vec![settlement])).unwrap();
@@ -203,19 +207,18 @@ impl Log {
     /// A node runs the job of a task.
     fn end(&mut self, task: u64, result: &Value) {
         self.assign(task);
-        let end = AttemptEnd::Done { value: result.to_string(), took_us: 1 };
+        let end = AttemptEnd::Done { value: TaskValue::of_job(&result.to_string()), took_us: 1 };
         let settlement = Settlement { task, attempt: 1, agent: name(), end };
         self.apply(TaskCommand::Settle(vec![settlement])).unwrap();
     }
 
-    fn params(&self, task: u64) -> Value {
-        serde_json::from_str(&self.value.tasks().get(task).unwrap().wanted.params).unwrap()
+    fn spec(&self, task: u64) -> &JobSpec {
+        self.value.tasks().get(task).unwrap().wanted.payload.job().unwrap()
     }
 
     /// Program and argument of a job.
     fn command(&self, task: u64) -> String {
-        let spec: JobSpec = serde_json::from_value(self.params(task)).unwrap();
-        spec.command.join(" ")
+        self.spec(task).command.join(" ")
     }
 
     fn workflow(&self) -> &Workflow {

@@ -17,10 +17,10 @@ use ts_rs::TS;
 
 use super::{
     WorkflowPlan,
-    reference::{ITEM, fill, split},
+    reference::{ITEM, fill, fill_payload, split},
     value::ExactValue,
 };
-use crate::balancer::{ApplyContext, NewTask, Tasks};
+use crate::balancer::{ApplyContext, NewTask, TaskPayload, Tasks};
 
 /// Workflow.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -208,7 +208,7 @@ impl Workflow {
         let Some(each) = each else { return Ok(None) };
         let each = ExactValue::parse(each).map_err(|error| error.to_string())?;
         let values = ReferencedValues::new(self, None, Self::MAX_VALUES);
-        let items = match fill(&each, false, &|reference: &str| values.find(reference))? {
+        let items = match fill(&each, &|reference: &str| values.find(reference))? {
             ExactValue::List(items) => items.iter().map(ExactValue::to_string).collect(),
             ExactValue::Text(text) => {
                 let lines = text.lines().filter(|line| !line.trim().is_empty());
@@ -229,24 +229,19 @@ impl Workflow {
         let is_undo = run.state == StepState::Undoing;
         let wanted = plan.undo.as_ref().filter(|_| is_undo).unwrap_or(&plan.task);
         let mut task = NewTask { session: Some(self.name.clone()), ..wanted.clone() };
-        if wanted.params.is_empty() {
-            return Ok(task);
-        }
-        let params = ExactValue::parse(&wanted.params).map_err(|error| error.to_string())?;
-        let is_job = wanted.queue.is_job();
         // The parameters of a task cannot be longer.
         let values = ReferencedValues::new(self, Some((name, part)), Tasks::MAX_TEXT);
-        let mut params = fill(&params, is_job, &|reference: &str| values.find(reference))?;
-        let needed = run.needs.iter().filter_map(|need| self.steps.get(need));
-        let files = needed.flat_map(|step| &step.parts).filter_map(|part| part.files);
-        let files = files.filter(|_| is_job && !is_undo);
-        let files: Vec<ExactValue> = files.map(|id| ExactValue::Text(id.to_string())).collect();
-        if let ExactValue::Object(fields) = &mut params
-            && !files.is_empty()
+        fill_payload(&mut task.payload, &|reference: &str| values.find(reference))?;
+        if let TaskPayload::Job(spec) = &mut task.payload
+            && !is_undo
         {
-            fields.insert("inputs".to_owned(), ExactValue::List(files));
+            let needed = run.needs.iter().filter_map(|need| self.steps.get(need));
+            let files: Vec<ContentId> =
+                needed.flat_map(|step| &step.parts).filter_map(|part| part.files).collect();
+            if !files.is_empty() {
+                spec.inputs = files;
+            }
         }
-        task.params = params.to_string();
         Ok(task)
     }
 }

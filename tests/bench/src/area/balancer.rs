@@ -18,7 +18,8 @@ use covey_cluster::worker;
 use covey_core::Command;
 use covey_node::NodeHandle;
 use covey_state::balancer::{
-    AgentWorker, Bid, LoadLimits, NewTask, Pool, QueueError, RandomSource, StrategyKind, TaskPhase,
+    AgentWorker, Bid, LoadLimits, NewTask, Pool, QueueError, RandomSource, StrategyKind,
+    TaskPayload, TaskPhase,
 };
 use covey_types::{
     Name, NodeId,
@@ -180,8 +181,7 @@ fn task() -> Result<NewTask, BenchError> {
     let queue = "work".parse().map_err(|error: QueueError| refused("task.submit", &error))?;
     Ok(NewTask {
         queue,
-        method: "work".to_owned(),
-        params: "1".to_owned(),
+        payload: TaskPayload::Call { method: "work".to_owned(), params: "1".to_owned() },
         priority: TaskPriority::Normal,
         ttl_ms: None,
         timeout_ms: NewTask::TIMEOUT_MS,

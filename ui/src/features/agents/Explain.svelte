@@ -77,9 +77,7 @@
         {#if one.score === null}
           <span class="why">{one.excluded.join("; ")}{one.hosts ? "; current node" : ""}</span>
         {:else if one.ask !== null}
-          <span class="why"
-            >{[formatAsk(one.ask), ...besides(one)].join(", ")}</span
-          >
+          <span class="why">{[formatAsk(one.ask), ...besides(one)].join(", ")}</span>
         {:else}
           <span class="bar" aria-hidden="true">
             <span style:transform="scaleX({(one.score / top).toFixed(3)})"></span>

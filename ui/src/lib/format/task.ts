@@ -26,9 +26,6 @@ export function formatPay({ pay, price }: Pick<TaskView, "pay" | "price">): stri
   return price === undefined ? `≤ ${pay}` : `${price} of ${pay}`;
 }
 
-/** Returns `true` for a queue of jobs, which nodes run themselves. */
-export const isJobQueue = (queue: string): boolean => queue.split("+").includes("covey-run");
-
 /**
  * Returns the status of a job. A job that exits with an error has failed, although its task is
  * done.

@@ -9,9 +9,7 @@ use covey_types::{
     },
 };
 
-use crate::args::{
-    choices::{GROUP_STRATEGIES, PARTITION_CLASSES, PLACEMENTS, choice},
-};
+use crate::args::choices::{GROUP_STRATEGIES, PARTITION_CLASSES, PLACEMENTS, choice};
 
 #[derive(Debug, Default, Args)]
 #[command(next_help_heading = "Placement and relations")]

@@ -5,9 +5,7 @@ use std::time::Duration;
 use covey_types::{certificate::Role, time::Wall};
 
 use super::world::{KEY, SECOND, World, with_key};
-use crate::{
-    pairing::PairingSettings,
-};
+use crate::pairing::PairingSettings;
 
 #[test]
 fn seven_lone_nodes_with_one_key_end_in_one_cluster() {

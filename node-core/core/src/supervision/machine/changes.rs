@@ -17,8 +17,7 @@ use crate::{
     outbox::Outbox,
     records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     supervision::{
-        HostedAgent, PartitionSide, Relations, Supervision, Tables, desired_state,
-        spec_of,
+        HostedAgent, PartitionSide, Relations, Supervision, Tables, desired_state, spec_of,
     },
 };
 

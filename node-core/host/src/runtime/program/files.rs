@@ -15,12 +15,15 @@ use covey_types::{
 };
 
 use super::format;
+use crate::job::MissingProgram;
 
 /// Reason why a program was not started.
 #[derive(Debug)]
 pub(crate) enum ProgramStartError {
     /// The program cannot run on this node; the text states the cause and the remedy.
     CannotRun(String),
+    /// No folder of the search path has the program.
+    Missing(MissingProgram),
     /// The next attempt may succeed.
     Io(io::Error),
 }
@@ -35,6 +38,9 @@ impl From<ProgramStartError> for ExitReason {
     fn from(error: ProgramStartError) -> Self {
         match error {
             ProgramStartError::CannotRun(error) => Self::CannotRun { error },
+            ProgramStartError::Missing(program) => Self::CannotRun {
+                error: format!("{program}; install it there, or send it along (`--file`)"),
+            },
             ProgramStartError::Io(error) => Self::NotStarted { error: error.to_string() },
         }
     }
@@ -167,11 +173,10 @@ fn find(
     folders.dedup();
     let mut found = folders.iter().map(|folder| folder.join(command)).filter(|path| path.is_file());
     let Some(first) = found.next() else {
-        let folders: Vec<_> = folders.iter().map(|folder| folder.to_string_lossy()).collect();
-        return Err(ProgramStartError::CannotRun(format!(
-            "there is no {command} in {}; install it there, or send it along (`--file`)",
-            folders.join(", ")
-        )));
+        return Err(ProgramStartError::Missing(MissingProgram {
+            command: command.to_owned(),
+            search_path: folders.iter().map(|folder| folder.display().to_string()).collect(),
+        }));
     };
     let usable = iter::once(first.clone()).chain(found).find(|path| may_execute(path));
     let path = usable.unwrap_or(first);

@@ -48,6 +48,7 @@ impl From<ProgramStartError> for JobError {
     fn from(error: ProgramStartError) -> Self {
         match error {
             ProgramStartError::CannotRun(text) => Self::CannotRun(text),
+            ProgramStartError::Missing(program) => Self::Missing(program),
             ProgramStartError::Io(error) => Self::Io(error),
         }
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_state::balancer::{AttemptEnd, Settlement, TaskCall};
+use covey_state::balancer::{AttemptEnd, Settlement, TaskCall, TaskValue};
 
 use super::Check;
 use crate::{
@@ -29,7 +29,10 @@ pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settl
 
 /// Turns a result that does not match the schema of the task into a failure.
 async fn checked(end: AttemptEnd, check: Option<String>) -> AttemptEnd {
-    let (AttemptEnd::Done { value, .. }, Some(check)) = (&end, check) else { return end };
+    let (AttemptEnd::Done { value: TaskValue::Response(value), .. }, Some(check)) = (&end, check)
+    else {
+        return end;
+    };
     let value = value.clone();
     // Schema compilation and validation of large results may block.
     let fits = tokio::task::spawn_blocking(move || {
@@ -47,7 +50,7 @@ fn end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> {
         Ok(CallReply { value, took, .. }) => {
             let took_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
             return Some(match String::from_utf8(value.into()) {
-                Ok(value) => AttemptEnd::Done { value, took_us },
+                Ok(json) => AttemptEnd::Done { value: TaskValue::Response(json), took_us },
                 Err(error) => AttemptEnd::Failed { reason: error.to_string() },
             });
         }
@@ -61,7 +64,7 @@ fn end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> {
         | AgentCallError::NotJson
         | AgentCallError::KeyReused { .. }
         | AgentCallError::BadKey => AttemptEnd::Failed { reason },
-        AgentCallError::AnswerTooBig => AttemptEnd::too_long(),
+        AgentCallError::AnswerTooBig => AttemptEnd::TooLong,
         AgentCallError::Crashed { .. } => AttemptEnd::Lost { reason },
         AgentCallError::Lost { .. } | AgentCallError::TimedOut { .. } => {
             AttemptEnd::Late { reason }
@@ -83,7 +86,10 @@ mod tests {
 
     #[tokio::test]
     async fn answer_that_does_not_fit_is_none() {
-        let done = |value: &str| AttemptEnd::Done { value: value.to_owned(), took_us: 1 };
+        let done = |value: &str| AttemptEnd::Done {
+            value: TaskValue::Response(value.to_owned()),
+            took_us: 1,
+        };
         let check = || Some(r#"{"const": 42}"#.to_owned());
 
         assert_eq!(checked(done("42"), check()).await, done("42"));
@@ -104,7 +110,7 @@ mod tests {
         assert!(lost(AgentCallError::Crashed { name: name.clone(), node }));
         assert!(late(AgentCallError::TimedOut { name, node }));
         assert!(late(AgentCallError::Lost { node }));
-        assert_eq!(end(Err(AgentCallError::AnswerTooBig)), Some(AttemptEnd::too_long()));
+        assert_eq!(end(Err(AgentCallError::AnswerTooBig)), Some(AttemptEnd::TooLong));
         assert_eq!(end(Err(AgentCallError::NodeStopped)), None);
     }
 }

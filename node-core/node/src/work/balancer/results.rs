@@ -139,8 +139,9 @@ fn size(settlement: &Settlement) -> usize {
     /// Size of the numbers and the agent name.
     const OTHERS: usize = 96;
     let text = match &settlement.end {
-        AttemptEnd::Done { value: text, .. }
-        | AttemptEnd::Failed { reason: text }
+        AttemptEnd::Done { value, .. } => value.size(),
+        AttemptEnd::TooLong => 0,
+        AttemptEnd::Failed { reason: text }
         | AttemptEnd::Lost { reason: text }
         | AttemptEnd::Late { reason: text }
         | AttemptEnd::Misfit { reason: text }
@@ -152,7 +153,7 @@ fn size(settlement: &Settlement) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use covey_state::balancer::{ApplyContext, NewTask, TaskAssignment};
+    use covey_state::balancer::{ApplyContext, NewTask, TaskAssignment, TaskValue};
     use covey_types::{Name, NodeId, Wall, job::JobSpec};
 
     use super::*;
@@ -162,7 +163,7 @@ mod tests {
         let mark = ApplyContext { clock: 1, by: NodeId([1; 32]), at: Wall(1) };
         let job = NewTask::job(&JobSpec::default(), mark.by).unwrap();
         let end = |end| Settlement { task: 1, attempt: 1, agent: Name::new("a").unwrap(), end };
-        let done = end(AttemptEnd::Done { value: "1".to_owned(), took_us: 1 });
+        let done = end(AttemptEnd::Done { value: TaskValue::Response("1".to_owned()), took_us: 1 });
         let lost = end(AttemptEnd::Lost { reason: String::new() });
         let choice = TaskAssignment { task: 1, attempt: 1, agent: done.agent.clone(), price: None };
         let mut tasks = Tasks::default();
@@ -187,7 +188,7 @@ mod tests {
             task,
             attempt: 1,
             agent: Name::new("a").unwrap(),
-            end: AttemptEnd::Done { value: "1".to_owned(), took_us: 1 },
+            end: AttemptEnd::Done { value: TaskValue::Response("1".to_owned()), took_us: 1 },
         };
         let queue = |task: u64| Queue::of(&[if task.is_multiple_of(2) { "even" } else { "odd" }]);
 

@@ -15,7 +15,7 @@ use std::{
 use covey_content::ContentError;
 use covey_host::{Host, JobError, JobProgram, JobSpool, JobStream};
 use covey_os::folder;
-use covey_state::balancer::{AttemptEnd, Queue, Task};
+use covey_state::balancer::{AttemptEnd, Queue, Task, TaskValue};
 use covey_types::{
     ContentId, NodeId,
     agent::{DataFolder, Program, Stdio},
@@ -67,11 +67,11 @@ enum ExecutionError {
     #[error("{0}")]
     NotBegun(&'static str),
     /// The program does not run here: another node may have it.
-    #[error("{0}")]
-    CannotRun(String),
-    /// The specification is invalid.
-    #[error("the job cannot be read: {0}")]
-    Invalid(#[from] serde_json::Error),
+    #[error(transparent)]
+    CannotRun(JobError),
+    /// The task is in a queue of jobs, but is a call.
+    #[error("the task is no job")]
+    NoJob,
     /// The sent files are not available.
     #[error("its files did not arrive: {0}")]
     Files(#[from] ContentFetchError),
@@ -132,9 +132,9 @@ impl JobExecution {
                     }
                     Ok(result) if is_late => {
                         let exit = JobExit::Timeout(task.wanted.timeout_ms);
-                        done(&JobResult { exit, ..result }, begun.elapsed())
+                        done(JobResult { exit, ..result }, begun.elapsed())
                     }
-                    Ok(result) => done(&result, begun.elapsed()),
+                    Ok(result) => done(result, begun.elapsed()),
                     Err(error) => failure(&error),
                 }
             }
@@ -185,7 +185,7 @@ impl JobExecution {
         if !is_permitted {
             return Err(ExecutionError::NotBegun("the node does not run this program"));
         }
-        let spec: JobSpec = serde_json::from_str(&task.wanted.params)?;
+        let spec = task.wanted.payload.job().ok_or(ExecutionError::NoJob)?.clone();
         let (work, input) = (folder.join("work"), folder.join("input"));
         // The command has not begun: if the disk is full, another node may run it.
         folder::create_private(&work).map_err(io::Error::other)?;
@@ -237,13 +237,11 @@ impl JobExecution {
         let begun = Instant::now();
         let exit = match self.host.run_job(job.program, &spool, stop).await {
             Ok(exit) => exit,
-            Err(JobError::CannotRun(reason)) => {
-                // The option of agents has another name.
-                let reason = reason.replace("`--file`", "`--send`");
+            Err(error @ (JobError::CannotRun(_) | JobError::Missing(_))) => {
                 if job.has_alternative {
-                    return Err(ExecutionError::CannotRun(reason));
+                    return Err(ExecutionError::CannotRun(error));
                 }
-                let text = format!("covey: {reason}\n");
+                let text = format!("covey: {error}\n");
                 spool.append(JobStream::Stderr, text.as_bytes()).await?;
                 JobExit::Code(NOT_FOUND)
             }
@@ -373,12 +371,9 @@ fn repeated_file(error: &ContentFetchError, folder: &Path) -> Option<String> {
 }
 
 /// Returns the end of an attempt with a result.
-fn done(result: &JobResult, took: Duration) -> AttemptEnd {
+fn done(result: JobResult, took: Duration) -> AttemptEnd {
     let took_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
-    match serde_json::to_string(result) {
-        Ok(value) => AttemptEnd::Done { value, took_us },
-        Err(error) => AttemptEnd::Failed { reason: error.to_string() },
-    }
+    AttemptEnd::Done { value: TaskValue::Job(Box::new(result)), took_us }
 }
 
 /// Returns the end of an attempt without a result. A job that fails on every node is not repeated.
@@ -387,7 +382,7 @@ fn failure(error: &ExecutionError) -> AttemptEnd {
     match error {
         ExecutionError::NotBegun(_) => AttemptEnd::Untaken { reason },
         ExecutionError::CannotRun(_) => AttemptEnd::Unable { reason },
-        ExecutionError::Invalid(_) | ExecutionError::SameName(_) => AttemptEnd::Failed { reason },
+        ExecutionError::NoJob | ExecutionError::SameName(_) => AttemptEnd::Failed { reason },
         // An argument or a pattern is invalid, or the output too long.
         ExecutionError::Io(error)
             if matches!(

@@ -6,7 +6,10 @@ use covey_content::{ContentError, ContentStore, FileChunk, ObjectId};
 use covey_host::{JobSpool, JobStream, OutputFrame};
 use covey_net::{Net, Tunnel};
 use covey_raft::{ConsensusHandle, ProposeError};
-use covey_state::{balancer::TaskPhase, cluster_state::StatePart};
+use covey_state::{
+    balancer::{Task, TaskPhase},
+    cluster_state::StatePart,
+};
 use covey_types::{ContentId, NodeId, job::JobResult};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -145,7 +148,10 @@ impl Jobs {
         let mut position = OutputPosition::default();
         loop {
             changes.mark_unchanged();
-            let view = group.read_tasks(|state| state.tasks().view(job, state.clock()));
+            let (view, result) = group.read_tasks(|state| {
+                let result = state.tasks().get(job).and_then(Task::job_result).cloned();
+                (state.tasks().view(job, state.clock()), result)
+            });
             let view = view.map_err(|error| ProposeError::Refused(error.into()))?;
             let node = view.agent.and_then(|agent| agent.as_str().parse::<NodeId>().ok());
             let changed = match (view.state, node) {
@@ -161,7 +167,6 @@ impl Jobs {
                     TaskPhase::Done | TaskPhase::Failed | TaskPhase::Expired | TaskPhase::Cancelled,
                     _,
                 ) => {
-                    let result = view.value.and_then(|value| serde_json::from_value(value).ok());
                     return match result {
                         Some(result) => self.read_result((&result, part), &position, to).await,
                         None => Ok(()),

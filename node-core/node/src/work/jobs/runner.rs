@@ -121,7 +121,11 @@ impl JobRunner {
             match &job.phase {
                 // The job continues, or starts again once it has ended.
                 JobPhase::Running { .. } | JobPhase::Stopping => job.attempt = attempt,
-                JobPhase::Ended(end @ (AttemptEnd::Done { .. } | AttemptEnd::Failed { .. })) => {
+                JobPhase::Ended(
+                    end @ (AttemptEnd::Done { .. }
+                    | AttemptEnd::TooLong
+                    | AttemptEnd::Failed { .. }),
+                ) => {
                     let end = end.clone();
                     job.attempt = attempt;
                     self.report((id, attempt), end).await;

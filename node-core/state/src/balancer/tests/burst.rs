@@ -15,7 +15,7 @@ use covey_types::{
 use super::{accept, agent, apply, mark, new_task, queue};
 use crate::balancer::{
     AttemptEnd, Dispatcher, LoadLimits, NewTask, RandomSource, Settlement, TaskCandidate,
-    TaskCommand, TaskEnd, TaskResponse, TaskState, Tasks,
+    TaskCommand, TaskEnd, TaskFailure, TaskResponse, TaskState, TaskValue, Tasks,
 };
 
 const MS: u64 = 1_000_000;
@@ -179,7 +179,7 @@ impl World {
             program.runs_from = self.clock + u64::try_from(starts.as_nanos()).unwrap();
             AttemptEnd::Lost { reason: "it ended".to_owned() }
         } else {
-            AttemptEnd::Done { value: task.to_string(), took_us: 1 }
+            AttemptEnd::Done { value: TaskValue::Response(task.to_string()), took_us: 1 }
         };
         self.settle(task, number, end);
     }
@@ -205,11 +205,13 @@ impl World {
         for (id, task) in self.tasks.iter() {
             let TaskState::Over { ending, .. } = &task.state else { panic!("seed {seed}: {id}") };
             if self.bad.contains(&id) {
-                let reason = "5 attempts failed, the last: it ended".to_owned();
-                assert_eq!(*ending, TaskEnd::Failed { reason }, "seed {seed}: {id}");
+                let failure =
+                    TaskFailure::OutOfAttempts { failures: 5, last: "it ended".to_owned() };
+                assert_eq!(*ending, TaskEnd::Failed(failure), "seed {seed}: {id}");
                 continue;
             }
-            assert_eq!(*ending, TaskEnd::Done { value: Some(id.to_string()) }, "seed {seed}");
+            let value = Some(TaskValue::Response(id.to_string()));
+            assert_eq!(*ending, TaskEnd::Done { value }, "seed {seed}");
             let begun = self.begun.iter().filter(|(task, number)| *task == id && *number >= 2);
             let (kept, all) = (begun.count(), self.begun.iter().filter(|it| it.0 == id).count());
             assert!(kept <= 1 && all <= 2, "seed {seed}: {id} was begun {all} times");

@@ -10,7 +10,7 @@ use super::{NODE, SECOND, agent, mark, new_task, queue};
 use crate::{
     balancer::{
         AttemptEnd, NewTask, Pay, Price, Settlement, StrategyKind, TaskAssignment, TaskCommand,
-        TaskError, TaskView,
+        TaskError, TaskValue, TaskView,
     },
     cluster_state::{
         ApplyError, ApplyResponse, ApplyResult, ClusterState, Proposal, ProposalEntry,
@@ -309,7 +309,7 @@ fn keyed(task: NewTask) -> NewTask {
 }
 
 fn done() -> AttemptEnd {
-    AttemptEnd::Done { value: "1".to_owned(), took_us: 1 }
+    AttemptEnd::Done { value: TaskValue::Response("1".to_owned()), took_us: 1 }
 }
 
 fn choose(of: Option<&str>, strategy: Option<StrategyKind>) -> TaskCommand {

@@ -8,7 +8,7 @@ use super::{NODE, agent, mark, new_task, queue};
 use crate::{
     balancer::{
         AttemptEnd, NewTask, Pay, Price, RandomSource, Settlement, StrategyKind, Task,
-        TaskAssignment, TaskCommand, TaskPhase, TaskState, Tasks,
+        TaskAssignment, TaskCommand, TaskPhase, TaskState, TaskValue, Tasks,
     },
     cluster_state::{ClusterState, Proposal, ProposalEntry},
     economics::ledger,
@@ -80,7 +80,10 @@ fn act(chance: &mut RandomSource, tasks: &Tasks) -> TaskCommand {
                     let attempt = attempt(chance, task);
                     let reason = "r".to_owned();
                     let end = match chance.below(6) {
-                        0 => AttemptEnd::Done { value: "1".to_owned(), took_us: 10 },
+                        0 => AttemptEnd::Done {
+                            value: TaskValue::Response("1".to_owned()),
+                            took_us: 10,
+                        },
                         1 => AttemptEnd::Failed { reason },
                         2 => AttemptEnd::Lost { reason },
                         3 => AttemptEnd::Late { reason },

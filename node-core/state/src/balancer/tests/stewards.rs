@@ -16,7 +16,7 @@ use super::{NODE, agent, new_task, queue};
 use crate::{
     balancer::{
         AttemptEnd, Dispatcher, LoadLimits, NewTask, Pay, RandomSource, Settlement, StrategyKind,
-        TaskCall, TaskCandidate, TaskCommand, TaskEnd, TaskState,
+        TaskCall, TaskCandidate, TaskCommand, TaskEnd, TaskState, TaskValue,
     },
     cluster_state::{ApplyResponse, ClusterState, Proposal, ProposalEntry},
     economics::ledger,
@@ -220,7 +220,7 @@ impl World {
                     continue;
                 }
                 Some(Call::Answered(value)) => {
-                    AttemptEnd::Done { value: value.clone(), took_us: 1_000 }
+                    AttemptEnd::Done { value: TaskValue::Response(value.clone()), took_us: 1_000 }
                 }
                 None => AttemptEnd::Lost { reason: "it ended".to_owned() },
             };
@@ -272,7 +272,7 @@ impl World {
                 panic!("seed {seed}: {id} is {:?}", task.state)
             };
             let effect = self.effects.get(&task.call_key(*id));
-            assert_eq!(effect, value.as_ref(), "seed {seed}: {id}");
+            assert_eq!(effect.cloned().map(TaskValue::Response), *value, "seed {seed}: {id}");
         }
         assert_eq!(self.effects.len(), self.accepted.len(), "seed {seed}");
         self.check_pay(seed);

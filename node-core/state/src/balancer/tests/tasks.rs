@@ -8,8 +8,8 @@ use covey_types::{
 use super::{NODE, SECOND, accept, agent, apply, assign, done, mark, new_task, one, queue};
 use crate::balancer::{
     ApplyContext, AttemptEnd, Dispatcher, LoadLimits, NewTask, Settlement, StrategyKind,
-    TaskCandidate, TaskCommand, TaskEnd, TaskError, TaskPhase, TaskResponse, TaskState, TaskView,
-    Tasks,
+    TaskCandidate, TaskCommand, TaskEnd, TaskError, TaskPayload, TaskPhase, TaskResponse,
+    TaskState, TaskValue, TaskView, Tasks,
 };
 
 #[test]
@@ -21,7 +21,7 @@ fn task_is_done_once() {
     assert_eq!(done(&mut tasks, 3 * SECOND, id, 1), 0);
 
     let task = tasks.get(id).unwrap();
-    let ending = TaskEnd::Done { value: Some("42".to_owned()) };
+    let ending = TaskEnd::Done { value: Some(TaskValue::Response("42".to_owned())) };
     let over = TaskState::Over { ending, agent: Some(agent(1)), at: 2 * SECOND };
     assert_eq!(task.state, over);
     let record = tasks.record(&agent(1));
@@ -69,11 +69,11 @@ fn lost_attempts_are_repeated_after_pauses_and_then_fail() {
     }
 
     assert_eq!(pauses, [Tasks::BACK_OFF, 2 * Tasks::BACK_OFF]);
-    let TaskState::Over { ending: TaskEnd::Failed { reason }, .. } = &tasks.get(id).unwrap().state
+    let TaskState::Over { ending: TaskEnd::Failed(failure), .. } = &tasks.get(id).unwrap().state
     else {
         panic!("{:?}", tasks.get(id))
     };
-    assert_eq!(reason, "3 attempts failed, the last: it ended");
+    assert_eq!(failure.to_string(), "3 attempts failed, the last: it ended");
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn first_answer_of_two_attempts_is_the_result() {
     assert!(super::assign_attempt(&mut tasks, 3 * SECOND, (id, 2), 2));
 
     assert_eq!(done(&mut tasks, 4 * SECOND, id, 1), 1);
-    let late = AttemptEnd::Done { value: "2".to_owned(), took_us: 1 };
+    let late = AttemptEnd::Done { value: TaskValue::Response("2".to_owned()), took_us: 1 };
     let late = Settlement { task: id, attempt: 2, agent: agent(2), end: late };
     assert_eq!(
         apply(&mut tasks, mark(5 * SECOND), TaskCommand::Settle(vec![late])),
@@ -179,8 +179,9 @@ fn submission_is_accepted_whole_or_not_at_all() {
     let mut tasks = Tasks::default();
     let bad = NewTask { timeout_ms: 0, ..new_task("a") };
     let many = |count| vec![new_task("a"); count];
-    let long = NewTask { params: "x".repeat(Tasks::MAX_TEXT + 1), ..new_task("a") };
-    let large = NewTask { params: "x".repeat(Tasks::MAX_TEXT), ..new_task("a") };
+    let call = |bytes| TaskPayload::Call { method: "do".to_owned(), params: "x".repeat(bytes) };
+    let long = NewTask { payload: call(Tasks::MAX_TEXT + 1), ..new_task("a") };
+    let large = NewTask { payload: call(Tasks::MAX_TEXT), ..new_task("a") };
 
     let unfit = |field: &str| Err(TaskError::InvalidField { field: field.to_owned() });
     let mut submit = |wanted| apply(&mut tasks, mark(0), TaskCommand::Submit(wanted));
@@ -221,7 +222,7 @@ fn results_are_bounded_and_none_is_lost_to_another_queue() {
     for (clock, id) in (1..).zip([first].iter().chain(&batch)) {
         assert!(assign(&mut tasks, clock, *id, 1));
         let value = if *id == first { "42".to_owned() } else { "x".repeat(30_000) };
-        let end = AttemptEnd::Done { value, took_us: 1 };
+        let end = AttemptEnd::Done { value: TaskValue::Response(value), took_us: 1 };
         assert_eq!(super::settle(&mut tasks, clock, (*id, 1), end), 1);
     }
 
@@ -301,7 +302,7 @@ fn complete(tasks: &mut Tasks, capability: &str, (count, bytes): (usize, usize))
     let value = format!("{:?}", "x".repeat(bytes - 2));
     for id in &ids {
         assert!(assign(tasks, *id, *id, 1));
-        let end = AttemptEnd::Done { value: value.clone(), took_us: 1 };
+        let end = AttemptEnd::Done { value: TaskValue::Response(value.clone()), took_us: 1 };
         assert_eq!(super::settle(tasks, *id, (*id, 1), end), 1);
     }
     ids

@@ -8,7 +8,8 @@ use covey_types::{
 
 use crate::{
     balancer::{
-        AttemptEnd, NewTask, OverlayTasks, Settlement, TaskAssignment, TaskCommand, TaskPhase,
+        AttemptEnd, JobClass, NewTask, OverlayTasks, Settlement, TaskAssignment, TaskCommand,
+        TaskPhase, TaskValue,
     },
     cluster_state::{ApplyResult, ClusterState, Overlay, Proposal, ProposalEntry},
     coordination::CoordinationCommand,
@@ -279,13 +280,14 @@ fn log_with(alone: AloneRule) -> ClusterState {
 }
 
 fn plan(owner: NodeId, alone: AloneRule) -> Box<SchedulePlan> {
-    let task = NewTask::job(&JobSpec::default(), owner).unwrap().scheduled(alone).unwrap();
+    let task =
+        NewTask::job_of_class(&JobSpec::default(), owner, JobClass::Scheduled(alone)).unwrap();
     let (cron, zone, missed) = (String::new(), String::new(), MissedRule::Run);
     Box::new(SchedulePlan { cron, zone, missed, overlap: OverlapRule::Skip, task, alone })
 }
 
 fn done_attempt() -> AttemptEnd {
-    AttemptEnd::Done { value: r#"{"exit":{"code":0}}"#.to_owned(), took_us: 1 }
+    AttemptEnd::Done { value: TaskValue::of_job(r#"{"exit":{"code":0}}"#), took_us: 1 }
 }
 
 fn name() -> Name {

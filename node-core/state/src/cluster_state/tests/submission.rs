@@ -8,7 +8,7 @@ use covey_types::{
 
 use super::{KeyedResponses, Log, ONE, TWO, name};
 use crate::{
-    balancer::{NewTask, TaskCommand, Tasks},
+    balancer::{NewTask, TaskCommand, TaskPayload, Tasks},
     cluster_state::{ApplyError, ApplyResponse, KeyError, ProposalEntry},
     request_key::{IdempotencyKey, RequestKey},
 };
@@ -53,7 +53,8 @@ fn key_of_another_task_or_caller_is_refused() {
     let planner = name("planner");
     let first = log.submit(vec![keyed("k", (ONE, None), task())]);
 
-    let other = NewTask { params: "2".to_owned(), ..task() };
+    let payload = TaskPayload::Call { method: "do".to_owned(), params: "2".to_owned() };
+    let other = NewTask { payload, ..task() };
     assert_eq!(log.submit(vec![keyed("k", (ONE, None), other.clone())]), reused);
     assert_eq!(log.submit(vec![keyed("k", (ONE, Some(&planner)), task())]), reused);
     let both = [task(), other].map(|task| keyed("new", (ONE, None), task));
@@ -105,8 +106,7 @@ fn keyed(key: &str, caller: (NodeId, Option<&Name>), task: NewTask) -> NewTask {
 pub(super) fn task() -> NewTask {
     NewTask {
         queue: "a".parse().unwrap(),
-        method: "do".to_owned(),
-        params: "1".to_owned(),
+        payload: TaskPayload::Call { method: "do".to_owned(), params: "1".to_owned() },
         priority: TaskPriority::Normal,
         ttl_ms: None,
         timeout_ms: NewTask::TIMEOUT_MS,

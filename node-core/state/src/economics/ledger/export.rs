@@ -1,11 +1,6 @@
 //! Export of postings as CSV.
 
-use covey_types::{
-    account::Account,
-    credits::Credits,
-    ids::NodeId,
-    time::Wall,
-};
+use covey_types::{account::Account, credits::Credits, ids::NodeId, time::Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -54,8 +49,7 @@ impl From<&Posting> for PostingView {
 #[must_use]
 pub fn csv(postings: &[PostingView]) -> String {
     let mut text =
-        "posting,at_ms,proposal,by,reason,hold,auction,task,debit,credit,amount\r\n"
-            .to_owned();
+        "posting,at_ms,proposal,by,reason,hold,auction,task,debit,credit,amount\r\n".to_owned();
     for posting in postings {
         let or_empty = |number: Option<u64>| number.map(|it| it.to_string()).unwrap_or_default();
         let fields = [

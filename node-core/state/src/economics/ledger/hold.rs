@@ -58,9 +58,7 @@ impl CreditHold {
             CreditHoldEnd::At { clock: ends, to } => {
                 (Some(to.clone()), Some(ends.saturating_sub(clock) / 1_000_000))
             }
-            CreditHoldEnd::Auction(_) | CreditHoldEnd::Task(_) => {
-                (None, None)
-            }
+            CreditHoldEnd::Auction(_) | CreditHoldEnd::Task(_) => (None, None),
         };
         let (from, amount, PostingContext { auction, task }) =
             (self.from.clone(), self.amount, self.context());

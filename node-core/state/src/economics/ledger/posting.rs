@@ -1,11 +1,6 @@
 //! Postings of the ledger.
 
-use covey_types::{
-    account::Account,
-    credits::Credits,
-    ids::NodeId,
-    time::Wall,
-};
+use covey_types::{account::Account, credits::Credits, ids::NodeId, time::Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 

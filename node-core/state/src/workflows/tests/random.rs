@@ -8,7 +8,8 @@ use serde_json::json;
 use super::{Log, OWNER, job, name, start};
 use crate::{
     balancer::{
-        AttemptEnd, NewTask, RandomSource, Settlement, Task, TaskAssignment, TaskCommand, TaskState,
+        AttemptEnd, NewTask, RandomSource, Settlement, Task, TaskAssignment, TaskCommand,
+        TaskState, TaskValue,
     },
     cluster_state::{Proposal, ProposalEntry},
     workflows::{StepPlan, StepState, WorkflowCommand, WorkflowPhase},
@@ -137,7 +138,7 @@ impl World {
         // No two elements of lists are equal.
         let stdout = [format!("{id}"), format!("{id}\n-{id}")][self.chance.below(2)].clone();
         let value = json!({ "exit": { "code": code }, "stdout": stdout }).to_string();
-        AttemptEnd::Done { value, took_us: 1 }
+        AttemptEnd::Done { value: TaskValue::of_job(&value), took_us: 1 }
     }
 
     /// Stops the program of a task, perhaps after the effect.

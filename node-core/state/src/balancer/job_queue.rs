@@ -1,0 +1,207 @@
+//! Queues of jobs.
+//!
+//! Jobs with equal constraints on their node wait together, so a job without a suitable node holds
+//! back no other job.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use covey_types::{
+    ids::{NodeId, hex, unhex},
+    job::JobSpec,
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{Queue, QueueError, queue::checked_words};
+
+/// Constraints on the node of a job, and the class of its processor.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct JobQueue {
+    class: JobClass,
+    submitter: NodePrefix,
+    /// Requested node; `None` permits any node.
+    node: Option<NodePrefix>,
+    /// Required labels.
+    pub labels: BTreeMap<String, String>,
+}
+
+/// Class of a job. Each node has a place per processor for every class.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum JobClass {
+    /// Job that was submitted within this number of other jobs.
+    Level(usize),
+    /// Run of a schedule.
+    Scheduled(AloneRule),
+}
+
+/// Rule of a schedule for the computer without a majority, in a cluster of two whose other computer is lost.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS,
+)]
+#[serde(rename_all = "snake_case")]
+pub enum AloneRule {
+    /// Runs start. If the two computers have only lost each other, a run may start on both.
+    #[default]
+    Run,
+    /// Runs wait for a majority, and never start on both computers.
+    Wait,
+}
+
+/// First 64 bits of a node id, which no two members share. They keep the text of a queue short.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct NodePrefix([u8; 8]);
+
+impl From<NodeId> for NodePrefix {
+    fn from(node: NodeId) -> Self {
+        Self(node.0.first_chunk().copied().unwrap_or_default())
+    }
+}
+
+impl JobQueue {
+    /// Word in the text of every queue of jobs. No task of an agent may require it as a capability.
+    pub const WORD: &str = "covey-run";
+
+    /// Returns the queue of a job.
+    pub(super) fn new(
+        spec: &JobSpec,
+        submitter: NodeId,
+        class: JobClass,
+    ) -> Result<Self, QueueError> {
+        let queue = Self {
+            class,
+            submitter: submitter.into(),
+            node: spec.node.map(NodePrefix::from),
+            labels: spec.needs.clone(),
+        };
+        checked_words(&queue.words())?;
+        Ok(queue)
+    }
+
+    /// Returns `true` if `node` submitted the job.
+    #[must_use]
+    pub fn is_from(&self, node: NodeId) -> bool {
+        self.submitter == node.into()
+    }
+
+    /// Returns `true` if the submitter requested no other node than `node`.
+    #[must_use]
+    pub fn permits(&self, node: NodeId) -> bool {
+        self.node.is_none_or(|requested| requested == node.into())
+    }
+
+    /// Returns the approximate size in bytes.
+    pub(super) fn size(&self) -> usize {
+        /// Size without labels: two prefixes, the class and the lengths.
+        const FIXED: usize = 24;
+        FIXED + self.labels.iter().map(|(name, value)| name.len() + value.len() + 2).sum::<usize>()
+    }
+
+    /// Returns the words of the text that people read, sorted.
+    pub(super) fn words(&self) -> Vec<String> {
+        let mut words = vec![Self::WORD.to_owned(), format!("from:{}", hex(&self.submitter.0))];
+        words.extend(match self.class {
+            JobClass::Level(0) => None,
+            JobClass::Level(level) => Some(format!("from:/{level}")),
+            JobClass::Scheduled(AloneRule::Run) => Some("from:/schedule".to_owned()),
+            JobClass::Scheduled(AloneRule::Wait) => Some("from:/schedule-with-majority".to_owned()),
+        });
+        words.extend(self.node.map(|node| format!("on:{}", hex(&node.0))));
+        words.extend(self.labels.iter().map(|(name, value)| format!("{name}={value}")));
+        words.sort_unstable();
+        words
+    }
+
+    /// Parses [`Self::words`], as people type them to select a queue.
+    pub(super) fn from_words(words: &BTreeSet<&str>) -> Option<Self> {
+        let mut class = JobClass::Level(0);
+        let mut submitter = None;
+        let mut node = None;
+        let mut labels = BTreeMap::new();
+        for word in words.iter().filter(|word| **word != Self::WORD) {
+            if let Some((name, value)) = word.split_once('=') {
+                labels.insert(name.to_owned(), value.to_owned());
+            } else if let Some(text) = word.strip_prefix("from:/") {
+                class = match text {
+                    "schedule" => JobClass::Scheduled(AloneRule::Run),
+                    "schedule-with-majority" => JobClass::Scheduled(AloneRule::Wait),
+                    level => JobClass::Level(level.parse().ok()?),
+                };
+            } else if let Some(digits) = word.strip_prefix("from:") {
+                submitter = Some(NodePrefix(unhex(digits)?));
+            } else {
+                node = Some(NodePrefix(unhex(word.strip_prefix("on:")?)?));
+            }
+        }
+        Some(Self { class, submitter: submitter?, node, labels })
+    }
+}
+
+impl Queue {
+    /// Number of levels with their own processors. Jobs within jobs beyond the last level share its
+    /// processors, so that a command that submits itself does not fill the memory.
+    pub const JOB_LEVELS: usize = 8;
+    /// Number of job classes: the levels, and the runs of schedules.
+    pub const JOB_CLASSES: usize = Self::JOB_LEVELS + 1;
+
+    /// Returns the index of the class of these jobs, below [`Self::JOB_CLASSES`]. The runs of
+    /// schedules have their own, so they wait behind no other kind of job.
+    #[must_use]
+    pub fn job_class(&self) -> usize {
+        if self.alone_rule().is_some() { Self::JOB_LEVELS } else { self.job_level() }
+    }
+
+    /// Returns the rule of the schedules whose runs are in this queue; `None` for other queues.
+    #[must_use]
+    pub fn alone_rule(&self) -> Option<AloneRule> {
+        match self.job()?.class {
+            JobClass::Level(_) => None,
+            JobClass::Scheduled(rule) => Some(rule),
+        }
+    }
+
+    /// Returns `true` if a job of this queue needs a lease: it is the run of a schedule, and may
+    /// start again on another node. See [`Task::RUN_LEASE`](super::Task::RUN_LEASE).
+    #[must_use]
+    pub fn is_leased(&self) -> bool {
+        self.alone_rule().is_some() && self.job().is_some_and(|jobs| jobs.node.is_none())
+    }
+
+    /// Returns the number of jobs within which the jobs of this queue were submitted.
+    ///
+    /// Each node has a place per processor for every level. A job waits at most for jobs at higher levels,
+    /// so those at the highest level always end, and no two jobs wait for each other.
+    #[must_use]
+    pub fn job_level(&self) -> usize {
+        match self.job().map(|jobs| jobs.class) {
+            Some(JobClass::Level(level)) => level.min(Self::JOB_LEVELS - 1),
+            Some(JobClass::Scheduled(_)) | None => 0,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::wire;
+
+    use super::*;
+
+    #[test]
+    fn queue_of_jobs_survives_its_text_and_the_wire() {
+        let needs = [("gpu".to_owned(), "yes".to_owned())].into();
+        let spec = JobSpec { node: Some(NodeId([2; 32])), needs, ..JobSpec::default() };
+        for (class, word) in [
+            (JobClass::Level(0), ""),
+            (JobClass::Level(2), "+from:/2"),
+            (JobClass::Scheduled(AloneRule::Run), "+from:/schedule"),
+            (JobClass::Scheduled(AloneRule::Wait), "+from:/schedule-with-majority"),
+        ] {
+            let queue = Queue::Jobs(JobQueue::new(&spec, NodeId([1; 32]), class).unwrap());
+
+            let text = format!("covey-run{word}+from:0101010101010101+gpu=yes+on:0202020202020202");
+            assert_eq!(serde_json::to_value(&queue).unwrap(), text);
+            assert_eq!(text.parse::<Queue>().unwrap(), queue);
+            assert_eq!(wire::from_bytes::<Queue>(&wire::to_bytes(&queue).unwrap()).unwrap(), queue);
+        }
+        assert_eq!("covey-run".parse::<Queue>(), Err(QueueError));
+    }
+}
