@@ -68,7 +68,8 @@
     max-width: 0;
   }
 
-  .actions {
+  tr .actions {
+    padding-right: 0;
     text-align: right;
   }
 

@@ -33,9 +33,9 @@
     <tr>
       <th scope="col">Computer</th>
       <th scope="col" class="number">Last</th>
-      <th scope="col" class="number">Min</th>
+      <th scope="col" class="number spare">Min</th>
       <th scope="col" class="number">Mean</th>
-      <th scope="col" class="number">Max</th>
+      <th scope="col" class="number spare">Max</th>
       <th scope="col" class="number">Missing</th>
     </tr>
   </thead>
@@ -52,9 +52,9 @@
           {#if !row.answered}<span class="quiet">no response</span>{/if}
         </th>
         <td class="number">{measure(unit, row.last)}</td>
-        <td class="number">{measure(unit, row.least)}</td>
+        <td class="number spare">{measure(unit, row.least)}</td>
         <td class="number">{measure(unit, row.mean)}</td>
-        <td class="number">{measure(unit, row.most)}</td>
+        <td class="number spare">{measure(unit, row.most)}</td>
         <td class="number">{row.gaps} of {heat.steps}</td>
       </tr>
     {/each}
@@ -71,6 +71,7 @@
     border: 0;
     background: none;
     color: var(--color-link);
+    text-align: left;
     cursor: pointer;
   }
 </style>
