@@ -7,9 +7,9 @@
   import { onDestroy, tick } from "svelte";
 
   import Button from "./Button.svelte";
-  import { readBy } from "./cells";
+  import { registerReader } from "./cells";
   import { isHidden } from "./columns.svelte";
-  import { cells, type Column, inHeldOrder, rowOfKey, type Sort, sorted, windowOf } from "./grid";
+  import { cells, type Column, inFrozenOrder, rowOfKey, type Sort, sorted, windowOf } from "./grid";
   import GridHead from "./GridHead.svelte";
   import GridRow from "./GridRow.svelte";
   import { CellTexts } from "./texts";
@@ -60,7 +60,7 @@
   const shown = $derived(kept.filter((column) => width === 0 || (column.from ?? 0) <= width));
   const tracks = $derived(shown.map((column) => column.width).join(" "));
   const inOrder = $derived(sorted(rows, columns, sort));
-  const list = $derived(held === undefined ? inOrder : inHeldOrder(inOrder, held, id));
+  const list = $derived(held === undefined ? inOrder : inFrozenOrder(inOrder, held, id));
   const stale = $derived(
     held !== undefined && list.some((row, i) => id(row) !== id(inOrder[i] ?? row)),
   );
@@ -94,7 +94,7 @@
   });
   onDestroy(() => onvisible?.(null));
 
-  $effect(() => readBy(scroller, () => cells(list, columns)));
+  $effect(() => registerReader(scroller, () => cells(list, columns)));
 
   const texts = new CellTexts<Row>();
   $effect(() => texts.write(body, { ids: visibleIds, rows: visible, columns: shown }));
@@ -108,14 +108,14 @@
     cell.title = (column.hint ?? column.text)(row);
   }
 
-  const hold = () => (held ??= inOrder.map(id));
-  const free = () => (held = undefined);
+  const freezeOrder = () => (held ??= inOrder.map(id));
+  const releaseOrder = () => (held = undefined);
 
   function sortBy(column: Column<Row>) {
     if (column.order === undefined) return;
     const same = sort?.key === column.key;
     chosenSort = { key: column.key, descending: same ? !sort.descending : column.align === "end" };
-    free();
+    releaseOrder();
   }
 
   async function moveTo(index: number) {
@@ -148,7 +148,7 @@
   }
 
   function onfocusout(event: FocusEvent) {
-    if (!scroller.contains(event.relatedTarget as Node | null)) free();
+    if (!scroller.contains(event.relatedTarget as Node | null)) releaseOrder();
   }
 </script>
 
@@ -166,11 +166,11 @@
     style:--local-tracks={tracks}
     style:--local-height="{list.length * rowHeight}px"
     onscroll={() => (top = scroller.scrollTop)}
-    onpointerenter={hold}
-    onpointerleave={free}
+    onpointerenter={freezeOrder}
+    onpointerleave={releaseOrder}
     {onpointerover}
     {onkeydown}
-    onfocusin={hold}
+    onfocusin={freezeOrder}
     {onfocusout}
   >
     <GridHead columns={shown} {sort} bind:height={rowHeight} onsort={sortBy} />
@@ -194,7 +194,7 @@
     </div>
   </div>
   {#if stale}
-    <div class="pill"><Button small onclick={free}>Sorting paused · sort now</Button></div>
+    <div class="pill"><Button small onclick={releaseOrder}>Sorting paused · sort now</Button></div>
   {/if}
 </div>
 

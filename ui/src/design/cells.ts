@@ -7,7 +7,7 @@ export type Cells = readonly (readonly string[])[];
 const readers = new WeakMap<Element, () => Cells>();
 
 /** Registers `read` as the source for exports of `table`. */
-export function readBy(table: Element, read: () => Cells): void {
+export function registerReader(table: Element, read: () => Cells): void {
   readers.set(table, read);
 }
 

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 
 import { expect, test } from "vitest";
 
-import { inHeldOrder, sorted, windowOf } from "./grid";
+import { inFrozenOrder, sorted, windowOf } from "./grid";
 
 const css = readFileSync(new URL("./tokens.css", import.meta.url), "utf8");
 
@@ -99,7 +99,7 @@ test("window past the end is empty, not negative", () => {
 test("frozen order keeps rows in place and appends new rows", () => {
   const rows = ["a", "b", "c", "x"];
 
-  expect(inHeldOrder(rows, ["c", "a", "gone", "b"], (row) => row)).toEqual(["c", "a", "b", "x"]);
+  expect(inFrozenOrder(rows, ["c", "a", "gone", "b"], (row) => row)).toEqual(["c", "a", "b", "x"]);
 });
 
 test("sorting is stable", () => {

@@ -90,10 +90,10 @@ export function cells<Row>(rows: readonly Row[], columns: readonly Column<Row>[]
 /**
  * Maximum number of new rows that are appended to a frozen order before the table is sorted again.
  */
-const MAX_NEWCOMERS = 8;
+const MAX_NEW_ROWS = 8;
 
 /** Returns `rows` in the frozen order `held`, or unchanged if too many are new. */
-export function inHeldOrder<Row>(
+export function inFrozenOrder<Row>(
   rows: readonly Row[],
   held: readonly string[],
   id: (row: Row) => string,
@@ -104,5 +104,5 @@ export function inHeldOrder<Row>(
     byId.delete(id);
     return row === undefined ? [] : [row];
   });
-  return byId.size > MAX_NEWCOMERS ? rows : [...kept, ...byId.values()];
+  return byId.size > MAX_NEW_ROWS ? rows : [...kept, ...byId.values()];
 }

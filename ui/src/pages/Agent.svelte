@@ -102,7 +102,7 @@
     else if (spec) openModel({ spec, pin: group ? commonPin(group.agents) : null, edits: true });
   }
 
-  function startAnother() {
+  function openDuplicate() {
     if (spec === undefined) return;
     let number = 2;
     while (cluster.agent(`${id}-${number}`)) number += 1;
@@ -162,7 +162,7 @@
           actions={handlers}
         />
         {#if !isCopy}
-          <MoreMenu name={id} {reason} onduplicate={startAnother} onremove={handlers.remove} />
+          <MoreMenu name={id} {reason} onduplicate={openDuplicate} onremove={handlers.remove} />
         {/if}
       {/snippet}
     </AgentHead>

@@ -74,7 +74,7 @@
   });
 
   const clear = () => setQuery({ q: null, kind: null, state: null, node: null });
-  const isThere = (name: string) => cluster.agent(name) !== undefined;
+  const exists = (name: string) => cluster.agent(name) !== undefined;
 
   function mark(id: string) {
     marked = new Set(marked.has(id) ? [...marked].filter((one) => one !== id) : [...marked, id]);
@@ -187,7 +187,7 @@
         onmark={mark}
       />
     {/if}
-    <RemovedAgents agents={removedOf(cluster.arrived, isThere, now())} />
+    <RemovedAgents agents={removedOf(cluster.arrived, exists, now())} />
     <KeptData
       isEmpty={cluster.agentsLoaded && groups.length === 0}
       computer={cluster.self?.name ?? "this computer"}

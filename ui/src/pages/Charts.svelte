@@ -115,10 +115,10 @@
   <Segments
     label="View"
     options={[
-      { value: "picture", label: "Chart" },
+      { value: "chart", label: "Chart" },
       { value: "table", label: "Table" },
     ]}
-    value={table ? "table" : "picture"}
+    value={table ? "table" : "chart"}
     onchange={(value) => {
       setQuery({ view: value === "table" ? value : null });
     }}

@@ -51,14 +51,14 @@
   $effect(() => {
     if (asked === undefined) return;
     intent = asked;
-    void lead(asked);
+    void showPart(asked);
   });
   $effect(() => (view === "list" ? followTrends() : undefined));
 
   /**
    * Shows a part of the page, and removes the intent from the address so that it can be repeated.
    */
-  async function lead(to: string) {
+  async function showPart(to: string) {
     await tick();
     const part = parts.querySelector(`[data-do="${CSS.escape(to)}"]`);
     if (part === null || !takeIntent(to)) return;

@@ -18,7 +18,7 @@
   import { adminReason, operatorReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { readRecovery, recoverGroup, takeRemedy } from "$lib/state/commands";
+  import { readRecovery, recoverGroup, applyRemedy } from "$lib/state/commands";
   import { doctor, runDoctor } from "$lib/state/doctor.svelte";
   import { go, pageHref } from "$lib/state/route.svelte";
   import { followTrends, trendOf } from "$lib/state/trend.svelte";
@@ -67,7 +67,7 @@
         <StatusMark tone={isWell ? "ok" : "warn"} label={isWell ? "Healthy" : "Problems"} bare />
         <span>{healthSentence(cluster.status, cluster.agents)}</span>
       </p>
-      <Problems problems={others} now={now()} reason={operatorReason()} onremedy={takeRemedy} />
+      <Problems problems={others} now={now()} reason={operatorReason()} onremedy={applyRemedy} />
     </section>
     {#if lost}
       <section class="card" aria-labelledby="lost">
@@ -76,7 +76,7 @@
         <Recover
           cluster={cluster.status.cluster_name}
           {nodeName}
-          may={adminReason() === null}
+          permitted={adminReason() === null}
           basis={lost.text}
           onread={readRecovery}
           onrecover={recoverGroup}

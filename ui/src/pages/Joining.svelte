@@ -14,7 +14,7 @@
   import { cluster } from "$lib/state/cluster.svelte";
   import * as commands from "$lib/state/commands";
   import { answerAutostart, asksAutostart, loadSwitches } from "$lib/state/device.svelte";
-  import { later, waiting } from "$lib/state/requests.svelte";
+  import { postpone, waiting } from "$lib/state/requests.svelte";
 
   type Props = {
     /** Includes postponed requests. */
@@ -47,7 +47,7 @@
       onprograms={commands.setPrograms}
       onaccept={(role) => commands.accept(request.node, role, request.name)}
       onrefuse={() => commands.refuse(request.node, request.name)}
-      onlater={all ? undefined : () => later(request)}
+      onlater={all ? undefined : () => postpone(request)}
     />
   {/each}
 {/snippet}

@@ -11,7 +11,7 @@
   import { keyedActions } from "$lib/state/actions";
   import { appearance, setAppearance } from "$lib/state/appearance.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { appSwitches, flip, loadSwitches } from "$lib/state/device.svelte";
+  import { appSwitches, toggleSwitch, loadSwitches } from "$lib/state/device.svelte";
   import { route, setQuery } from "$lib/state/route.svelte";
 
   import ClusterSettings from "./ClusterSettings.svelte";
@@ -114,7 +114,7 @@
         </Section>
         {#if appSwitches().length > 0}
           <Section title="This app" card>
-            <AppSwitches switches={appSwitches()} onflip={flip} />
+            <AppSwitches switches={appSwitches()} ontoggle={toggleSwitch} />
           </Section>
         {/if}
         <Section title="About" card>

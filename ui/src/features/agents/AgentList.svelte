@@ -27,7 +27,7 @@
     </tr>
   </thead>
   <tbody>
-    {#each rows as { name, tone, label, kind, address, fact, nodes } (name)}
+    {#each rows as { name, tone, label, kind, address, details, nodes } (name)}
       <tr>
         <th scope="row" title={name}>
           <span class="name">
@@ -36,8 +36,8 @@
           </span>
         </th>
         <td class="roomy">{kind}</td>
-        <td title={address?.host ?? fact}>
-          {#if address}<AgentAddress {address} />{:else}{fact}{/if}
+        <td title={address?.host ?? details}>
+          {#if address}<AgentAddress {address} />{:else}{details}{/if}
         </td>
         <td title={describeLocation(nodes, nodeName)}>{describeLocation(nodes, nodeName)}</td>
       </tr>

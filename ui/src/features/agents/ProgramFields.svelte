@@ -57,7 +57,7 @@
     return file.endsWith(".py") ? `python3 ${file}` : `./${file}`;
   }
 
-  function speak(speaks: Draft["speaks"]) {
+  function setProtocol(speaks: Draft["speaks"]) {
     if (draft.startMs === startTime(draft.speaks)) draft.startMs = startTime(speaks);
     draft.speaks = speaks;
   }
@@ -112,7 +112,11 @@
       <SelectField label="Input and output" options={STREAMS} bind:value={draft.stdio} />
     {/if}
     {#if draft.template !== "web"}
-      <SelectField label="Protocol" options={PROTOCOLS} bind:value={() => draft.speaks, speak} />
+      <SelectField
+        label="Protocol"
+        options={PROTOCOLS}
+        bind:value={() => draft.speaks, setProtocol}
+      />
     {/if}
     {#if draft.speaks !== ""}
       <NumberField

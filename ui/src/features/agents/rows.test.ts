@@ -57,18 +57,18 @@ test("replicas share one row with their count and computers", () => {
   );
 
   expect(agentRows(copies, 10)).toMatchObject([
-    { name: "worker", fact: "2 of 2 running", nodes: ["n1", "n2"] },
+    { name: "worker", details: "2 of 2 running", nodes: ["n1", "n2"] },
   ]);
 });
 
 test("program shows its script, or the text that a shell runs", () => {
-  const factOf = (...command: string[]) => {
+  const detailsOf = (...command: string[]) => {
     const runtime = { kind: "program", command } as AgentView["runtime"];
-    return agentRows([agent("one", { runtime })], 1)[0]?.fact;
+    return agentRows([agent("one", { runtime })], 1)[0]?.details;
   };
 
-  expect(factOf("python3", "src/hello.py", "--fast")).toBe("hello.py");
-  expect(factOf("sh", "-c", "date >> /tmp/diary; sleep 5")).toBe("date >> /tmp/diary; sleep 5");
+  expect(detailsOf("python3", "src/hello.py", "--fast")).toBe("hello.py");
+  expect(detailsOf("sh", "-c", "date >> /tmp/diary; sleep 5")).toBe("date >> /tmp/diary; sleep 5");
 });
 
 test("failed agent shows its last exit, and comes first in a short list", () => {
@@ -77,5 +77,5 @@ test("failed agent shows its last exit, and comes first in a short list", () => 
 
   expect(names(3)).toEqual(["counter", "echo", "photos"]);
   expect(names(2)).toEqual(["photos", "counter"]);
-  expect(agentRows([failed], 1)[0]?.fact).toBe("exited with code 1");
+  expect(agentRows([failed], 1)[0]?.details).toBe("exited with code 1");
 });

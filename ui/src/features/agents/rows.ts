@@ -29,7 +29,7 @@ export type AgentRow = {
   kind: string;
   address: AgentAddress | undefined;
   /** Most useful detail of an agent without an address. */
-  fact: string;
+  details: string;
   /** Ids of the nodes that run the agents. */
   nodes: readonly string[];
 };
@@ -73,7 +73,7 @@ function rowOf(group: AgentGroup): AgentRow {
     ...STATUSES[statusOf(worst)],
     kind: KINDS[kindOf(worst)],
     address: first && addressOf(first),
-    fact: isSet(group) ? formatRunning(agents) : factOf(worst),
+    details: isSet(group) ? formatRunning(agents) : detailsOf(worst),
     nodes: nodesOf(agents),
   };
 }
@@ -112,7 +112,7 @@ export function describeNodes({ agents }: AgentGroup, nodeName: (id: string) => 
   return pin === node ? `${nodeName(node)} · preferred` : nodeName(node);
 }
 
-function factOf(agent: AgentView): string {
+function detailsOf(agent: AgentView): string {
   const how = statusOf(agent);
   if (how === "running") return agent.capabilities.join(", ") || runtimeLabel(agent.runtime);
   if (how === "unplaced" && agent.waiting.length > 0) return agent.waiting.join("; ");

@@ -71,7 +71,7 @@
     });
   }
 
-  function takeTheirs(): void {
+  function acceptOtherValue(): void {
     view = theirs;
     text = theirs?.value ?? "";
     theirs = undefined;
@@ -118,7 +118,7 @@
           </p>
           <pre>{found.value ?? "Several conflicting values"}</pre>
           <div class="row">
-            <Button onclick={takeTheirs}>Use theirs</Button>
+            <Button onclick={acceptOtherValue}>Use theirs</Button>
             <Button
               onclick={() => {
                 write(found.version);

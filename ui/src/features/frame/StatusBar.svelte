@@ -8,7 +8,7 @@
   import { pageHref } from "$lib/state/route.svelte";
 
   /** Holds a figure until it changes by a tenth, so that the bar does not flicker. */
-  function steady(read: () => number | undefined): () => number | undefined {
+  function damped(read: () => number | undefined): () => number | undefined {
     let shown: number | undefined;
     return () => {
       const now = read();
@@ -36,9 +36,9 @@
   );
   const peers = $derived(nodes.filter((node) => !node.this).length);
   const rtt = $derived.by(
-    steady(() => links.map((link) => link.rtt_us).toSorted((a, b) => a - b)[links.length >> 1]),
+    damped(() => links.map((link) => link.rtt_us).toSorted((a, b) => a - b)[links.length >> 1]),
   );
-  const messages = $derived.by(steady(() => status?.messages_per_s));
+  const messages = $derived.by(damped(() => status?.messages_per_s));
   const sync = $derived.by(() => {
     if (status === undefined) return null;
     if (cutOff) return { tone: "bad", label: "Cut off from the other computers" } as const;

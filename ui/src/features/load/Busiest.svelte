@@ -35,9 +35,9 @@
     rows.some(({ values }) => values.some(({ change }) => change !== null)),
   );
   const form = $derived(averaged ? asked : "value");
-  const held = (row: MetricsNow, metric: Metric) =>
-    row.values.find((held) => held.metric === metric);
-  const rank = (row: MetricsNow, metric: Metric) => held(row, metric)?.[form] ?? -Infinity;
+  const valueOf = (row: MetricsNow, metric: Metric) =>
+    row.values.find((value) => value.metric === metric);
+  const rank = (row: MetricsNow, metric: Metric) => valueOf(row, metric)?.[form] ?? -Infinity;
   const agents = $derived(
     rows
       .flatMap((row) => ("agent" in row.subject ? [{ ...row, agent: row.subject.agent }] : []))
@@ -50,7 +50,7 @@
   );
 
   function format(row: MetricsNow, metric: (typeof COLUMNS)[number]): string {
-    const value = held(row, metric);
+    const value = valueOf(row, metric);
     const { unit } = METRICS[metric];
     if (value === undefined) return "–";
     return form === "change" ? difference(unit, value.change) : measure(unit, value.value);

@@ -15,13 +15,13 @@
   const rows = $derived(
     heat.rows.map((row) => {
       const known = row.values.filter((value) => value !== null);
-      const of = (value: number) => (known.length === 0 ? null : value);
+      const ifMeasured = (value: number) => (known.length === 0 ? null : value);
       return {
         ...row,
         last: row.values.at(-1),
-        least: of(Math.min(...known)),
-        mean: of(known.reduce((sum, value) => sum + value, 0) / known.length),
-        most: of(Math.max(...known)),
+        least: ifMeasured(Math.min(...known)),
+        mean: ifMeasured(known.reduce((sum, value) => sum + value, 0) / known.length),
+        most: ifMeasured(Math.max(...known)),
         gaps: heat.steps - known.length,
       };
     }),

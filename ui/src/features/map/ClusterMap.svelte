@@ -6,7 +6,7 @@
   import type { AgentView, EventRecord, NodeView, TrafficView } from "$lib/ipc/bindings";
   import { eventTone } from "$lib/format/event";
   import { counted } from "$lib/format/number";
-  import { appearance, moving } from "$lib/state/appearance.svelte";
+  import { appearance, isMotionEnabled } from "$lib/state/appearance.svelte";
 
   import type { Fill } from "./fill";
   import Hint from "./Hint.svelte";
@@ -68,7 +68,7 @@
 
   $effect(() => {
     void [traffic, fill, width, height];
-    renewAt(drawnAt + (outline(nodes, agents) === drawn ? METRICS_MS : EVENTS_MS));
+    scheduleRedraw(drawnAt + (outline(nodes, agents) === drawn ? METRICS_MS : EVENTS_MS));
   });
 
   $effect(() => {
@@ -77,7 +77,7 @@
     zoomed = zoom;
     box.scrollLeft = (box.scrollLeft + box.clientWidth / 2) * by - box.clientWidth / 2;
     box.scrollTop = (box.scrollTop + box.clientHeight / 2) * by - box.clientHeight / 2;
-    renewAt(0);
+    scheduleRedraw(0);
   });
 
   $effect(() => {
@@ -86,7 +86,7 @@
   });
 
   $effect(() => {
-    if (newest !== undefined && seen !== undefined && newest !== seen && moving()) {
+    if (newest !== undefined && seen !== undefined && newest !== seen && isMotionEnabled()) {
       motion.ripple(newest.origin, eventTone(newest), performance.now());
       start();
     }
@@ -104,11 +104,11 @@
 
   function recolour() {
     colors = undefined;
-    renewAt(0);
+    scheduleRedraw(0);
   }
 
   /** Schedules a redraw of the static layers at `at`, unless an earlier one is scheduled. */
-  function renewAt(at: number) {
+  function scheduleRedraw(at: number) {
     if (at >= dueAt) return;
     clearTimeout(due);
     dueAt = at;
@@ -123,7 +123,7 @@
     const whole = { width: width * zoom, height: height * zoom };
     scene = builder.build({ nodes, agents, traffic, fill, ...whole });
     const owners = new Map(agents.map((agent) => [agent.id, agent.node ?? ""]));
-    if (moving()) motion.settle(scene, owners, drawnAt);
+    if (isMotionEnabled()) motion.trackAgents(scene, owners, drawnAt);
     redraw();
   }
 
@@ -145,7 +145,7 @@
     frame = 0;
     const context = canvas.getContext("2d");
     if (context === null || scene === undefined || colors === undefined) return;
-    const lively = moving();
+    const lively = isMotionEnabled();
     context.setTransform(1, 0, 0, 1, 0, 0);
     context.clearRect(0, 0, canvas.width, canvas.height);
     layers.copy("links", context);
@@ -155,14 +155,14 @@
     if (pulses || flights) start();
   }
 
-  function under(event: MouseEvent): Target | undefined {
+  function targetUnder(event: MouseEvent): Target | undefined {
     const { left, top } = canvas.getBoundingClientRect();
     const x = event.clientX - left + box.scrollLeft;
     return scene && targetAt(scene, x, event.clientY - top + box.scrollTop);
   }
 
   function onpointermove(event: PointerEvent) {
-    const target = under(event);
+    const target = targetUnder(event);
     // Near an edge, the hint moves inwards so that it is not clipped.
     hint = target && {
       x: Math.max(HINT_MARGIN, Math.min(width * zoom - HINT_MARGIN, target.x)),
@@ -172,7 +172,7 @@
   }
 
   function onclick(event: MouseEvent) {
-    const target = under(event);
+    const target = targetUnder(event);
     if (target?.kind === "node") onnode(target.id);
     if (target?.kind === "agent") onagent(target.id);
   }

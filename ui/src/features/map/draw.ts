@@ -4,7 +4,7 @@ import type { Tone } from "$lib/format/agent";
 import { NODE_STATES } from "$lib/format/node";
 
 import type { Colors } from "./colors";
-import { isNoted, rimOf } from "./layout";
+import { hasRoomForNotes, rimOf } from "./layout";
 import type { Dot, Edge, NodeShape, Scene } from "./scene";
 
 const TONE_COLORS = {
@@ -140,7 +140,7 @@ function drawNode(
   context.fillStyle = node.state === "alive" ? colors.text : colors["text-quiet"];
   const name = clipped(context, node.name, layout.label);
   write(context, name, node.x, below, colors);
-  if (!isNoted(layout)) return;
+  if (!hasRoomForNotes(layout)) return;
   const crowd = node.hidden > 0 ? `+${node.hidden} agents` : "";
   const more = [node.badge, crowd].filter((part) => part !== "").join(" · ") || node.note;
   const caption = node.state === "alive" ? more : NODE_STATES[node.state].label.toLowerCase();

@@ -45,13 +45,13 @@ export function layout(
   if (order.length > 3 && (box.rx < across || box.ry < down)) {
     return rows(order, { width, height, agents });
   }
-  const places = order.map((id, i) => ({ id, ...around(i, order.length, box) }));
+  const places = order.map((id, i) => ({ id, ...onRing(i, order.length, box) }));
   return { places, size, reach, roomy: true, label: LABEL_WIDTH };
 }
 
 type Box = { x: number; y: number; rx: number; ry: number };
 
-function around(i: number, n: number, { x, y, rx, ry }: Box): { x: number; y: number } {
+function onRing(i: number, n: number, { x, y, rx, ry }: Box): { x: number; y: number } {
   if (n === 1) return { x, y };
   if (n === 2) return { x: x + (i === 0 ? -1 : 1) * Math.min(rx, 190), y };
   if (n === 3) {
@@ -73,7 +73,7 @@ function rows(
   const lines = Math.ceil(n / columns);
   const cell = { width: width / columns, height: height / lines };
   const label = cell.width - 6;
-  const below = isNoted({ label }) ? LABEL_HEIGHT : 14;
+  const below = hasRoomForNotes({ label }) ? LABEL_HEIGHT : 14;
   const size = clamp(Math.min(cell.width, cell.height) * 0.26, 12, 40);
   const room = Math.min(cell.width / 2, (cell.height - below - 2) / 2) - 2;
   const reach = Math.min(outerRadius(size, agents), Math.max(size * 0.75, room));
@@ -143,7 +143,7 @@ export function dotOffset(
 }
 
 /** Returns `true` if a note fits below each name. */
-export const isNoted = ({ label }: Pick<Layout, "label">): boolean => label >= NOTED_WIDTH;
+export const hasRoomForNotes = ({ label }: Pick<Layout, "label">): boolean => label >= NOTED_WIDTH;
 
 /** Returns the radius at which links end. */
 export function rimOf({ size, reach, roomy }: Omit<Layout, "places">): number {

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { AgentView, NodeView } from "$lib/ipc/bindings";
 
 import { FILLS, fillsOf, formatFullValue } from "./fill";
-import { dotOffset, isNoted, labelBoxes, layout } from "./layout";
+import { dotOffset, hasRoomForNotes, labelBoxes, layout } from "./layout";
 import { crossingMs, pulsesFor } from "./motion";
 import { outline, SceneBuilder } from "./scene";
 import { Slots } from "./slots";
@@ -132,8 +132,8 @@ test("fill of a node shows the chosen metric, relative to its bound or the maxim
 test("zoomed map of fifty nodes has room for their notes", () => {
   const box = { width: 800, height: 480, agents: 20 };
 
-  expect(isNoted(layout(ids(50), "n00", box))).toBe(false);
-  expect(isNoted(layout(ids(50), "n00", { ...box, width: 1_600, height: 960 }))).toBe(true);
+  expect(hasRoomForNotes(layout(ids(50), "n00", box))).toBe(false);
+  expect(hasRoomForNotes(layout(ids(50), "n00", { ...box, width: 1_600, height: 960 }))).toBe(true);
 });
 
 test("broken link between two other nodes is drawn, and each sees the other as down", () => {

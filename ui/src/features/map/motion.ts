@@ -29,7 +29,7 @@ export class Motion {
   #second = 0;
 
   /** Records the node of each agent, and animates agents whose node changed. */
-  settle(scene: Scene, owners: ReadonlyMap<string, string>, at: number): void {
+  trackAgents(scene: Scene, owners: ReadonlyMap<string, string>, at: number): void {
     const homes = new Map<string, { x: number; y: number; node: string }>();
     for (const dot of scene.dots) {
       homes.set(dot.id, { x: dot.x, y: dot.y, node: owners.get(dot.id) ?? "" });
@@ -76,7 +76,7 @@ export class Motion {
 
   /** Draws the pulses on the links, below the nodes. Returns `true` if any was drawn. */
   drawBelow(context: CanvasRenderingContext2D, scene: Scene, colors: Colors, at: number): boolean {
-    this.#govern(at);
+    this.#adaptBudget(at);
     let left: number = BUDGETS[this.#level] ?? 0;
     const most = Math.max(1, Math.floor(left / 2 / Math.max(1, 2 * scene.edges.length)));
     let drawn = 0;
@@ -110,7 +110,7 @@ export class Motion {
   }
 
   /** Lowers the budget of pulses on a slow machine, unless the user chose full motion. */
-  #govern(at: number): void {
+  #adaptBudget(at: number): void {
     if (appearance().motion === "full") {
       this.#level = 0;
       return;

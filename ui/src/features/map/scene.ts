@@ -80,7 +80,7 @@ export class SceneBuilder {
     const plan = layout(
       nodes.map((node) => node.id),
       self?.id,
-      { width, height, agents: roomFor(most) },
+      { width, height, agents: capacityFor(most) },
     );
     const known = new Map(nodes.map((node) => [node.id, node]));
     const filled = fillsOf(nodes, fill);
@@ -117,7 +117,7 @@ export class SceneBuilder {
         },
       ];
     });
-    const drawn = [...distant(shapes, known, plan), ...edges(shapes, known, traffic, plan)];
+    const drawn = [...disputedLinks(shapes, known, plan), ...edges(shapes, known, traffic, plan)];
     return { layout: plan, nodes: shapes, dots, edges: drawn };
   }
 }
@@ -126,7 +126,7 @@ export class SceneBuilder {
  * Returns links between two other nodes where one disagrees with this node about the reachability
  * of the other.
  */
-function distant(
+function disputedLinks(
   shapes: readonly NodeShape[],
   known: ReadonlyMap<string, NodeView>,
   plan: Layout,
@@ -179,16 +179,16 @@ function edges(
 type Point = { x: number; y: number };
 
 function between(a: NodeShape, b: NodeShape, plan: Layout): Pick<Edge, "x1" | "y1" | "x2" | "y2"> {
-  const [from, to] = [outside(a, b, plan), outside(b, a, plan)];
+  const [from, to] = [exitPoint(a, b, plan), exitPoint(b, a, plan)];
   return { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
 }
 
 /** Returns the point at which the line from `node` to `target` leaves the node and its label. */
-function outside(node: NodeShape, target: Point, plan: Layout): Point {
+function exitPoint(node: NodeShape, target: Point, plan: Layout): Point {
   const { x, y } = node;
   const [dx, dy] = [target.x - x, target.y - y];
   const rim = Math.min(0.45, rimOf(plan) / Math.max(1, Math.hypot(dx, dy)));
-  const part = Math.max(rim, pastLabel(node.name, dx, dy, plan));
+  const part = Math.max(rim, labelExit(node.name, dx, dy, plan));
   return { x: x + dx * part, y: y + dy * part };
 }
 
@@ -196,7 +196,7 @@ function outside(node: NodeShape, target: Point, plan: Layout): Point {
  * Returns the fraction of a line that lies before the far edge of the label; zero if the line
  * misses the label.
  */
-function pastLabel(name: string, dx: number, dy: number, plan: Layout): number {
+function labelExit(name: string, dx: number, dy: number, plan: Layout): number {
   if (!plan.roomy || dy <= 0) return 0;
   const parts = labelBoxes(name, plan).map(({ half, top, bottom }) => {
     const aside = half / Math.max(1, Math.abs(dx));
@@ -206,6 +206,6 @@ function pastLabel(name: string, dx: number, dy: number, plan: Layout): number {
 }
 
 /** Rounds the capacity up in steps, so that one more agent moves nothing. */
-function roomFor(agents: number): number {
+function capacityFor(agents: number): number {
   return [12, 30, 56].find((room) => agents <= room) ?? 120;
 }

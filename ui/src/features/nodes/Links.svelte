@@ -14,8 +14,8 @@
   const SHOWN = 12;
 
   /** A lost link is worse than any slow one. */
-  const badness = ({ link }: MemberLink): number => link?.rtt_p95_us ?? Number.MAX_VALUE;
-  const worst = $derived(links.toSorted((a, b) => badness(b) - badness(a)).slice(0, SHOWN));
+  const sortKey = ({ link }: MemberLink): number => link?.rtt_p95_us ?? Number.MAX_VALUE;
+  const worst = $derived(links.toSorted((a, b) => sortKey(b) - sortKey(a)).slice(0, SHOWN));
 </script>
 
 <details>

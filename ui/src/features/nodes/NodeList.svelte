@@ -15,11 +15,11 @@
   /** Rows that fit on Home without scrolling. */
   const MAX_SHOWN = 6;
 
-  const isWell = (node: NodeView): boolean => nodeStatus(node).tone === "ok";
+  const isHealthy = (node: NodeView): boolean => nodeStatus(node).tone === "ok";
   /** Faulty computers come first if not all fit. */
   const shown = $derived(
     nodes.length > MAX_SHOWN
-      ? nodes.toSorted((a, b) => Number(isWell(a)) - Number(isWell(b))).slice(0, MAX_SHOWN)
+      ? nodes.toSorted((a, b) => Number(isHealthy(a)) - Number(isHealthy(b))).slice(0, MAX_SHOWN)
       : nodes,
   );
   const cpu = (node: NodeView): number => (node.cpus === 0 ? 0 : node.cpu_percent / node.cpus);
@@ -45,7 +45,7 @@
           </span>
         </th>
         <td>
-          {#if isWell(node)}
+          {#if isHealthy(node)}
             <Meter
               share={cpu(node) / 100}
               past={trendOf(node.id)}

@@ -13,7 +13,7 @@
   const { node, agentMib }: Props = $props();
 
   const cpu = $derived(node.cpus === 0 ? 0 : node.cpu_percent / node.cpus / 100);
-  const ofMemory = (mib: number) => (node.memory_mib === 0 ? 0 : mib / node.memory_mib);
+  const memoryShare = (mib: number) => (node.memory_mib === 0 ? 0 : mib / node.memory_mib);
 </script>
 
 <Properties>
@@ -24,8 +24,8 @@
   <dt>Memory</dt>
   <dd>
     <Meter
-      share={ofMemory(node.used_mib)}
-      part={agentMib === undefined ? undefined : ofMemory(agentMib)}
+      share={memoryShare(node.used_mib)}
+      part={agentMib === undefined ? undefined : memoryShare(agentMib)}
       text="{memory(node.used_mib)} of {memory(node.memory_mib)}"
       label="Memory"
     />

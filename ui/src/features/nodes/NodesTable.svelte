@@ -112,7 +112,7 @@
       plain: ({ link }) => (link === null ? "" : took(link.rtt_us)),
     },
     {
-      key: "picture",
+      key: "replication",
       title: "Sync",
       width: "112px",
       from: 930,
@@ -189,7 +189,7 @@
       {uptimeOf(node)}
     {:else if key === "messages"}
       {count(node.messages_per_s)}
-    {:else if key === "picture"}
+    {:else if key === "replication"}
       {@const replication = replicationStatus(node)}
       {#if replication}
         <StatusMark {...replication} />

@@ -33,9 +33,9 @@ export function search(
   const among = entries.filter((entry) =>
     kind === undefined ? text !== "" || entry.kind === "action" : entry.kind === kind,
   );
-  const off = (entry: PaletteEntry): number => (text === "" && entry.reason ? 1 : 0);
-  const inOrder = among.toSorted((a, b) => off(a) - off(b));
-  const acts = kind === undefined || kind === "action" ? actsOf(text, entries, verbs) : [];
+  const disabledLast = (entry: PaletteEntry): number => (text === "" && entry.reason ? 1 : 0);
+  const inOrder = among.toSorted((a, b) => disabledLast(a) - disabledLast(b));
+  const acts = kind === undefined || kind === "action" ? objectActions(text, entries, verbs) : [];
   // The bare verb is omitted, since it only leads to these entries.
   const others = acts.length > 0 ? inOrder.filter(({ next }) => next === undefined) : inOrder;
   return ranked(text, [...others, ...acts], searchTexts).slice(0, SHOWN);
@@ -44,7 +44,7 @@ export function search(
 const searchTexts = ({ title, keywords }: PaletteEntry): [string, string] => [title, keywords];
 
 /** Returns the actions on single objects, if `text` begins with a verb and a space. */
-function actsOf(
+function objectActions(
   text: string,
   entries: readonly PaletteEntry[],
   verbs: readonly Verb[],
@@ -57,11 +57,11 @@ function actsOf(
       const objects = entries.filter(({ kind }) => kind === verb.on);
       return ranked(rest.join(" "), objects, searchTexts)
         .slice(0, FEW)
-        .map((object) => actOn(object, verb));
+        .map((object) => objectAction(object, verb));
     });
 }
 
-function actOn(entry: PaletteEntry, { id, label, keywords, act }: Verb): PaletteEntry {
+function objectAction(entry: PaletteEntry, { id, label, keywords, act }: Verb): PaletteEntry {
   return {
     id: `${id}-${entry.id}`,
     kind: "action",

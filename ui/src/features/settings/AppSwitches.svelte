@@ -6,9 +6,9 @@
   type Props = {
     /** The start at login, then the notifications. */
     switches: readonly AppSwitch[];
-    onflip: (which: AppSwitch) => unknown;
+    ontoggle: (which: AppSwitch) => unknown;
   };
-  const { switches, onflip }: Props = $props();
+  const { switches, ontoggle }: Props = $props();
 
   const [autostart, ...notifications] = $derived(switches);
 </script>
@@ -18,13 +18,13 @@
     label={autostart.caption}
     on={autostart.on}
     hint="Covey starts in the tray, so this computer hosts agents as soon as you log in."
-    onchange={() => onflip(autostart)}
+    onchange={() => ontoggle(autostart)}
   />
 {/if}
 <h3>Notifications</h3>
 <div>
   {#each notifications as subject (subject.caption)}
-    <Toggle label={subject.caption} on={subject.on} onchange={() => onflip(subject)} />
+    <Toggle label={subject.caption} on={subject.on} onchange={() => ontoggle(subject)} />
   {/each}
 </div>
 

@@ -16,7 +16,7 @@
   };
   const { instances, now, nodeName, onselect }: Props = $props();
 
-  const lasted = (instance: Instance): number => (instance.until ?? now) - instance.from;
+  const durationOf = (instance: Instance): number => (instance.until ?? now) - instance.from;
 
   const columns: Column<Instance>[] = [
     {
@@ -47,8 +47,8 @@
       width: "88px",
       align: "end",
       from: 420,
-      order: (a, b) => lasted(a) - lasted(b),
-      plain: (instance) => (instance.known ? span(lasted(instance)) : ""),
+      order: (a, b) => durationOf(a) - durationOf(b),
+      plain: (instance) => (instance.known ? span(durationOf(instance)) : ""),
     },
     {
       key: "restarts",
@@ -99,7 +99,7 @@
         <span class="quiet">earlier</span>
       {/if}
     {:else if key === "lasted"}
-      {instance.known ? span(lasted(instance)) : "–"}
+      {instance.known ? span(durationOf(instance)) : "–"}
     {:else if key === "restarts"}
       {count(instance.restarts.length)}
     {:else if key === "came"}

@@ -4,7 +4,7 @@
 import type { NodeView } from "$lib/ipc/bindings";
 
 import type { Absence } from "./absences";
-import { type CordonPeriod, type Instance, packed } from "./instances";
+import { type CordonPeriod, type Instance, packLane } from "./instances";
 
 /** Maximum number of rows in a lane. Further instances are only counted. */
 const MAX_ROWS = 8;
@@ -90,7 +90,7 @@ export function lanesOf(
   let top = 0;
   return nodes.map((view) => {
     const own = instances.filter((instance) => instance.node === view.id && isShown(instance));
-    const { bars, rows, hidden } = packed(view.id, own, scale.now, MAX_ROWS);
+    const { bars, rows, hidden } = packLane(view.id, own, scale.now, MAX_ROWS);
     const lane = {
       view,
       shades: shades.filter((shade) => shade.node === view.id && isShown(shade)),

@@ -4,14 +4,14 @@ import { expect, test } from "vitest";
 import type { EventRecord, EventKind } from "$lib/ipc/bindings";
 
 import { absencesOf } from "./absences";
-import { type Instance, instancesOf, packed } from "./instances";
+import { type Instance, instancesOf, packLane } from "./instances";
 
 const NOTHING_PRESENT = { agents: [], nodes: [] };
 
 function eventsOf(
-  ...facts: [wall: number, origin: string, fact: EventRecord["fact"]][]
+  ...kinds: [wall: number, origin: string, fact: EventRecord["fact"]][]
 ): EventRecord[] {
-  return facts.map(([wall, origin, fact], seq) => ({
+  return kinds.map(([wall, origin, fact], seq) => ({
     origin,
     seq,
     stamp: { wall, counter: 0, node: origin },
@@ -229,7 +229,7 @@ test("bars of a row do not overlap, and hidden bars are counted", () => {
 
   fc.assert(
     fc.property(fc.array(instance), fc.integer({ min: 1, max: 6 }), (instances, most) => {
-      const lane = packed("a", instances, 1_000, most);
+      const lane = packLane("a", instances, 1_000, most);
 
       expect(lane.bars.length + lane.hidden).toBe(instances.length);
       expect(lane.rows).toBeLessThanOrEqual(most);
@@ -258,7 +258,7 @@ test("instances that moved take precedence when rows are scarce", () => {
   });
   const moved = { ...plain("z"), from: 500, cameFrom: { node: "b", at: 400, why: "" } };
 
-  const lane = packed("a", [plain("x"), plain("y"), moved], 1_000, 2);
+  const lane = packLane("a", [plain("x"), plain("y"), moved], 1_000, 2);
 
   expect(lane.bars.map(({ instance }) => instance.id)).toEqual(["x", "z"]);
   expect(lane.hidden).toBe(1);

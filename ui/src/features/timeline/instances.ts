@@ -106,7 +106,7 @@ class Book {
         return;
       case "agent_exited":
         if (fact.next === "starting" || fact.next === "backing_off") {
-          this.#held(origin, fact.name);
+          this.#currentInstance(origin, fact.name);
           return;
         }
         this.#ended(origin, fact.name, at, {
@@ -148,7 +148,7 @@ class Book {
   close({ agents, nodes }: Present): History {
     for (const { id, node, since, phase } of agents) {
       if (node === null || phase === null || phase === "failed" || phase === "finished") continue;
-      if (!this.#open.has(`${node} ${id}`)) this.#found(node, id, since ?? 0);
+      if (!this.#open.has(`${node} ${id}`)) this.#addUnrecorded(node, id, since ?? 0);
     }
     for (const { id, scheduling } of nodes) {
       if (scheduling === undefined || this.#closed.has(id)) continue;
@@ -167,7 +167,7 @@ class Book {
    * Adds a running agent without a start event: it started earlier, or its node was not lost after
    * all.
    */
-  #found(node: string, agent: string, since: number): void {
+  #addUnrecorded(node: string, agent: string, since: number): void {
     const last = this.#last.get(agent);
     if (last?.node === node && last.end === "lost" && since <= (last.until ?? 0)) {
       Object.assign(last, { until: null, end: "runs", how: "" });
@@ -210,7 +210,7 @@ class Book {
    * before it runs has no start event, so its instance begins at its placement. Returns undefined
    * if the instance has ended: the program of a removed, moved or lost agent exits later.
    */
-  #held(node: string, agent: string): Instance | undefined {
+  #currentInstance(node: string, agent: string): Instance | undefined {
     const key = `${node} ${agent}`;
     const [instance, placed] = [this.#open.get(key), this.#placed.get(key)];
     if (instance !== undefined || (placed === undefined && this.#known.has(key))) return instance;
@@ -218,7 +218,7 @@ class Book {
   }
 
   #ended(node: string, agent: string, at: number, how: { end: End; how: string }): void {
-    const instance = this.#held(node, agent);
+    const instance = this.#currentInstance(node, agent);
     if (instance === undefined) return;
     this.#open.delete(`${node} ${agent}`);
     this.#placed.delete(`${node} ${agent}`);
@@ -267,21 +267,21 @@ export type Lane = {
  * Packs the instances of one node into at most `most` rows without overlap. If not all fit,
  * instances with events take precedence.
  */
-export function packed(
+export function packLane(
   node: string,
   instances: readonly Instance[],
   now: number,
   most: number,
 ): Lane {
-  const all = inRows(instances, now, most);
+  const all = assignRows(instances, now, most);
   if (all.length === instances.length) return laneOf(node, all, 0);
   const eventful = instances.filter(
     ({ cameFrom, end, restarts }) => cameFrom !== null || end !== "runs" || restarts.length > 0,
   );
   const taken = new Set(eventful);
-  const spare = most - laneOf(node, inRows(eventful, now, most), 0).rows;
+  const spare = most - laneOf(node, assignRows(eventful, now, most), 0).rows;
   const plain = instances.filter((instance) => !taken.has(instance)).slice(0, spare);
-  const bars = inRows([...eventful, ...plain], now, most);
+  const bars = assignRows([...eventful, ...plain], now, most);
   return laneOf(node, bars, instances.length - bars.length);
 }
 
@@ -289,7 +289,7 @@ function laneOf(node: string, bars: Lane["bars"], hidden: number): Lane {
   return { node, bars, rows: 1 + Math.max(0, ...bars.map(({ row }) => row)), hidden };
 }
 
-function inRows(instances: readonly Instance[], now: number, most: number): Lane["bars"] {
+function assignRows(instances: readonly Instance[], now: number, most: number): Lane["bars"] {
   const ends: number[] = [];
   const inOrder = instances.toSorted((a, b) => a.from - b.from || (a.id < b.id ? -1 : 1));
   return inOrder.flatMap((instance) => {

@@ -16,7 +16,7 @@ test("facets count kinds and types, the most frequent first", () => {
   ]);
 });
 
-test("severity tells a loss from a start", () => {
+test("loss of a node is more severe than a start", () => {
   const down = event(1, { kind: "member_down", node: "a", cause: "silent" });
 
   expect(severityOf(eventTone(down))).toBe("error");
@@ -38,7 +38,7 @@ test("events of one moment are one bar", () => {
   expect(bars.reduce((sum, bar) => sum + bar.count, 0)).toBe(2);
 });
 
-test("files hold an event a line, quoted where it must be", () => {
+test("exports have one event on each line, quoted where needed", () => {
   const record = event(0, { ...reported("shop.order"), body: { text: 'a "b", c' } });
 
   expect(JSON.parse(toNdjson([record]))).toEqual(record);

@@ -72,7 +72,7 @@ function outage(many: number): { before: EventView[]; after: EventView[] } {
   return { before, after };
 }
 
-test("cable that is out for half a minute is two lines, with 311 agents", () => {
+test("partition of half a minute is two lines, with 311 agents", () => {
   const { before, after } = outage(311);
 
   expect(lines(before)).toEqual([
@@ -85,7 +85,7 @@ test("cable that is out for half a minute is two lines, with 311 agents", () => 
   ]);
 });
 
-test("node that lost all others at once is cut off, and two that lost each other are told together", () => {
+test("node that lost all others at once is cut off, and two that lost each other share a line", () => {
   const alone = [event("c", 6, down("a")), event("c", 6, down("b"))];
   expect(lines(alone)).toEqual(["c was cut off"]);
   const pair = [event("a", 6, down("b")), event("b", 7, down("a"))];

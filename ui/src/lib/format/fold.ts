@@ -26,7 +26,7 @@ export type Line = { tone: Tone; label: string; parts: Sentence };
  */
 const PAUSE_MS = 60_000;
 /** Maximum gap between agents that count as started together. */
-const BREATH_MS = 5_000;
+const START_GAP_MS = 5_000;
 
 /** Wraps a single event. */
 export const foldOf = (event: EventView): Fold => ({ key: eventKey(event), events: [event] });
@@ -54,7 +54,7 @@ export function foldEvents(events: Iterable<EventView>, most = Infinity): Fold[]
     }
   }
   return bursts
-    .flatMap(apart)
+    .flatMap(splitBurst)
     .sort((a, b) => b.events[0].stamp.wall - a.events[0].stamp.wall)
     .slice(0, most);
 }
@@ -76,10 +76,10 @@ const FEW = 3;
 /**
  * Splits a burst into the events of an outage or failure, and the unrelated events of other agents.
  */
-function apart(burst: Burst): Fold[] {
+function splitBurst(burst: Burst): Fold[] {
   if (!isAboutAgents(burst[0])) return [folded(burst)];
   const agents = byAgent(burst);
-  const struck = new Set(agents.filter((own) => own.some(isBlow)).flat());
+  const struck = new Set(agents.filter((own) => own.some(isDisruption)).flat());
   const parts: Burst[] = [];
   let outage: Burst | undefined;
   let last: Burst | undefined;
@@ -87,7 +87,7 @@ function apart(burst: Burst): Fold[] {
     const struckToo = struck.has(event);
     const open = struckToo ? outage : last;
     const before = open?.at(-1)?.stamp.wall ?? Infinity;
-    if (open && (struckToo || before - event.stamp.wall <= BREATH_MS)) {
+    if (open && (struckToo || before - event.stamp.wall <= START_GAP_MS)) {
       open.push(event);
       continue;
     }
@@ -104,7 +104,7 @@ function apart(burst: Burst): Fold[] {
 }
 
 /** Returns `true` for the effect of an outage on an agent, and for a failure. */
-const isBlow = ({ fact }: EventRecord): boolean =>
+const isDisruption = ({ fact }: EventRecord): boolean =>
   fact.kind === "claim_lost" ||
   (fact.kind === "agent_placed" && fact.reason === "node_down") ||
   (fact.kind === "agent_exited" && fact.next === "failed");
@@ -177,7 +177,7 @@ export function lineOf({ events }: Fold): Line {
     return { ...line, parts: [...what, ` (${count(timesOf(events))} times)`] };
   }
   const agents = byAgent(events);
-  return agents.length === 1 ? line : crowd(topicOf(newest) === "failed", agents);
+  return agents.length === 1 ? line : crowdLine(topicOf(newest) === "failed", agents);
 }
 
 function singleLine(event: EventView): Line {
@@ -199,7 +199,7 @@ const timesOf = (events: readonly EventRecord[]) =>
   events.reduce((times, { fact }) => times + (fact.times ?? 1), 0);
 
 /** Many agents in one line. */
-function crowd(failed: boolean, agents: readonly Burst[]): Line {
+function crowdLine(failed: boolean, agents: readonly Burst[]): Line {
   const having = (test: (event: EventRecord) => boolean) =>
     agents.filter((own) => own.some(test)).length;
   const all = `${count(agents.length)} agents`;

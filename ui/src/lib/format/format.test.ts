@@ -30,7 +30,7 @@ test("periods that are set keep what is below a second", () => {
   expect(period(90_000)).toBe("1 min 30 s");
 });
 
-test("clock that runs ahead is no reason to speak of the future", () => {
+test("time in the future is shown as just now", () => {
   expect(ago(2_000, 1_000)).toBe("just now");
   expect(ago(0, 12_000)).toBe("12 s ago");
   expect(ago(0, 86_000)).toBe("1 min ago");
@@ -65,7 +65,7 @@ test("names follow the rule of the registry", () => {
   }
 });
 
-test("agent that nobody wants is stopped, one that nobody holds is unplaced", () => {
+test("agent without a phase is stopped or unplaced, by its intent", () => {
   expect(statusOf({ phase: null, should_run: false })).toBe("stopped");
   expect(statusOf({ phase: null, should_run: true })).toBe("unplaced");
   expect(statusOf({ phase: "running", should_run: true })).toBe("running");
@@ -73,7 +73,7 @@ test("agent that nobody wants is stopped, one that nobody holds is unplaced", ()
   expect(statusOf({ phase: "stopping", should_run: false })).toBe("stopping");
 });
 
-test("address of an agent has the port of the panel, and copies share one", () => {
+test("address of an agent has the port of the panel, and replicas share one", () => {
   const health = { path: null, every_ms: 5_000, failures: 3 };
   const ports: Port[] = [{ name: "web", speaks: "http", number: null, health }];
   const photos = { id: "photos", replica_of: null, ports };

@@ -199,7 +199,7 @@ export function osLabel(os: string): string {
 }
 
 /** Returns `true` if `role` has at least the rights of `needs`. */
-export function mayDo(role: Role | undefined, needs: Role): boolean {
+export function hasRole(role: Role | undefined, needs: Role): boolean {
   if (role === undefined) return false;
   return ROLE_ORDER.indexOf(role) <= ROLE_ORDER.indexOf(needs);
 }

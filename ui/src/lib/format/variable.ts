@@ -99,10 +99,10 @@ export function ruleHint(
   nodeName: (id: string) => string,
 ): string {
   const who = writers.length === 0 ? "" : ` Written on ${writers.map(nodeName).join(", ")} only.`;
-  return `${ruleWords(rule)}.${who}`;
+  return `${describeRule(rule)}.${who}`;
 }
 
-function ruleWords(rule: ValueRule): string {
+function describeRule(rule: ValueRule): string {
   if (typeof rule === "string") return RULES[rule].choice;
   if ("integer" in rule) {
     return `Whole number from ${count(rule.integer.min)} to ${count(rule.integer.max)}`;

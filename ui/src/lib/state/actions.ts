@@ -1,7 +1,7 @@
 // All actions of the palette, the shortcuts and the shortcut sheet.
 
 import { COMMANDS, type RebalanceStep, type Role } from "$lib/ipc/bindings";
-import { mayDo, ROLES } from "$lib/format/node";
+import { hasRole, ROLES } from "$lib/format/node";
 
 import { appearance, setAppearance, toggleTheme } from "./appearance.svelte";
 import { cluster } from "./cluster.svelte";
@@ -28,7 +28,7 @@ export type Action = {
   run: () => void;
 };
 
-const place = (page: Page, title: string, keys: string, keywords = ""): Action => ({
+const goTo = (page: Page, title: string, keys: string, keywords = ""): Action => ({
   id: `go.${page}`,
   title,
   group: "Go to",
@@ -40,7 +40,7 @@ const place = (page: Page, title: string, keys: string, keywords = ""): Action =
 /** Returns the reason why this node lacks the role `needs`, or null. */
 function roleReason(needs: Role): string | null {
   if (appearance().observing && needs !== "observer") return "This panel only observes.";
-  if (mayDo(cluster.status?.role, needs)) return null;
+  if (hasRole(cluster.status?.role, needs)) return null;
   return `Requires the role ${ROLES[needs].label}.`;
 }
 
@@ -117,7 +117,7 @@ function zoom(id: string, [title, keys]: [string, string], step: 1 | -1): Action
 }
 
 /** Returns the query that switches between chart and table; null if the page has no chart. */
-function otherForm(): Record<string, string | null> | null {
+function toggledView(): Record<string, string | null> | null {
   const { page, query } = route();
   const view = computersView();
   if (page === "computers" && view !== "membership")
@@ -127,25 +127,25 @@ function otherForm(): Record<string, string | null> | null {
 }
 
 export const ACTIONS: readonly Action[] = [
-  place("home", "Home", "g h", "overview status health problems"),
-  place("agents", "Agents", "g a", "programs services"),
-  place("computers", "Computers", "g c", "nodes machines members cluster map"),
-  place("sessions", "Sessions", "g s", "votes negotiation allocation protocols"),
-  place("models", "Models", "g m", "ai llm chat ollama openai tokens"),
-  place("auctions", "Auctions", "g u", "market credits ledger bids money budgets"),
-  place(
+  goTo("home", "Home", "g h", "overview status health problems"),
+  goTo("agents", "Agents", "g a", "programs services"),
+  goTo("computers", "Computers", "g c", "nodes machines members cluster map"),
+  goTo("sessions", "Sessions", "g s", "votes negotiation allocation protocols"),
+  goTo("models", "Models", "g m", "ai llm chat ollama openai tokens"),
+  goTo("auctions", "Auctions", "g u", "market credits ledger bids money budgets"),
+  goTo(
     "load",
     "Load",
     "g l",
     "heat map metrics cpu memory alerts charts tasks balancer strategy queues",
   ),
-  place(
+  goTo(
     "activity",
     "Activity",
     "g t",
     "events history audit log placement timeline moves lanes where when why",
   ),
-  place("settings", "Settings", "g x", "theme appearance"),
+  goTo("settings", "Settings", "g x", "theme appearance"),
   {
     id: "go.developer",
     title: "Developer tools",
@@ -212,8 +212,8 @@ export const ACTIONS: readonly Action[] = [
     group: "View",
     keys: "T",
     keywords: "map table accessible",
-    reason: () => (otherForm() === null ? "This page has no chart." : null),
-    run: () => setQuery(otherForm() ?? {}),
+    reason: () => (toggledView() === null ? "This page has no chart." : null),
+    run: () => setQuery(toggledView() ?? {}),
   },
   zoom("view.nearer", ["Zoom in", "+"], -1),
   zoom("view.farther", ["Zoom out", "-"], 1),
@@ -296,8 +296,8 @@ export const ACTIONS: readonly Action[] = [
       else if ("show" in route().query) setQuery({ show: null });
     },
   },
-  ...OFFERS.flatMap(({ group, commands, ...place }) =>
-    commands.map((name) => command(name, { group, run: () => go(place) })),
+  ...OFFERS.flatMap(({ group, commands, ...target }) =>
+    commands.map((name) => command(name, { group, run: () => go(target) })),
   ),
   {
     id: "palette",

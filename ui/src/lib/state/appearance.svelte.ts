@@ -61,7 +61,7 @@ export function toggleTheme(): void {
 }
 
 /** Returns `true` if animations are enabled. */
-export function moving(): boolean {
+export function isMotionEnabled(): boolean {
   if (current.motion !== "system") return current.motion === "full";
   // Called for each frame, so the media query is cached. Its result stays live.
   reduced ??= matchMedia("(prefers-reduced-motion: reduce)");

@@ -104,7 +104,7 @@ export function notifyError({ text, fault }: { text: string; fault: CommandFault
 }
 
 /** Applies the remedy of a problem: opens its page, or sends its command. */
-export async function takeRemedy(label: string, action: RemedyAction): Promise<void> {
+export async function applyRemedy(label: string, action: RemedyAction): Promise<void> {
   if (action.command === "open") go(parseRoute(action.arguments.place));
   else await runCommand(`${label}: requested`, action.command, action.arguments);
 }

@@ -20,7 +20,7 @@ export async function loadSwitches(): Promise<void> {
   if (insideDesktop()) switches = await readSwitches();
 }
 
-export async function flip({ caption, on }: AppSwitch): Promise<void> {
+export async function toggleSwitch({ caption, on }: AppSwitch): Promise<void> {
   switches = await setSwitch(caption, !on);
 }
 
@@ -28,6 +28,6 @@ export async function flip({ caption, on }: AppSwitch): Promise<void> {
 export async function answerAutostart(starts: boolean): Promise<void> {
   localStorage.setItem(ANSWERED, "yes");
   const [autostart] = switches;
-  if (starts && autostart) await flip(autostart);
+  if (starts && autostart) await toggleSwitch(autostart);
   answered = true;
 }

@@ -31,7 +31,7 @@ export type PaletteEntry = {
   run: () => void;
 };
 
-const lined = (id: string): { line?: string } => {
+const withCommandLine = (id: string): { line?: string } => {
   const line = actionLine(id);
   return line === undefined ? {} : { line };
 };
@@ -43,7 +43,7 @@ const openVerbs = VERBS.map(({ id, label, keywords, on }): PaletteEntry => ({
   title: `${label} ${on === "agent" ? "an agent" : "a node"}…`,
   note: on === "agent" ? "Agents" : "Cluster",
   keywords: keywords.join(" "),
-  ...lined(id),
+  ...withCommandLine(id),
   next: `${keywords[0] ?? ""} `,
   run: () => undefined,
 }));
@@ -60,7 +60,7 @@ export function paletteEntries(): PaletteEntry[] {
         note: action.group,
         keywords: action.keywords ?? "",
         ...(keys === undefined ? {} : { keys }),
-        ...lined(action.id),
+        ...withCommandLine(action.id),
         reason: action.reason?.() ?? null,
         run: () => perform(action.id),
       };

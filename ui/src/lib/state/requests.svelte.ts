@@ -9,7 +9,7 @@ let putOff = $state.raw<ReadonlySet<string>>(new Set());
 /** Each request of a computer has another code. */
 const keyOf = ({ node, digits }: RequestView): string => `${node} ${digits}`;
 
-export function later(request: RequestView): void {
+export function postpone(request: RequestView): void {
   const before = putOff;
   putOff = new Set([...putOff, keyOf(request)]);
   notify("ok", `The request of ${request.name} waits under Computers`, () => (putOff = before));

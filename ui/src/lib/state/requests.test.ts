@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { RequestView } from "$lib/ipc/bindings";
 
-import { later, waiting } from "./requests.svelte";
+import { postpone, waiting } from "./requests.svelte";
 
 test("computer that asks again is shown again", () => {
   const request: RequestView = {
@@ -11,7 +11,7 @@ test("computer that asks again is shown again", () => {
   };
   const next = { ...request, digits: "104225" };
 
-  later(request);
+  postpone(request);
 
   expect(waiting([request])).toEqual([]);
   expect(waiting([next])).toEqual([next]);

@@ -29,8 +29,8 @@ class Settings {
       $effect(() => {
         if (!this.#live) return;
         this.#read = -1;
-        untrack(() => void this.#look());
-        const timer = setInterval(() => void this.#look(), POLL_MS);
+        untrack(() => void this.#refresh());
+        const timer = setInterval(() => void this.#refresh(), POLL_MS);
         return () => {
           clearInterval(timer);
         };
@@ -72,13 +72,13 @@ class Settings {
     const result = await ask("setting.roll_back", { to, ...still });
     if (result.ok) notify("ok", `Settings rolled back to version ${to}`);
     else notifyError(result);
-    void this.#look();
+    void this.#refresh();
   }
 
   async withdraw(id: string): Promise<void> {
     const result = await ask("setting.withdraw", { id });
     if (!result.ok) notifyError(result);
-    void this.#look();
+    void this.#refresh();
   }
 
   #notifyResult<T>(
@@ -92,11 +92,11 @@ class Settings {
       const done = value === null ? `${key} reset` : `${key} set to ${value}`;
       notify("ok", waits ? `${key} will change once a majority is reachable` : done, undo);
     }
-    void this.#look();
+    void this.#refresh();
     return result;
   }
 
-  async #look(): Promise<void> {
+  async #refresh(): Promise<void> {
     if (this.#asking) return;
     this.#asking = true;
     const result = await ask("setting.list", {});
