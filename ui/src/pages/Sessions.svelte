@@ -23,7 +23,7 @@
     sessionTitle,
     stateMark,
   } from "$lib/format/session";
-  import { spaced } from "$lib/format/words";
+  import { spaced } from "$lib/format/text";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { notify } from "$lib/state/notices.svelte";

@@ -15,7 +15,7 @@ import {
 } from "$lib/format/agent";
 import { byName } from "$lib/format/id";
 import { count, counted } from "$lib/format/number";
-import { grouped } from "$lib/format/words";
+import { grouped } from "$lib/format/text";
 
 type Some = readonly [AgentView, ...AgentView[]];
 

@@ -2,7 +2,7 @@
 
 import type { AgentView, GroupStrategy } from "$lib/ipc/bindings";
 import { byName } from "$lib/format/id";
-import { grouped } from "$lib/format/words";
+import { grouped } from "$lib/format/text";
 
 export type Branch = {
   /** Name of the group; null: agents that only depend on each other. */

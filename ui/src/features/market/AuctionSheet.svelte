@@ -13,7 +13,7 @@
   import { counted } from "$lib/format/number";
   import { lineOf } from "$lib/format/shell";
   import { span } from "$lib/format/time";
-  import { titled } from "$lib/format/words";
+  import { titled } from "$lib/format/text";
   import type { AccountView, AuctionView } from "$lib/ipc/bindings";
 
   import Bid from "./Bid.svelte";

@@ -5,7 +5,7 @@
   import Table from "$design/Table.svelte";
   import { formatAccount, describeAuction, PHASES } from "$lib/format/market";
   import { count } from "$lib/format/number";
-  import { titled } from "$lib/format/words";
+  import { titled } from "$lib/format/text";
   import type { AuctionView } from "$lib/ipc/bindings";
 
   type Props = {

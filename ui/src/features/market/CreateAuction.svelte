@@ -9,7 +9,7 @@
   import { optionValue } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { auctionLine } from "$lib/format/shell";
-  import { titled } from "$lib/format/words";
+  import { titled } from "$lib/format/text";
   import type { AuctionKindView } from "$lib/ipc/bindings";
   import type { Args } from "$lib/ipc/protocol";
 

@@ -12,7 +12,7 @@
     utterancesOf,
   } from "$lib/format/session";
   import { lineOf } from "$lib/format/shell";
-  import { spaced, titled } from "$lib/format/words";
+  import { spaced, titled } from "$lib/format/text";
   import type { SessionView } from "$lib/ipc/bindings";
   import { saveFile } from "$lib/state/save";
 

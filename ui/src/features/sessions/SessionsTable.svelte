@@ -7,7 +7,7 @@
   import { count, counted, took } from "$lib/format/number";
   import { sessionTitle, describeSession, stateMark, STATES } from "$lib/format/session";
   import { span } from "$lib/format/time";
-  import { spaced } from "$lib/format/words";
+  import { spaced } from "$lib/format/text";
   import type { SessionRow } from "$lib/ipc/bindings";
 
   type Props = {

@@ -11,7 +11,7 @@
   import { count } from "$lib/format/number";
   import { formatDoc, type SessionModel } from "$lib/format/session";
   import { sessionLine } from "$lib/format/shell";
-  import { spaced, titled } from "$lib/format/words";
+  import { spaced, titled } from "$lib/format/text";
   import type { AgentView, ProtocolView } from "$lib/ipc/bindings";
   import type { Args } from "$lib/ipc/protocol";
 

@@ -3,7 +3,7 @@
   import { untrack } from "svelte";
 
   import Properties from "$design/Properties.svelte";
-  import { grouped, several } from "$lib/format/words";
+  import { grouped, several } from "$lib/format/text";
   import type { AgentView, NodeView } from "$lib/ipc/bindings";
   import { Past } from "$lib/state/past.svelte";
 

@@ -3,7 +3,7 @@
 import type { EventKind, EventRecord, EventView, Sentence } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { shortened, spaced } from "./words";
+import { shortened, spaced } from "./text";
 
 const CATEGORIES = {
   agents: "Agents",

@@ -7,7 +7,7 @@ import { ruleKey, subjectKey } from "./alert";
 import { eachAgent, eventKey, eventLabel, eventSentence, eventTone } from "./event";
 import { count } from "./number";
 import { span } from "./time";
-import { grouped, listed, several } from "./words";
+import { grouped, listed, several } from "./text";
 
 /** One event, or several of one cause. */
 export type Fold = {

@@ -17,7 +17,7 @@ import type {
 import type { Tone } from "./agent";
 import { count, counted } from "./number";
 import { span } from "./time";
-import { several } from "./words";
+import { several } from "./text";
 
 export const PHASES = {
   open: { label: "Open", tone: "active" },

@@ -3,7 +3,7 @@
 import type { ProblemKind, ProblemView, Remedy } from "$lib/ipc/bindings";
 
 import { formatTime } from "./time";
-import { grouped } from "./words";
+import { grouped } from "./text";
 
 /** Number of problems of one kind that are shown before the rest is folded. */
 const SHOWN = 3;

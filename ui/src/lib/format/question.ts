@@ -2,7 +2,7 @@
 
 import type { QuestionView } from "$lib/ipc/bindings";
 
-import { titled } from "./words";
+import { titled } from "./text";
 
 /** Field of a form. */
 export type QuestionField = {

@@ -14,7 +14,7 @@ import type {
 import { acceptsMessages, type Tone } from "./agent";
 import { count, percent } from "./number";
 import { span } from "./time";
-import { titled } from "./words";
+import { titled } from "./text";
 
 type Mark = { label: string; tone: Tone };
 
