@@ -11,11 +11,11 @@ mod backup;
 #[cfg(test)]
 mod burst;
 #[cfg(test)]
-mod busy;
-#[cfg(test)]
 mod chat;
 #[cfg(test)]
 mod clocks;
+#[cfg(test)]
+mod compatibility;
 #[cfg(test)]
 mod containers;
 #[cfg(test)]
@@ -23,9 +23,15 @@ mod content;
 #[cfg(test)]
 mod coordination;
 #[cfg(test)]
-mod crowd;
+mod cpu_load;
+#[cfg(test)]
+mod crdt;
 #[cfg(test)]
 mod data;
+#[cfg(test)]
+mod data_folder;
+#[cfg(test)]
+mod data_partition;
 #[cfg(test)]
 mod days;
 #[cfg(test)]
@@ -33,11 +39,11 @@ mod discovery;
 #[cfg(test)]
 mod disk;
 #[cfg(test)]
-mod divided;
-#[cfg(test)]
 mod doctor;
 #[cfg(test)]
 mod documents;
+#[cfg(test)]
+mod end_to_end;
 #[cfg(test)]
 mod exclusive;
 #[cfg(test)]
@@ -47,11 +53,7 @@ mod fencing;
 #[cfg(test)]
 mod first_hour;
 #[cfg(test)]
-mod folder;
-#[cfg(test)]
 mod frozen;
-#[cfg(test)]
-mod gigabyte;
 #[cfg(test)]
 mod guard;
 #[cfg(test)]
@@ -59,11 +61,11 @@ mod harness;
 #[cfg(test)]
 mod histories;
 #[cfg(test)]
-mod holding;
-#[cfg(test)]
 mod http2;
 #[cfg(test)]
 mod images;
+#[cfg(test)]
+mod intruder;
 #[cfg(test)]
 mod jobs;
 #[cfg(test)]
@@ -73,21 +75,25 @@ mod joining;
 #[cfg(test)]
 mod judges;
 #[cfg(test)]
-mod kept;
-#[cfg(test)]
 mod lan;
 #[cfg(test)]
-mod main_job;
+mod large_files;
+#[cfg(test)]
+mod many_agents;
 #[cfg(test)]
 mod market;
 #[cfg(test)]
 mod mcp;
 #[cfg(test)]
-mod merged;
+mod mcp_interop;
 #[cfg(test)]
 mod messages;
 #[cfg(test)]
 mod models;
+#[cfg(test)]
+mod name_leases;
+#[cfg(test)]
+mod network_status;
 #[cfg(test)]
 mod outages;
 #[cfg(test)]
@@ -95,11 +101,11 @@ mod panel;
 #[cfg(test)]
 mod partition;
 #[cfg(test)]
-mod people;
-#[cfg(test)]
 mod portable;
 #[cfg(test)]
 mod problems;
+#[cfg(test)]
+mod questions;
 #[cfg(test)]
 mod rebuild;
 #[cfg(test)]
@@ -123,15 +129,9 @@ mod settings;
 #[cfg(test)]
 mod slow;
 #[cfg(test)]
-mod stranger;
-#[cfg(test)]
 mod tasks;
 #[cfg(test)]
-mod tools;
-#[cfg(test)]
 mod traces;
-#[cfg(test)]
-mod truth;
 #[cfg(test)]
 mod two_computers;
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use covey_cluster::{Cluster, eventually, messenger};
 use serde_json::{Value, json};
 
-use crate::{people::first_answer_counts_or_the_default, traces::request_is_one_trace};
+use crate::{questions::first_answer_counts_or_the_default, traces::request_is_one_trace};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const NAMES: [&str; 3] = ["m1", "m2", "m3"];

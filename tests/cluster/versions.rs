@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use crate::{
     agreement::{add, seat_voters},
-    kept,
+    compatibility,
 };
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -110,15 +110,15 @@ fn last_tide(node: &Node, origin: &str) -> Option<u64> {
 #[test]
 fn data_folder_opens_with_the_next_version_and_no_longer_with_this_one() {
     let next = next();
-    let Some(mut node) = kept::filled() else { return };
-    kept::keep(&node, &next.with_file_name("kept.tar.gz"));
+    let Some(mut node) = compatibility::filled() else { return };
+    compatibility::keep(&node, &next.with_file_name("kept.tar.gz"));
 
     node.update(Some(&next));
     node.start();
-    kept::check(&node);
+    compatibility::check(&node);
 
     refuses_later_format(&mut node, &next);
-    kept::check(&node);
+    compatibility::check(&node);
 }
 
 fn stop(node: &mut Node) {

@@ -51,7 +51,7 @@ fn cluster_settles_without_a_member_that_never_comes_back() {
         settle_to(&mut world, SETTLE + Duration::from_mins(1), |world| {
             invariant::converged::check(world)?;
             invariant::one_winner::check(world)?;
-            invariant::one_copy::check(world)
+            invariant::one_instance::check(world)
         })
     });
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use covey_core::Command;
 use covey_sim::{
     World,
-    invariant::{Violation, converged, events, one_copy, one_winner},
+    invariant::{Violation, converged, events, one_instance, one_winner},
     workload,
 };
 use covey_types::{Name, agent::AgentSpec, certificate::Role, event::EventKind};
@@ -55,7 +55,7 @@ fn joiner_brings_its_agents_but_for_those_that_the_cluster_has_for_every_seed() 
 fn rules(world: &World) -> Result<(), Violation> {
     converged::check(world)?;
     one_winner::check(world)?;
-    one_copy::check(world)?;
+    one_instance::check(world)?;
     events::check(world)
 }
 

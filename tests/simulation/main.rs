@@ -9,7 +9,11 @@ mod alerts;
 #[cfg(test)]
 mod clocks;
 #[cfg(test)]
+mod crdt;
+#[cfg(test)]
 mod data;
+#[cfg(test)]
+mod dependencies;
 #[cfg(test)]
 mod determinism;
 #[cfg(test)]
@@ -19,15 +23,13 @@ mod events;
 #[cfg(test)]
 mod exclusive;
 #[cfg(test)]
-mod faults;
+mod failback;
 #[cfg(test)]
-mod frozen;
+mod faults;
 #[cfg(test)]
 mod groups;
 #[cfg(test)]
 mod harness;
-#[cfg(test)]
-mod holding;
 #[cfg(test)]
 mod joining;
 #[cfg(test)]
@@ -37,15 +39,17 @@ mod market;
 #[cfg(test)]
 mod membership;
 #[cfg(test)]
-mod merged;
+mod migration;
 #[cfg(test)]
-mod moving;
+mod name_leases;
 #[cfg(test)]
 mod names;
 #[cfg(test)]
 mod pairing;
 #[cfg(test)]
 mod placement;
+#[cfg(test)]
+mod placement_freeze;
 #[cfg(test)]
 mod planted;
 #[cfg(test)]
@@ -55,15 +59,11 @@ mod registry;
 #[cfg(test)]
 mod regressions;
 #[cfg(test)]
-mod relations;
-#[cfg(test)]
-mod replica;
-#[cfg(test)]
 mod replicas;
 #[cfg(test)]
-mod restart;
+mod replication;
 #[cfg(test)]
-mod returns;
+mod restart;
 #[cfg(test)]
 mod rolling;
 #[cfg(test)]

@@ -6,14 +6,14 @@
 //! Bidders retry unanswered proposals under the same key. The invariants are checked after every
 //! entry.
 
-mod bazaar;
 mod planted;
 mod traders;
+mod world;
 
 use covey_sim::invariant::Violation;
 
 use crate::harness::each_seed;
-use bazaar::{Bazaar, KINDS, Storm};
+use world::{Bazaar, KINDS, Storm};
 
 /// $1, $2: checked after every entry, under all faults.
 #[test]

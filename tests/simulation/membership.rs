@@ -1,9 +1,9 @@
 //! Membership: nodes that are alive, have left, or were removed.
 
-mod coming;
-pub(crate) mod death;
+pub(crate) mod failure;
+mod leave;
+mod reports;
 mod sleep;
-mod words;
 
 use std::{collections::BTreeMap, fmt::Debug, time::Duration};
 

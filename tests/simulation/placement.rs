@@ -445,7 +445,7 @@ fn refused_start_leaves_nothing() {
     world.run_for(Duration::from_secs(1));
     assert!(world.machines().iter().all(|machine| machine.disk.shared.len() == before.len()));
     assert_eq!(world.machine(0).disk.shared, before);
-    invariant::one_copy::check(&world).unwrap();
+    invariant::one_instance::check(&world).unwrap();
 }
 
 fn placed(name: &Name, strategy: PlacementStrategy) -> AgentSpec {

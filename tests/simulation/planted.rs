@@ -25,8 +25,9 @@ fn missing_repair_breaks_convergence() {
 
 #[test]
 fn loser_that_runs_on_breaks_one_copy() {
-    let found =
-        first_failure(SEEDS, |seed| storm(seed, Planted::LoserRunsOn, invariant::one_copy::check));
+    let found = first_failure(SEEDS, |seed| {
+        storm(seed, Planted::LoserRunsOn, invariant::one_instance::check)
+    });
 
     assert!(found.is_some());
 }

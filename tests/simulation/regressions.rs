@@ -6,7 +6,7 @@ use covey_core::{Command, node::NodeState};
 use covey_sim::World;
 use covey_types::certificate::Role;
 
-use crate::{membership::death, pairing::asked, rolling};
+use crate::{membership::failure, pairing::asked, rolling};
 
 /// The joiner gave up after two lost answers, although it had been accepted.
 #[test]
@@ -38,7 +38,7 @@ fn node_that_left_is_seen_in_its_next_incarnation() {
 /// not confirm them again.
 #[test]
 fn node_whose_last_heartbeat_came_after_the_refusals_is_dead_in_time() {
-    death::killed(350).unwrap();
+    failure::killed(350).unwrap();
 }
 
 /// A heartbeat arrived before the new records of the node, so its older claims from before the

@@ -335,7 +335,7 @@ const PLACES: usize = 2;
 const CLUSTER_PLACES: usize = 4;
 
 /// Cluster tests that run alone, as they use the processor fully.
-const ALONE: [&str; 3] = ["busy", "crowd", "tasks"];
+const ALONE: [&str; 3] = ["cpu_load", "many_agents", "tasks"];
 
 /// Cluster tests that run in pairs: they mostly wait, and depend on short time limits.
 const PUNCTUAL: [&str; 12] = [
@@ -347,15 +347,24 @@ const PUNCTUAL: [&str; 12] = [
     "first_hour",
     "frozen",
     "guard",
-    "holding",
+    "name_leases",
     "lan",
     "settings",
-    "stranger",
+    "intruder",
 ];
 
 /// Cluster tests of half a minute and more: they start first, so that none ends long after the others.
-const LONG: [&str; 9] =
-    ["burst", "data", "http2", "kept", "market", "outages", "panel", "sessions", "truth"];
+const LONG: [&str; 9] = [
+    "burst",
+    "data",
+    "http2",
+    "compatibility",
+    "market",
+    "outages",
+    "panel",
+    "sessions",
+    "network_status",
+];
 
 /// Runs the cluster tests; each builds its own hosts, switches and processes.
 fn cluster(run: &mut Run) -> Result<(), Failure> {
@@ -384,14 +393,14 @@ const SERVERS: &[&str] = &[
     "chat",
     "clocks",
     "days",
-    "divided",
-    "gigabyte",
+    "data_partition",
+    "large_files",
     "images",
     "router",
     "scheduled_runs",
     "servers",
     "slow",
-    "tools",
+    "mcp_interop",
     "two_computers",
 ];
 

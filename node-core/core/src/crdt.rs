@@ -21,7 +21,7 @@
 //! - **C6 Bounded.** The number of names and the size of values are limited; a request beyond a
 //!   limit returns an error.
 //!
-//! Checked by `crdt/tests` and `tests/simulation/merged.rs`.
+//! Checked by `crdt/tests` and `tests/simulation/crdt.rs`.
 //!
 //! # Not here
 //!

@@ -39,8 +39,8 @@
 //! - **V8 Home again.** An agent returns to its preferred node once that node has been up for two
 //!   minutes. So does an agent without data that was placed before this node first heard the other.
 //!
-//! `tests/simulation/moving.rs` checks the first five, `tests/simulation/rolling.rs` the sixth, and
-//! `tests/simulation/services.rs` the seventh; `tests/simulation/returns.rs` checks V8.
+//! `tests/simulation/migration.rs` checks the first five, `tests/simulation/rolling.rs` the sixth, and
+//! `tests/simulation/services.rs` the seventh; `tests/simulation/failback.rs` checks V8.
 //!
 //! # Not here
 //!

@@ -7,7 +7,7 @@
 )]
 
 mod fabric;
+mod intruder;
 mod lobby;
 mod sources;
-mod stranger;
 mod support;

@@ -22,7 +22,7 @@
 //!   node starts no work for that state.
 //! - **G6 As if there were one.** Proposals and reads of all members are linearizable.
 //!
-//! Checked by `raft/tests.rs`, by seeds in `raft/tests/linear.rs`, and on real processes
+//! Checked by `raft/tests.rs`, by seeds in `raft/tests/linearizability.rs`, and on real processes
 //! in `tests/cluster/{agreement,histories}.rs`.
 //!
 //! [openraft]: https://docs.rs/openraft

@@ -120,7 +120,7 @@ impl RaftPacket {
 
 #[cfg(test)]
 mod tests {
-    use covey_sim::kinds::check;
+    use covey_sim::corpus::check;
 
     use super::*;
 

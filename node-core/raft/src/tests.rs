@@ -4,14 +4,14 @@ mod calls;
 mod changes;
 mod damage;
 mod leaving;
-mod linear;
+mod linearizability;
 mod links;
 mod overlay;
 mod recovery;
 mod replay;
 mod sim;
 mod storage;
-mod troubles;
+mod store_faults;
 mod trust;
 mod waiting;
 

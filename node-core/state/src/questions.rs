@@ -13,7 +13,7 @@
 //! - **Q3 Addressed.** An answer counts only from a node whose user the question addresses.
 //! - **Q4 Bounded.** Open and ended questions, their texts and their answers have bounds.
 //!
-//! Checked by `questions/tests.rs`, and on real nodes by `tests/cluster/people.rs`.
+//! Checked by `questions/tests.rs`, and on real nodes by `tests/cluster/questions.rs`.
 //!
 //! # Not here
 //!

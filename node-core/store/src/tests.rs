@@ -1,12 +1,12 @@
 //! A store on a real file: what it keeps, what it refuses, what it says when it fails.
 
-mod aside;
 mod check;
 mod follow;
 mod format;
+mod quarantine;
 mod query;
-mod refused;
 mod retention;
+mod write_failures;
 
 use std::{
     path::{Path, PathBuf},

@@ -12,14 +12,14 @@
 
 mod area;
 mod backend;
-mod door;
+mod control_client;
 mod error;
 mod event_stream;
 mod figure;
 mod machine;
+mod namespace;
 mod node;
 mod peer;
-mod private;
 mod relay;
 mod script;
 mod site;
@@ -69,7 +69,7 @@ fn main() -> ExitCode {
         && arguments.backend.is_none()
         && arguments.relay.is_empty()
         && !arguments.private
-        && let Some(code) = private::again()
+        && let Some(code) = namespace::again()
     {
         return code;
     }

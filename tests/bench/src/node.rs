@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use tokio::{net::TcpStream, runtime::Handle};
 
 use crate::{
-    door,
+    control_client,
     error::BenchError,
     site::{self, Company, Site},
     wait::{PATIENCE, until},
@@ -163,13 +163,13 @@ impl Node {
     /// Executes a command of the control interface.
     pub(crate) async fn ask(&self, command: &str, arguments: &Value) -> Result<Value, BenchError> {
         let (stream, endpoint) = self.connect()?;
-        door::ask(stream, endpoint, command, arguments).await
+        control_client::ask(stream, endpoint, command, arguments).await
     }
 
     /// Requests an address below `/api`, and returns once a successful answer begins.
     pub(crate) async fn get(&self, path: &str) -> Result<(), BenchError> {
         let (stream, endpoint) = self.connect()?;
-        door::get(stream, endpoint, path).await
+        control_client::get(stream, endpoint, path).await
     }
 
     fn connect(&self) -> Result<(TcpStream, &Endpoint), BenchError> {
@@ -187,7 +187,8 @@ impl Node {
 
     /// Returns the address of the control interface, which is also that of the gateway.
     pub(crate) fn address(&self) -> Result<SocketAddr, BenchError> {
-        let address = self.endpoint.as_ref().and_then(|it| door::authority(it).parse().ok());
+        let address =
+            self.endpoint.as_ref().and_then(|it| control_client::authority(it).parse().ok());
         address.ok_or_else(|| BenchError::Ended { node: self.name.clone() })
     }
 

@@ -15,9 +15,9 @@ use std::{
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use crate::{
+    cleanup::{NAMESPACES, PREFIX, remove, sweep},
     ip::{filter, in_namespace, ip, shape},
-    rights,
-    sweep::{NAMESPACES, PREFIX, remove, sweep},
+    privileges,
 };
 
 /// A switch and hosts 1 to `hosts`, each with one cable; removed on drop.
@@ -43,7 +43,7 @@ impl Lan {
     pub fn new(hosts: u8) -> Option<Arc<Self>> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
 
-        if !rights::granted() {
+        if !privileges::granted() {
             return None;
         }
         sweep();

@@ -19,19 +19,19 @@
 )]
 
 mod agent;
+mod capture;
 mod census;
+mod cleanup;
 mod cluster;
-mod door;
+mod control_client;
 mod ip;
 mod lan;
 mod memory;
 mod node;
 mod panel;
 mod podman;
-mod rights;
+mod privileges;
 mod slow;
-mod sweep;
-mod tap;
 mod volume;
 mod wait;
 
@@ -39,14 +39,14 @@ pub use agent::{
     author, builtin, bystander, clerk, delegate, front, keeper, messenger, pupil, scribe, site,
     worker,
 };
+pub use capture::Tap;
 pub use census::{AgentProcess, all_processes, processes_of};
 pub use cluster::{Cluster, pair};
-pub use door::{Caller, Refused};
+pub use control_client::{Caller, Refused};
 pub use lan::Lan;
 pub use node::{Answer, Node};
 pub use panel::Panel;
 pub use podman::Podman;
 pub use slow::{CpuShare, Delay};
-pub use tap::Tap;
 pub use volume::Volume;
 pub use wait::{eventually, hold, is_sampled, rounds, rounds_or};

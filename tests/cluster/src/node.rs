@@ -16,9 +16,9 @@ use tempfile::TempDir;
 
 use crate::{
     Lan,
-    door::{Caller, Door, Refused},
+    cleanup::{NODE_FOLDER, remove_folder},
+    control_client::{Caller, Door, Refused},
     eventually,
-    sweep::{NODE_FOLDER, remove_folder},
 };
 
 /// Timeout for opening the control endpoint on a busy machine.

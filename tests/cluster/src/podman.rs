@@ -14,7 +14,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use crate::{Node, eventually, sweep::ENGINE_FOLDER};
+use crate::{Node, cleanup::ENGINE_FOLDER, eventually};
 
 /// Settings with which Podman works in small virtual machines without systemd.
 const SETTINGS: &str = r#"

@@ -1,6 +1,6 @@
 //! Planted bugs in clients and stewards: the invariants detect each.
 
-use super::bazaar::{Bazaar, Planted, Storm};
+use super::world::{Bazaar, Planted, Storm};
 use crate::harness::first_failure;
 
 #[test]

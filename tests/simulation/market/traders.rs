@@ -9,7 +9,7 @@ use covey_state::economics::{
 };
 use covey_types::{Credits, account::Account};
 
-use super::bazaar::{Bazaar, KINDS, NODES, SECOND, STORM_ENDS, Turn, credits};
+use super::world::{Bazaar, KINDS, NODES, SECOND, STORM_ENDS, Turn, credits};
 
 impl Bazaar {
     pub(super) fn trade(&mut self) {

@@ -1,13 +1,13 @@
 //! Cluster invariants, one per file. A check inspects the whole world from outside and returns the
 //! first violation.
 
-pub mod agreement;
 pub mod contiguous;
 pub mod converged;
 pub mod durable;
 pub mod events;
-pub mod one_copy;
+pub mod membership;
 pub mod one_holder;
+pub mod one_instance;
 pub mod one_winner;
 pub mod watched;
 
@@ -45,10 +45,10 @@ pub type Invariant = fn(&World) -> Result<(), Violation>;
 
 /// Invariants that hold once all faults have ended and the cluster has settled.
 pub const ALL: [Invariant; 7] = [
-    agreement::check,
+    membership::check,
     converged::check,
     one_winner::check,
-    one_copy::check,
+    one_instance::check,
     durable::check,
     events::check,
     watched::check,

@@ -16,20 +16,20 @@
 //!
 //! Real sockets and files: `tests/cluster`.
 
+pub mod corpus;
 pub mod dice;
 pub mod disk;
 pub mod fault;
 pub mod host;
 pub mod invariant;
-pub mod kinds;
 pub mod linear;
 pub mod machine;
 mod mesh;
 pub mod network;
 pub mod oracle;
 pub mod planted;
-pub mod tally;
 pub mod trace;
+pub mod traffic;
 pub mod workload;
 pub mod world;
 

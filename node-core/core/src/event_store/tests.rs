@@ -1,8 +1,8 @@
 //! One node's event store, and what the others make of what it says.
 
 mod aggregator;
-mod agreed;
-mod regain;
+mod change_events;
+mod recovery;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 

@@ -1,7 +1,7 @@
 //! Copies that are pushed, lost and repaired.
 
-mod conversation;
-mod copy;
+mod anti_entropy;
 mod model;
+mod replicas;
 mod shards;
 mod values;

@@ -1,8 +1,8 @@
 //! The detector of one node; whole clusters are tested in the simulator.
 
 mod health;
+mod heartbeats;
 mod phi;
 mod roster;
-mod signs;
 mod suspicion;
 mod watcher;

@@ -3,10 +3,10 @@
 mod events;
 mod jobs;
 mod problems;
+mod repeated_events;
 mod secrets;
 mod settings;
 mod tcp_ports;
-mod telling;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

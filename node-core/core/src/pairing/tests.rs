@@ -1,9 +1,9 @@
 //! What pairing promises, seen from outside.
 
 mod admission;
-mod asking;
 mod bounds;
 mod code;
 mod join_key;
+mod join_requests;
 mod secrets;
 mod world;

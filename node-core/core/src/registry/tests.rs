@@ -1,10 +1,10 @@
 //! Who owns a name, how it is found, watched and waited for.
 
-mod agreement;
 mod backends;
 mod bounds;
 mod changes;
 mod groups;
+mod name_leases;
 mod search;
 mod world;
 

@@ -393,7 +393,7 @@ fn millis(time: Duration) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use covey_sim::kinds::check;
+    use covey_sim::corpus::check;
 
     use super::*;
 

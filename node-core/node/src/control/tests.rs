@@ -2,12 +2,12 @@
 
 mod bindings;
 mod commands;
-mod doors;
 mod effects;
+mod endpoints;
+mod errors;
 mod frames;
 mod messages;
 mod minority;
-mod refusals;
 mod views;
 
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};

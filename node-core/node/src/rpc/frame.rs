@@ -101,7 +101,7 @@ pub(super) fn decode(frame: &Bytes) -> Result<(FrameHead<'_>, Bytes), DecodeErro
 
 #[cfg(test)]
 mod tests {
-    use covey_sim::kinds::check;
+    use covey_sim::corpus::check;
 
     use super::*;
 

@@ -11,7 +11,7 @@
 //!
 //! Everything but the numbers by which a process tells its questions and wishes apart and the wall
 //! clock, which change nothing, and which of two things that are ready in one millisecond openraft
-//! looks at first when it waits for a member that cannot be reached. `linear.rs` runs seeds twice.
+//! looks at first when it waits for a member that cannot be reached. `linearizability.rs` runs seeds twice.
 //!
 //! # Not as in the product
 //!
@@ -20,7 +20,7 @@
 mod client;
 mod clock;
 mod detector;
-mod drive;
+mod disk;
 mod fault;
 mod holders;
 mod machine;

@@ -2,7 +2,7 @@
 
 mod auction;
 mod burst;
-mod pay;
+mod payment;
 mod random;
 mod stewards;
 mod strategies;

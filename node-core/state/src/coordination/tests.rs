@@ -1,7 +1,7 @@
 //! The rules of the primitives, entry by entry.
 
 mod barriers;
-mod places;
+mod locks;
 mod variables;
 
 use std::time::Duration;

@@ -3,7 +3,7 @@
 mod allocation;
 mod contract_net;
 mod engine;
-mod refusals;
+mod errors;
 mod seeds;
 mod texts;
 mod votes;

@@ -10,7 +10,7 @@ use covey_types::wire;
 
 use crate::{
     network::Frame,
-    tally::SIGNED,
+    traffic::SIGNED,
     world::{World, shell::Happening},
 };
 

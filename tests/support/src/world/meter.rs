@@ -6,7 +6,7 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
     network::Frame,
-    tally::{NAMED, Tally, on_wire},
+    traffic::{NAMED, Tally, on_wire},
     world::World,
 };
 

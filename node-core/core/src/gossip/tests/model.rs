@@ -9,7 +9,7 @@ use rand_chacha::{
     rand_core::{Rng as _, SeedableRng as _},
 };
 
-use super::copy::{A, B, C, Copy, claim, converse, key};
+use super::replicas::{A, B, C, Copy, claim, converse, key};
 use crate::{
     message::GossipDelta,
     records::{NodeRecord, NodeRecordKey, SharedKey, SharedValue},

@@ -6,7 +6,7 @@ use rand_chacha::{
     rand_core::{Rng as _, SeedableRng as _},
 };
 
-use super::copy::{ID, claim, key};
+use super::replicas::{ID, claim, key};
 use crate::{gossip::shard::Shard, message::ShardDelta};
 
 #[test]

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use covey_types::{hlc::Stamp, time::Wall};
 
-use super::copy::{A, B, Copy, NOW};
+use super::replicas::{A, B, Copy, NOW};
 use crate::{
     message::GossipDelta,
     records::{SharedKey, SharedValue},

@@ -13,7 +13,7 @@ use covey_types::{
     time::{Instant, Now, Wall},
 };
 
-use super::agreement::Group;
+use super::name_leases::Group;
 use crate::{
     gossip::GossipState,
     message::{GossipDelta, ShardDelta},

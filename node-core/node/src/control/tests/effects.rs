@@ -1,8 +1,8 @@
 //! Each command does what its name says, which other commands show.
 
 mod agents;
-mod agreed;
 mod cluster;
+mod cluster_state;
 mod data;
 
 use std::{cell::RefCell, collections::BTreeSet};
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{
     Site,
-    doors::{open, post},
+    endpoints::{open, post},
     eventually, refused,
 };
 use crate::control::{COMMANDS, Control, ErrorCode, http::HttpEndpoint};
@@ -43,11 +43,11 @@ async fn every_command_does_what_its_name_says() {
     agents::people(&otter).await;
     agents::secrets(&otter).await;
     data::data(&otter).await;
-    agreed::coordination(&otter).await;
-    agreed::settings(&otter).await;
-    agreed::rates(&otter).await;
-    agreed::credits(&otter).await;
-    agreed::auctions(&otter).await;
+    cluster_state::coordination(&otter).await;
+    cluster_state::settings(&otter).await;
+    cluster_state::rates(&otter).await;
+    cluster_state::credits(&otter).await;
+    cluster_state::auctions(&otter).await;
     cluster::names(&otter).await;
     cluster::groups(&otter).await;
     cluster::events(&otter).await;

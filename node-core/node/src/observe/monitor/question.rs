@@ -187,7 +187,7 @@ pub(crate) fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<T> {
 
 #[cfg(test)]
 mod tests {
-    use covey_sim::kinds::check;
+    use covey_sim::corpus::check;
 
     use super::*;
 

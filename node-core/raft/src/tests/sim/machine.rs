@@ -15,7 +15,7 @@ use tokio::{
 use super::{
     client::Client,
     clock::Clock,
-    drive::Drive,
+    disk::Drive,
     holders::{Caller, Request},
     network::{Message, Network, Port},
     planted::Planted,

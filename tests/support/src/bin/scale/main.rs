@@ -15,13 +15,13 @@
 )]
 
 mod figures;
-mod scene;
+mod scenario;
 
 use std::process::ExitCode;
 
 use figures::{Figures, table};
 use peak_alloc::PeakAlloc;
-use scene::Scene;
+use scenario::Scene;
 
 #[global_allocator]
 static HEAP: PeakAlloc = PeakAlloc;

@@ -16,7 +16,7 @@ use crate::harness::{each_seed, name, register, run_agent, setup};
 /// With two to six nodes.
 #[test]
 fn leave_shows_as_left_everywhere_within_a_second_and_alarms_nobody() {
-    each_seed("membership::coming::leave", 0..1_000, |seed| {
+    each_seed("membership::leave::leave", 0..1_000, |seed| {
         let machines = 2 + usize::try_from(seed % 5).unwrap();
         let mut world = World::cluster(setup(seed, machines));
         world.network.weather = Weather::FAIR;
@@ -48,7 +48,7 @@ fn leave_shows_as_left_everywhere_within_a_second_and_alarms_nobody() {
 /// not return.
 #[test]
 fn earlier_incarnation_is_gone_within_two_seconds_and_never_comes_back() {
-    each_seed("membership::coming::earlier", 0..1_000, |seed| {
+    each_seed("membership::leave::earlier", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         let names: Vec<_> = (0..5).map(|number| name(&format!("name-{number}"))).collect();
         for name in &names {
@@ -79,7 +79,7 @@ fn earlier_incarnation_is_gone_within_two_seconds_and_never_comes_back() {
 /// Discovery reports every node again every ten seconds.
 #[test]
 fn member_found_again_is_neither_connected_again_nor_told_of() {
-    each_seed("membership::coming::member", 0..1_000, |seed| {
+    each_seed("membership::leave::member", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         world.run_for(Duration::from_secs(12));
         let before = (connections(&world), facts(&world));
@@ -94,7 +94,7 @@ fn member_found_again_is_neither_connected_again_nor_told_of() {
 /// Discovery stops; the members still send heartbeats, and stay.
 #[test]
 fn source_that_lists_nobody_any_more_takes_nobody_away() {
-    each_seed("membership::coming::source", 0..1_000, |seed| {
+    each_seed("membership::leave::source", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         run_agent(&mut world, 0, &name("counter"));
         world.run_for(Duration::from_secs(12));

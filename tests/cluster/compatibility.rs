@@ -1,9 +1,9 @@
 //! Compatibility with data folders of earlier versions.
 //!
-//! Each file in `kept/` is the data folder of a node after a power failure, with data of every
+//! Each file in `compatibility/` is the data folder of a node after a power failure, with data of every
 //! kind. `cargo xtask test versions` fills such a folder with the current version, and stores it as
 //! `debug/kept.tar.gz` in the target folder. A release with a changed format adds this file to
-//! `kept/`; until the first release it may replace the existing file.
+//! `compatibility/`; until the first release it may replace the existing file.
 
 use std::{fs, path::Path, process::Command, time::Duration};
 
@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 #[test]
 fn data_folder_of_an_earlier_version_opens_with_everything_in_it() {
-    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("kept");
+    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("compatibility");
     for file in fs::read_dir(kept).unwrap() {
         let Some(lan) = Lan::new(1) else { return };
         let mut node = Node::new(&lan, 1, "ben", "");

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 /// Twice the time in which a hundred clients start on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(90);
 /// Folder of the clients.
-const CLIENTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tools");
+const CLIENTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/mcp_interop");
 /// Makes the installed programs available to a script. The clients keep files in the home folder.
 const INSTALLED: &str = "exec 2>&1
 export HOME=$PWD no_proxy=localhost PATH=$PWD/bin:$PWD/node_modules/.bin:$PATH

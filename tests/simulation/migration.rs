@@ -27,7 +27,7 @@ use crate::harness::{each_seed, name, runs_everywhere, settle, setup};
 
 #[test]
 fn moved_agent_keeps_its_count_and_answers_all_but_a_moment() {
-    each_seed("moving::moved_agent_keeps_its_count", 0..1_000, |seed| {
+    each_seed("migration::moved_agent_keeps_its_count", 0..1_000, |seed| {
         let (mut world, agent) = counting(seed, 3);
         let holder = holder_of(&world, &agent);
         let to = (holder + 1) % 3;
@@ -73,7 +73,7 @@ fn stopped_agent_resumes_with_its_count() {
 /// One instance remains, with at least the state that two nodes kept.
 #[test]
 fn hand_off_with_a_kill_at_any_step_leaves_one_copy_for_every_seed() {
-    each_seed("moving::hand_off_with", 0..1_000, |seed| {
+    each_seed("migration::hand_off_with", 0..1_000, |seed| {
         let machines = [3, 4, 5][usize::try_from(seed % 3).unwrap()];
         let (mut world, agent) = counting(seed, machines);
         world.run_for(Duration::from_millis(2_500));
@@ -112,7 +112,7 @@ fn hand_off_with_a_kill_at_any_step_leaves_one_copy_for_every_seed() {
 /// the failure.
 #[test]
 fn failed_hand_off_leaves_the_agent_running_with_its_count() {
-    each_seed("moving::failed_hand_off_leaves_the", 0..1_000, |seed| {
+    each_seed("migration::failed_hand_off_leaves_the", 0..1_000, |seed| {
         let (mut world, agent) = counting(seed, 3);
         let holder = holder_of(&world, &agent);
         let to = (holder + 1) % 3;
@@ -141,7 +141,7 @@ fn failed_hand_off_leaves_the_agent_running_with_its_count() {
 /// The count is at least the newest on another node's disk.
 #[test]
 fn crashed_agent_goes_on_from_the_newest_copy_for_every_seed() {
-    each_seed("moving::crashed_agent", 0..1_000, |seed| {
+    each_seed("migration::crashed_agent", 0..1_000, |seed| {
         let machines = [3, 4, 5][usize::try_from(seed % 3).unwrap()];
         let (mut world, agent) = counting(seed, machines);
         for _ in 0..3 {
@@ -170,7 +170,7 @@ fn crashed_agent_goes_on_from_the_newest_copy_for_every_seed() {
 
 #[test]
 fn copies_outlive_all_nodes_off() {
-    each_seed("moving::copies_outlive", 0..1_000, |seed| {
+    each_seed("migration::copies_outlive", 0..1_000, |seed| {
         let (mut world, agent) = counting(seed, 4);
         world.run_for(Duration::from_millis(2_500));
 
@@ -186,7 +186,7 @@ fn copies_outlive_all_nodes_off() {
 /// At rest, exactly two nodes keep a copy.
 #[test]
 fn two_nodes_keep_the_copy() {
-    each_seed("moving::two_nodes_keep_the_copy", 0..200, |seed| {
+    each_seed("migration::two_nodes_keep_the_copy", 0..200, |seed| {
         let (mut world, agent) = counting(seed, 5);
         let holder = holder_of(&world, &agent);
         world.kill(holder);
@@ -207,7 +207,7 @@ fn two_nodes_keep_the_copy() {
 /// The loser of a partition sends the last state to the winner once, before it stops.
 #[test]
 fn state_of_the_losing_instance_is_offered_to_the_winner_once_for_every_seed() {
-    each_seed("moving::state_of_the_losing", 0..1_000, |seed| {
+    each_seed("migration::state_of_the_losing", 0..1_000, |seed| {
         let (mut world, agent) = counting(seed, 5);
         let loser = holder_of(&world, &agent);
         let cut = world.isolate(&[loser]);
@@ -247,7 +247,7 @@ fn restart_by_a_user_discards_the_state() {
 /// Quick agents leave before slow ones, no agent runs twice, and every node reports the progress.
 #[test]
 fn drained_node_hands_over_each_agent_as_soon_as_it_is_ready() {
-    each_seed("moving::drained_node_hands_over", 0..200, |seed| {
+    each_seed("migration::drained_node_hands_over", 0..200, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agents: Vec<_> = (0..12).map(|n| name(&format!("agent-{n}"))).collect();
         for (n, agent) in agents.iter().enumerate() {
@@ -289,7 +289,7 @@ fn drained_node_hands_over_each_agent_as_soon_as_it_is_ready() {
 /// The remaining agents are stopped and started elsewhere, with the state of the copies.
 #[test]
 fn drain_stops_what_is_left_at_its_deadline() {
-    each_seed("moving::drain_stops_what_is_left_at", 0..1_000, |seed| {
+    each_seed("migration::drain_stops_what_is_left_at", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let stuck = name("stuck");
         world.slow_calls.insert(stuck.clone(), Duration::from_secs(14));
@@ -387,7 +387,7 @@ fn node_without_agents_leaves_at_once() {
 /// time; all other agents stay.
 #[test]
 fn newcomer_gets_its_share_and_nothing_else_for_every_seed() {
-    each_seed("moving::newcomer", 0..1_000, |seed| {
+    each_seed("migration::newcomer", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         world.kill(3);
         world.run_for(Duration::from_secs(2));
@@ -533,7 +533,7 @@ fn aborted_plan_moves_nothing_more() {
 /// Agents migrate under all faults.
 #[test]
 fn agents_that_move_about_survive_every_fault_for_every_seed() {
-    each_seed("moving::agents_that_move", 0..1_000, move_about);
+    each_seed("migration::agents_that_move", 0..1_000, move_about);
 }
 
 /// A leaving node sends a state to a target that never runs the agent. Until the leaver's report

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use covey_types::{ids::NodeId, node_summary::NodeSummary, wire};
 
-use super::copy::{A, B, C, Copy, claim, converse, key};
+use super::replicas::{A, B, C, Copy, claim, converse, key};
 use crate::{
     gossip::shard::Shard,
     message::{GossipDelta, SyncMessage},

@@ -26,7 +26,7 @@ const SOON: Duration = Duration::from_secs(5);
 
 #[test]
 fn agent_starts_once_what_it_needs_runs() {
-    each_seed("relations::agent_starts_once_what", 0..1_000, |seed| {
+    each_seed("dependencies::agent_starts_once_what", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let (db, web) = (name("db"), name("web"));
         want(&mut world, 1, needing(&web, &db, OnLoss::Ignore));
@@ -146,7 +146,7 @@ fn temporary_and_transient_agents_end_by_their_policy() {
 /// processes: see `grandchildren_die_with_the_agent`.
 #[test]
 fn losing_instance_takes_its_tree_along_for_every_seed() {
-    each_seed("relations::losing_life", 0..1_000, |seed| {
+    each_seed("dependencies::losing_life", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         let (db, web) = (name("db"), name("web"));
         for spec in [workload::spec(db.clone()), needing(&web, &db, OnLoss::Restart)] {
@@ -198,7 +198,7 @@ fn hang_on(world: &mut World, machine: usize, agent: &Name) {
 /// up with one instance.
 #[test]
 fn related_agents_are_whole_again_for_every_seed() {
-    each_seed("relations::related_agents", 0..1_000, |seed| {
+    each_seed("dependencies::related_agents", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         for spec in zoo(seed) {
             want(&mut world, 0, spec);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use covey_core::{Command, CommandOutcome};
-use covey_sim::{Setup, World, tally::Tally};
+use covey_sim::{Setup, World, traffic::Tally};
 use covey_types::Name;
 
 use crate::{HEAP, figures::Figures};

@@ -14,7 +14,7 @@ use crate::harness::{each_seed, name, run_agent, setup};
 
 #[test]
 fn node_that_one_peer_cannot_reach_stays_alive_for_it() {
-    each_seed("membership::words::node", 0..1_000, |seed| {
+    each_seed("membership::reports::node", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
 
         world.cut(vec![(1, 2), (2, 1)]);
@@ -30,7 +30,7 @@ fn node_that_one_peer_cannot_reach_stays_alive_for_it() {
 /// The accusation reaches every node, including the accused.
 #[test]
 fn false_accusation_ends_with_everyone_agreeing_on_alive() {
-    each_seed("membership::words::false", 0..1_000, |seed| {
+    each_seed("membership::reports::false", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         let accused = run_agent(&mut world, 0, &name("counter"));
         let accuser = (accused + 1) % 4;
@@ -57,7 +57,7 @@ fn false_accusation_ends_with_everyone_agreeing_on_alive() {
 /// After a restart, a node cannot reach a member that a third node hears.
 #[test]
 fn views_that_differ_are_shown_with_who_says_so() {
-    each_seed("membership::words::views_that", 0..1_000, |seed| {
+    each_seed("membership::reports::views_that", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         world.cut(vec![(0, 2), (2, 0)]);
         world.kill(0);

@@ -39,7 +39,7 @@ const SETTLE: Duration = Duration::from_secs(30);
 /// An acknowledged change counts once, any other at most once.
 #[test]
 fn acknowledged_changes_are_counted_once_whatever_goes_wrong_for_every_seed() {
-    each_seed("merged::acknowledged_changes", 0..500, |seed| count_through(seed, None));
+    each_seed("crdt::acknowledged_changes", 0..500, |seed| count_through(seed, None));
 }
 
 /// Control: the test detects a node that acknowledges before its write is durable.
@@ -56,7 +56,7 @@ fn change_acknowledged_before_it_is_on_disk_is_missed() {
 
 #[test]
 fn minority_goes_on_counting_and_nothing_is_lost_when_the_split_heals() {
-    each_seed("merged::minority", 0..300, |seed| {
+    each_seed("crdt::minority", 0..300, |seed| {
         let mut world = World::cluster(setup(seed, 5));
         let cut = world.isolate(&[0, 1]);
         world.run_for(Duration::from_secs(12));
@@ -85,7 +85,7 @@ fn minority_goes_on_counting_and_nothing_is_lost_when_the_split_heals() {
 
 #[test]
 fn what_a_node_added_stays_when_it_is_put_out() {
-    each_seed("merged::what_a_node_added", 0..200, |seed| {
+    each_seed("crdt::what_a_node_added", 0..200, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         done(world.ask(2, add(7)))?;
         done(world.ask(1, add(1)))?;
@@ -104,7 +104,7 @@ fn what_a_node_added_stays_when_it_is_put_out() {
 
 #[test]
 fn writes_of_both_sides_are_merged_alike_on_all_nodes() {
-    each_seed("merged::writes_of_both_sides", 0..300, |seed| {
+    each_seed("crdt::writes_of_both_sides", 0..300, |seed| {
         let strategies = MergeStrategy::MERGING;
         let pick = usize::try_from(seed).unwrap_or(0) % strategies.len();
         let strategy = strategies[pick];
@@ -144,7 +144,7 @@ fn writes_of_both_sides_are_merged_alike_on_all_nodes() {
 
 #[test]
 fn variable_that_was_removed_during_a_split_does_not_come_back() {
-    each_seed("merged::variable_that_was_removed", 0..200, |seed| {
+    each_seed("crdt::variable_that_was_removed", 0..200, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         done(world.ask(3, register(MergeStrategy::Max)))?;
         settle(&mut world, SETTLE)?;

@@ -21,7 +21,7 @@ use crate::harness::{each_seed, name, run_while, settle, setup};
 /// No copy skips a change, and no machine reuses a version after a power loss.
 #[test]
 fn copies_of_one_version_are_alike_whatever_goes_wrong_for_every_seed() {
-    each_seed("replica::copies_of_one_version", 0..1_000, |seed| {
+    each_seed("replication::copies_of_one_version", 0..1_000, |seed| {
         let machines = 3 + usize::try_from(seed % 2).unwrap();
         let mut setup = setup(seed, machines);
         setup.weather = Weather::STORM;
@@ -36,7 +36,7 @@ fn copies_of_one_version_are_alike_whatever_goes_wrong_for_every_seed() {
 /// More names are removed during the partition than tombstones are kept.
 #[test]
 fn name_removed_during_a_split_does_not_come_back() {
-    each_seed("replica::name_removed", 0..1_000, |seed| {
+    each_seed("replication::name_removed", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let gone = names("gone", Shard::MAX_REMOVALS + 500);
         let kept = names("kept", 20);
@@ -83,7 +83,7 @@ fn ten_idle_nodes_with_ten_thousand_names_say_little() {
 /// Each round trip is longer than the timeout of a sync session on a fast network.
 #[test]
 fn slow_network_repairs_what_a_node_missed() {
-    each_seed("replica::slow_network", 0..20, |seed| {
+    each_seed("replication::slow_network", 0..20, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let missed = name("missed");
         world.kill(2);

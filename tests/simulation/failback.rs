@@ -17,7 +17,7 @@ const STABLE: Duration = Duration::from_mins(2);
 
 #[test]
 fn agents_return_to_their_preferred_node_with_all_writes_for_every_seed() {
-    each_seed("returns::agents_return", 0..20, |seed| {
+    each_seed("failback::agents_return", 0..20, |seed| {
         let mut home = taken_over(seed);
 
         home.world.boot(0);

@@ -12,7 +12,7 @@ use crate::harness::{each_seed, is_sampled, name, run_agent, setup};
 /// With two to seven nodes.
 #[test]
 fn killed_process_is_dead_on_all_nodes_within_three_seconds() {
-    each_seed("membership::death::killed", 0..1_000, killed);
+    each_seed("membership::failure::killed", 0..1_000, killed);
 }
 
 pub(crate) fn killed(seed: u64) -> Result<(), Violation> {
@@ -29,7 +29,7 @@ pub(crate) fn killed(seed: u64) -> Result<(), Violation> {
 /// With two to five nodes.
 #[test]
 fn frozen_process_is_suspect_within_four_seconds_and_dead_within_ten() {
-    each_seed("membership::death::frozen_process_is", 0..1_000, |seed| {
+    each_seed("membership::failure::frozen_process_is", 0..1_000, |seed| {
         let machines = 2 + usize::try_from(seed % 4).unwrap();
         let (mut world, victim) = world_and_victim(seed, machines);
         let start = world.now();
@@ -50,7 +50,7 @@ fn frozen_process_is_suspect_within_four_seconds_and_dead_within_ten() {
 
 #[test]
 fn frozen_process_that_goes_on_before_death_restarts_nothing() {
-    each_seed("membership::death::frozen_process_that", 0..1_000, |seed| {
+    each_seed("membership::failure::frozen_process_that", 0..1_000, |seed| {
         let (mut world, _) = world_and_victim(seed, 3);
         let victim = run_agent(&mut world, 0, &name("counter"));
         let before = world.starts.clone();
@@ -72,7 +72,7 @@ fn frozen_process_that_goes_on_before_death_restarts_nothing() {
 /// For 0.2 s, 2 s and 6 s.
 #[test]
 fn link_loss_up_to_six_seconds_moves_nothing() {
-    each_seed("membership::death::link_loss", 0..1_000, |seed| {
+    each_seed("membership::failure::link_loss", 0..1_000, |seed| {
         let (mut world, victim) = world_and_victim(seed, 3);
         for agent in 0..3 {
             run_agent(&mut world, 0, &name(&format!("agent-{agent}")));
@@ -94,7 +94,7 @@ fn link_loss_up_to_six_seconds_moves_nothing() {
 /// Half of all liveness messages are lost for good, as if sent by datagram.
 #[test]
 fn half_of_all_signs_lost_among_ten_nodes_kill_nobody() {
-    each_seed("membership::death::half", 0..1_000, |seed| {
+    each_seed("membership::failure::half", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 10));
         world.network.weather = Weather { lost_signs: 500, ..Weather::CALM };
 
@@ -108,7 +108,7 @@ fn half_of_all_signs_lost_among_ten_nodes_kill_nobody() {
 #[test]
 fn bad_network_moves_no_agent() {
     let minutes = if is_sampled() { 5 } else { 30 };
-    each_seed("membership::death::bad_network", 0..4, |seed| {
+    each_seed("membership::failure::bad_network", 0..4, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         for agent in 0..6 {
             run_agent(&mut world, 0, &name(&format!("agent-{agent}")));
@@ -127,7 +127,7 @@ fn bad_network_moves_no_agent() {
 /// A machine runs its process for only a few milliseconds at a time, on a lossy network.
 #[test]
 fn starved_node_takes_nobody_for_dead() {
-    each_seed("membership::death::starved", 0..1_000, |seed| {
+    each_seed("membership::failure::starved", 0..1_000, |seed| {
         let (mut world, starved) = world_and_victim(seed, 4);
         let mut dice = Dice::new(seed, 9);
         world.network.weather = Weather { lost_signs: 300, ..Weather::CALM };

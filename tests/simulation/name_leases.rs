@@ -24,7 +24,7 @@ const LOOK: Duration = Duration::from_millis(20);
 /// Under any partitions, freezes, suspensions, kills and clock jumps.
 #[test]
 fn name_never_has_two_holders_for_every_seed() {
-    each_seed("holding::name_never_has_two_holders", 0..1_000, |seed| {
+    each_seed("name_leases::name_never_has_two_holders", 0..1_000, |seed| {
         let mut scene = Scene::new(seed, 5);
         scene.trouble(seed)?;
         scene.calm()
@@ -33,7 +33,7 @@ fn name_never_has_two_holders_for_every_seed() {
 
 #[test]
 fn larger_side_is_granted_it_after_the_smaller_side_let_go() {
-    each_seed("holding::larger_side_is_granted", 0..1_000, |seed| {
+    each_seed("name_leases::larger_side_is_granted", 0..1_000, |seed| {
         let mut scene = Scene::new(seed, 3);
         let one = scene.names[0].clone();
         let first = scene.granted(0, &one);
@@ -56,7 +56,7 @@ fn larger_side_is_granted_it_after_the_smaller_side_let_go() {
 /// The machine was frozen past the end of its lease, and another node holds the name.
 #[test]
 fn node_that_stood_still_does_not_hold_it_when_it_goes_on() {
-    each_seed("holding::node_that_stood_still", 0..1_000, |seed| {
+    each_seed("name_leases::node_that_stood_still", 0..1_000, |seed| {
         let mut scene = Scene::new(seed, 3);
         let one = scene.names[0].clone();
         let first = scene.granted(0, &one);
@@ -76,7 +76,7 @@ fn node_that_stood_still_does_not_hold_it_when_it_goes_on() {
 /// The names of a killed node are free as soon as it has restarted.
 #[test]
 fn later_incarnation_of_a_node_holds_no_names_and_blocks_none() {
-    each_seed("holding::later_life_of_a_node", 0..1_000, |seed| {
+    each_seed("name_leases::later_life_of_a_node", 0..1_000, |seed| {
         let mut scene = Scene::new(seed, 3);
         let one = scene.names[0].clone();
         scene.granted(2, &one);
@@ -94,7 +94,7 @@ fn later_incarnation_of_a_node_holds_no_names_and_blocks_none() {
 
 #[test]
 fn minority_is_refused_at_once() {
-    each_seed("holding::minority_is_refused", 0..200, |seed| {
+    each_seed("name_leases::minority_is_refused", 0..200, |seed| {
         let mut scene = Scene::new(seed, 3);
         let (one, other) = (scene.names[0].clone(), scene.names[1].clone());
         scene.granted(0, &one);
@@ -118,7 +118,7 @@ fn minority_is_refused_at_once() {
 /// Replicated names are submitted to the Raft group: of two holders in a partition, one loses.
 #[test]
 fn names_move_to_the_group_and_back() {
-    each_seed("holding::names_move_to_the_group", 0..300, |seed| {
+    each_seed("name_leases::names_move_to_the_group", 0..300, |seed| {
         let mut scene = Scene::new(seed, 3);
         scene.keep(NameBackend::Replicated);
         let names = scene.names.clone();
@@ -277,7 +277,7 @@ impl Scene {
     fn calm(&mut self) -> Result<(), Violation> {
         self.world.heal();
         settle_to(&mut self.world, Duration::from_secs(40), |world| {
-            invariant::agreement::check(world)?;
+            invariant::membership::check(world)?;
             invariant::converged::check(world)?;
             invariant::watched::check(world)?;
             one_holder::check(world)
