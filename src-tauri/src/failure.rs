@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn notice_names_what_stood_in_the_way() {
+    fn notice_names_the_cause_of_the_failure() {
         let failure = StartFailure::Thread(io::Error::other("no room"));
 
         let notice = failure.notice();

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn link_leads_to_its_place_and_an_unknown_one_to_the_first_page() {
+    fn link_opens_its_page_and_an_unknown_one_the_first_page() {
         let invite = "covey://join/Bw?at=10.0.0.1:4700&at=[fd77::1]:4700";
 
         assert_eq!(

@@ -224,7 +224,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn icon_changes_shape_with_what_is_wrong() {
+    fn icon_shape_follows_the_problem_state() {
         let fine = Status::example(2, 2, 0);
         let lost = Status::example(1, 2, 1);
 

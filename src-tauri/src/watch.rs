@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn request_to_join_is_told_once() {
+    fn join_request_is_notified_once() {
         let before = Status { requests: vec![request("a")], ..Status::example(1, 1, 0) };
         let now = Status { requests: vec![request("a"), request("b")], ..before.clone() };
 
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn offer_to_join_is_told_once_and_also_at_start() {
+    fn join_offer_is_notified_once_and_also_at_start() {
         let mut status = Status::example(1, 1, 0);
         status.add_offer(&json!({"node": "0a", "name": "heron", "offers": true}));
         status.add_offer(&json!({"node": "0b", "name": "wren", "offers": false}));
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn question_is_told_once_and_also_at_start() {
+    fn question_is_notified_once_and_also_at_start() {
         let question = |id| Question { id, text: "Deploy?".to_owned(), agent: None };
         let before = Status { questions: vec![question(1)], ..Status::example(1, 1, 0) };
         let now = Status { questions: vec![question(1), question(2)], ..before.clone() };
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn problem_is_told_once_when_its_alert_is_raised_and_not_at_start() {
+    fn problem_is_notified_once_when_raised_and_not_at_start() {
         let (open, alerted) = (crashing("photos", None), crashing("photos", Some(7)));
         let (again, second) = (crashing("photos", Some(9)), crashing("mail", Some(9)));
 
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn load_stays_in_the_panel_and_a_rule_of_a_user_does_not() {
+    fn load_alerts_stay_in_the_panel_and_user_rules_notify() {
         let threshold = |rule: Value| json!({"kind": "threshold", "severity": "warning", "rule": rule, "text": "x", "alerted": 1});
 
         assert_eq!(told(&[&[], &[&threshold(json!("cpu"))]]), [""; 0]);

@@ -13,7 +13,7 @@ const FAILOVER_BOUND: Duration = Duration::from_secs(6);
 
 /// The leader of five is killed; writes go on, and none that was acknowledged is lost.
 #[test]
-fn writes_go_on_after_the_leader_is_killed() {
+fn writes_continue_after_the_leader_is_killed() {
     let Some(mut cluster) = Cluster::new(5, 0) else { return };
     seat_voters(&cluster);
     let mut acknowledged = 0;
@@ -46,7 +46,7 @@ fn writes_go_on_after_the_leader_is_killed() {
 
 /// Without a majority the answer comes at once, and what needs none goes on.
 #[test]
-fn without_a_majority_the_answer_comes_at_once() {
+fn requests_without_a_majority_fail_at_once() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     seat_voters(&cluster);
     add(&cluster.nodes[0]).unwrap();
@@ -72,7 +72,7 @@ fn without_a_majority_the_answer_comes_at_once() {
 
 /// Of two nodes one votes; the other may go, and comes back to everything.
 #[test]
-fn of_two_nodes_the_learner_may_go() {
+fn two_nodes_survive_the_loss_of_the_learner() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     let learns = |node: &Node| {
         let group = group(node);
@@ -92,7 +92,7 @@ fn of_two_nodes_the_learner_may_go() {
 /// Of two nodes the one that votes is lost; the other has all that was acknowledged, and goes on
 /// once an admin says so. The voter comes back, and follows.
 #[test]
-fn of_two_nodes_the_voter_is_recovered_from() {
+fn two_nodes_recover_from_the_loss_of_the_voter() {
     let Some(mut cluster) = Cluster::of_admins(2) else { return };
     eventually("the second learns", PATIENCE, || {
         let group = group(&cluster.nodes[1]);

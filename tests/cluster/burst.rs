@@ -27,7 +27,7 @@ const URGENT: usize = 40;
 const PATIENCE: Duration = Duration::from_secs(60);
 
 #[test]
-fn burst_is_done_once_but_for_tasks_that_end_their_agents() {
+fn burst_completes_once_except_for_tasks_that_crash_agents() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     seat_voters(&cluster);
     let begun = cluster.nodes[0].data().join("begun");

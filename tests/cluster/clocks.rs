@@ -10,7 +10,7 @@ const PATIENCE: Duration = Duration::from_secs(90);
 /// Of two computers, neither can tell that its clock is the wrong one. Each in turn is an hour
 /// ahead, since either may be the steward of the schedules.
 #[test]
-fn clock_that_was_an_hour_ahead_leaves_nothing_behind() {
+fn clock_that_was_an_hour_ahead_has_no_lasting_effect() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     let folder = tempfile::tempdir().unwrap();
     let clock = |node: &Node| folder.path().join(node.name());

@@ -32,7 +32,7 @@ fn barrier_of_a_thousand_opens_once() {
 /// When the machine of one party is gone, everyone who waits is told whose it was, that one
 /// too when it is back.
 #[test]
-fn death_of_a_party_reports_to_all() {
+fn death_of_a_party_is_reported_to_all() {
     let Some(cluster) = Cluster::new(5, 0) else { return };
     await_group(&cluster.nodes);
     let (lost, others) = cluster.nodes.split_last().unwrap();

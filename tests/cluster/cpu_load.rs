@@ -16,7 +16,7 @@ const AGENTS: usize = 12;
 
 /// Twice as many threads as there are cores do nothing but work.
 #[test]
-fn busy_machine_moves_no_agent_and_takes_no_node_for_dead() {
+fn cpu_load_causes_no_failover_and_no_false_death() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     for number in 0..AGENTS {
         cluster.run(&bystander(&format!("agent-{number}")), None);

@@ -12,7 +12,7 @@ const PATIENCE: Duration = Duration::from_secs(40);
 /// One that is alone goes on, what it agrees on is refused, and after healing nothing that
 /// was acknowledged is lost or doubled, though it was killed meanwhile.
 #[test]
-fn minority_goes_on_counting_and_all_come_to_one_sum() {
+fn minority_keeps_counting_and_all_nodes_converge() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let note = "variable register note [] --scope global --strategy union";
     cluster.nodes[0].does(&note.split(' ').collect::<Vec<_>>());
@@ -56,7 +56,7 @@ fn minority_goes_on_counting_and_all_come_to_one_sum() {
 }
 
 #[test]
-fn variable_of_one_node_is_there_after_a_restart_and_nowhere_else() {
+fn local_variable_survives_a_restart_and_is_not_replicated() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     let scratch = "variable set scratch mine --scope local";
     cluster.nodes[0].does(&scratch.split(' ').collect::<Vec<_>>());

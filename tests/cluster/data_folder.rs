@@ -8,7 +8,7 @@ use serde_json::json;
 const PATIENCE: Duration = Duration::from_secs(20);
 
 #[test]
-fn second_node_on_one_folder_says_that_it_is_used() {
+fn second_node_reports_that_the_folder_is_in_use() {
     let Some(lan) = Lan::new(1) else { return };
     let mut node = Node::new(&lan, 1, "a", "");
     node.start();
@@ -21,7 +21,7 @@ fn second_node_on_one_folder_says_that_it_is_used() {
 }
 
 #[test]
-fn damaged_identity_stops_the_start_and_is_left_alone() {
+fn damaged_identity_stops_the_start_and_is_left_unchanged() {
     let Some(lan) = Lan::new(1) else { return };
     let mut node = Node::new(&lan, 1, "a", "");
     node.start();
@@ -37,7 +37,7 @@ fn damaged_identity_stops_the_start_and_is_left_alone() {
 }
 
 #[test]
-fn damaged_store_stops_the_start_and_is_left_alone() {
+fn damaged_store_stops_the_start_and_is_left_unchanged() {
     let Some(lan) = Lan::new(1) else { return };
     let mut node = Node::new(&lan, 1, "a", "");
     node.start();

@@ -28,7 +28,7 @@ fn nodes_started_at_the_same_instant_become_one_cluster() {
 /// A node of another cluster with another key is seen, is not connected, changes nothing,
 /// and the reason is told on both sides.
 #[test]
-fn node_of_another_cluster_changes_nothing_and_is_told_of() {
+fn node_of_another_cluster_is_reported_and_changes_nothing() {
     let Some(lan) = Lan::new(3) else { return };
     let other = "join_key = \"another-key-of-sixteen\"";
     let mut nodes = [(1, "a", KEY), (2, "b", KEY), (3, "stranger", other)]
@@ -58,7 +58,7 @@ fn node_of_another_cluster_changes_nothing_and_is_told_of() {
 
 /// Found again and again, in two ways, a member is connected once and told of once.
 #[test]
-fn member_found_again_is_told_of_once() {
+fn rediscovered_member_is_reported_once() {
     let Some(lan) = Lan::new(2) else { return };
     let mut a = Node::new(&lan, 1, "a", "");
     let also = format!("peers = [\"{}:{}\"]", Lan::address(1), Node::LOBBY_PORT);
@@ -127,7 +127,7 @@ fn joining_by_address_works_where_multicast_is_blocked() {
 
 /// Seeds that cannot be resolved and settings that cannot be read are told of; the node runs.
 #[test]
-fn node_with_bad_seeds_runs_alone_and_says_so() {
+fn node_with_bad_seeds_runs_alone_and_reports_them() {
     let Some(lan) = Lan::new(1) else { return };
     let settings = format!(
         "peers = [\"10.77.0.9:4100\", \"no address\"]\ndns = [\"nowhere.test\"]\n\

@@ -18,7 +18,7 @@ const LARGE: u32 = 256;
 /// Of three voters one has no room left. It says so and keeps running, nobody is told that
 /// something is kept that is not, and when there is room it resumes without a restart.
 #[test]
-fn full_disk_is_said_and_left_behind_when_there_is_room() {
+fn full_disk_is_reported_and_recovers_when_space_is_freed() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     seat_voters(&cluster);
     cluster.nodes[2].kill();
@@ -71,7 +71,7 @@ fn full_disk_is_said_and_left_behind_when_there_is_room() {
 /// A bit is flipped in what one of three holds of the group. It is set aside unasked, the others
 /// fill an empty one, and the node votes again under another number.
 #[test]
-fn flipped_bit_in_the_group_of_one_of_three_is_mended_by_the_others() {
+fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     seat_voters(&cluster);
     for value in 1..=20 {
@@ -161,7 +161,7 @@ fn read_only_disk_stops_the_start_with_its_reason() {
 /// The file system finds an error under a running node, and can only be read from then on. The
 /// node says so, the others go on, and nothing that was acknowledged is lost.
 #[test]
-fn disk_that_becomes_read_only_is_said_and_left_behind() {
+fn disk_that_becomes_read_only_is_reported_and_recovers() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     seat_voters(&cluster);
     cluster.nodes[2].kill();

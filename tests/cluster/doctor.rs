@@ -16,7 +16,7 @@ const CONNECTED: Duration = Duration::from_secs(10);
 const PORTS: &str = "tcp dport 4100-4101";
 
 #[test]
-fn healthy_cluster_is_well() {
+fn healthy_cluster_has_no_findings() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
 
     for node in &cluster.nodes {
@@ -62,7 +62,7 @@ fn blocked_multicast_is_named() {
 /// Two machines without IPv4 on the LAN, with the same addresses on the bridges of many containers, and
 /// a program that has the port of multicast for itself. Their LAN addresses come after the start.
 #[test]
-fn many_interfaces_and_a_taken_port_keep_nobody_apart_and_are_told_apart() {
+fn many_interfaces_and_a_taken_port_are_reported_and_block_no_peer() {
     let Some(lan) = Lan::new(2) else { return };
     for host in [1, 2] {
         let bridge = |n: u8| {

@@ -59,7 +59,7 @@ fn three_machines_run_a_program_that_survives_the_loss_of_one() {
 }
 
 #[test]
-fn command_line_says_what_went_wrong_with_an_exit_code() {
+fn command_line_reports_errors_with_an_exit_code() {
     let Some(lan) = Lan::new(1) else { return };
     let mut node = Node::new(&lan, 1, "a", "");
 

@@ -24,7 +24,7 @@ const FAULTS: u32 = 3;
 
 /// Three nodes are split in one and two, so that the agent is on the side of the one.
 #[test]
-fn old_one_stops_before_the_new_one_starts() {
+fn old_instance_stops_before_the_new_one_starts() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     let scene = Scene::new(cluster);
     let cluster = &scene.cluster;
@@ -61,7 +61,7 @@ fn old_one_stops_before_the_new_one_starts() {
 /// The node of the agent stands still past its lease, but not the agent, which is killed meanwhile;
 /// what it would write under its token is refused.
 #[test]
-fn node_that_stands_still_past_its_lease_runs_it_no_more() {
+fn node_frozen_past_its_lease_stops_the_agent() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     let scene = Scene::new(cluster);
     let cluster = &scene.cluster;
@@ -120,7 +120,7 @@ fn agent_of_a_killed_node_runs_elsewhere_once() {
 /// Of two nodes one votes. The other has to give the agent up, and is refused another at
 /// once; a start that waits for the voter is taken when that is back.
 #[test]
-fn of_two_nodes_the_voter_runs_it() {
+fn voter_of_two_nodes_runs_the_agent() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let ledger = cluster.nodes[0].data().join("ledger");
     cluster.run(&keeper("keeper", &ledger), Some(&cluster.nodes[1]));
@@ -159,7 +159,7 @@ fn of_two_nodes_the_voter_runs_it() {
 /// From the command line: without a word it is refused at once, with `--wait-for-quorum` it is
 /// taken when the voter is back.
 #[test]
-fn start_waits_for_a_majority_as_long_as_the_command_line_says() {
+fn start_waits_for_a_majority_until_its_timeout() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [_, other] = &cluster.nodes[..] else { panic!("two nodes") };
     // Without knowing the voter, the node could not tell that it is missing.

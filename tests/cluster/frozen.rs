@@ -9,7 +9,7 @@ const TAKEN_OVER: Duration = Duration::from_secs(13);
 const PATIENCE: Duration = Duration::from_secs(30);
 
 #[test]
-fn frozen_node_is_replaced_and_its_copy_stops_when_it_thaws() {
+fn frozen_node_is_replaced_and_its_instance_stops_when_it_resumes() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     let [first, second, third] = cluster.nodes.as_slice() else { panic!("three nodes") };
     cluster.run(&pupil("pupil", &[]), None);

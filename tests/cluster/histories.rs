@@ -34,7 +34,7 @@ const LEASE: Duration = Duration::from_mins(10);
 const PATIENCE: Duration = Duration::from_secs(60);
 
 #[test]
-fn what_clients_saw_is_linearizable_whatever_happens() {
+fn client_histories_are_linearizable_under_faults() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     seat_voters(&cluster);
 

@@ -22,7 +22,7 @@ const CALL_BOUND: Duration = Duration::from_secs(5);
 const PATIENCE: Duration = Duration::from_secs(30);
 
 #[test]
-fn garbage_from_a_stranger_leaves_memory_bounded_and_members_unaffected() {
+fn garbage_leaves_memory_bounded_and_members_unaffected() {
     besieged(|lan, node| {
         lan.inside(STRANGER, || {
             for number in 0..1_000_u32 {
@@ -33,7 +33,7 @@ fn garbage_from_a_stranger_leaves_memory_bounded_and_members_unaffected() {
 }
 
 #[test]
-fn oversized_frames_from_a_stranger_leave_memory_bounded_and_members_unaffected() {
+fn oversized_frames_leave_memory_bounded_and_members_unaffected() {
     besieged(|lan, node| {
         lan.inside(STRANGER, || {
             for number in 0..200_u32 {

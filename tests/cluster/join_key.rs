@@ -40,7 +40,7 @@ fn nodes_with_one_join_key_become_one_cluster() {
 
 /// Without discovery, the typed address is all that the node has.
 #[test]
-fn join_succeeds_however_the_node_got_in_and_says_so_if_it_was_in() {
+fn join_succeeds_by_any_route_and_reports_existing_membership() {
     let Some(lan) = Lan::new(2) else { return };
     let settings = "join_key = \"3f9a1c77e0b24d58\"\nmdns = false";
     let mut nodes = [(1, "a"), (2, "b")].map(|(host, name)| Node::new(&lan, host, name, settings));

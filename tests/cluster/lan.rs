@@ -72,7 +72,7 @@ fn accepted_node_is_a_member_within_two_seconds() {
 }
 
 #[test]
-fn refused_node_stays_outside_and_is_told() {
+fn refused_node_stays_outside_and_is_notified() {
     let Some(lan) = Lan::new(2) else { return };
     let mut host = Node::new(&lan, 1, "host", "");
     let mut joiner = Node::new(&lan, 2, "joiner", "");
@@ -101,7 +101,7 @@ fn refused_node_stays_outside_and_is_told() {
 }
 
 #[test]
-fn codes_differ_when_someone_stands_in_the_middle() {
+fn codes_differ_with_a_man_in_the_middle() {
     let Some(lan) = Lan::new(4) else { return };
     // To both ends, the two in the middle look like the other end.
     let names = [(1, "host"), (2, "joiner"), (3, "host"), (4, "joiner")];

@@ -96,7 +96,7 @@ fn short_outages_and_a_crash_loop_restart_and_move_none_of_hundreds() {
 
 /// The agents of a frozen node run elsewhere, and its stale ones stop when it thaws.
 #[test]
-fn hundreds_of_a_frozen_node_run_elsewhere_and_the_stale_ones_stop() {
+fn agents_of_a_frozen_node_fail_over_and_stale_instances_stop() {
     let Some(cluster) = crowd() else { return };
 
     for round in 1..=rounds_or(1) {
@@ -116,7 +116,7 @@ fn hundreds_of_a_frozen_node_run_elsewhere_and_the_stale_ones_stop() {
 
 /// After a split in which both sides ran everything, one of each is left.
 #[test]
-fn healed_split_leaves_one_of_each_of_hundreds() {
+fn healed_partition_leaves_one_instance_of_each_agent() {
     let Some(cluster) = crowd_of("any_partition") else { return };
 
     for round in 1..=rounds_or(1) {

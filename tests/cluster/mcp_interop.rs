@@ -183,7 +183,7 @@ fn clients_of_other_projects_use_the_servers_of_an_imported_configuration() {
 }
 
 #[test]
-fn a_hundred_clients_share_ten_servers_and_no_process_is_left() {
+fn hundred_clients_share_ten_servers_and_no_process_is_left() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     let folder = tempfile::tempdir().unwrap();
     let server = format!("{CLIENTS}/../../../examples/agents/mcp/server.py");

@@ -40,7 +40,7 @@ fn agents_on_three_nodes_send_each_other_messages() {
 
 /// A call that is made again under its key, through another node, is not done again.
 #[test]
-fn call_under_a_key_is_done_once_through_whichever_node() {
+fn call_with_an_idempotency_key_runs_once_through_any_node() {
     let Some(cluster) = scene() else { return };
     let call = |key: &str| json!({ "name": "m2", "method": "note", "params": key, "key": key });
 
@@ -57,7 +57,7 @@ fn call_under_a_key_is_done_once_through_whichever_node() {
 /// Subscribers receive messages from every node; a lost agent is no longer subscribed, and its next
 /// instance has to subscribe again.
 #[test]
-fn subscribers_on_all_nodes_hear_what_is_published() {
+fn subscribers_on_all_nodes_receive_a_publication() {
     let Some(mut cluster) = scene() else { return };
     for place in 0..3 {
         ask(&cluster, place, "topic.subscribe", &json!({ "topic": "news" }));

@@ -25,7 +25,7 @@ const ROUNDS: u32 = 3;
 
 /// The cable of the holder is cut: it has let go of the name when another is granted it.
 #[test]
-fn holder_that_is_cut_off_lets_go_before_another_is_granted_the_name() {
+fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
     let Some(cluster) = agreed() else { return };
 
     for round in 0..rounds_or(ROUNDS) as usize {
@@ -88,7 +88,7 @@ fn holder_that_is_cut_off_lets_go_before_another_is_granted_the_name() {
 /// The process of the holder stands still past its lease: the first answer that it gives afterwards is
 /// that it holds the name no more.
 #[test]
-fn holder_that_stood_still_does_not_hold_the_name_when_it_goes_on() {
+fn frozen_holder_has_lost_the_name_when_it_resumes() {
     let Some(cluster) = agreed() else { return };
 
     for round in 0..rounds_or(ROUNDS) as usize {

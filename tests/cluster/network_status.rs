@@ -36,7 +36,7 @@ enum Ports {
 const ROUNDS: u32 = 50;
 
 #[test]
-fn nothing_that_a_node_states_of_its_network_is_untrue_after_half_a_minute() {
+fn reported_network_state_is_accurate_within_30_seconds() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     seat_voters(&cluster);
     let mut panels: Vec<Panel> = cluster.nodes.iter().map(Panel::open).collect();

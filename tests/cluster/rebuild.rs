@@ -68,7 +68,7 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
 /// A disk lost the end of what it had acknowledged, and looks as after a crash. The others know
 /// better: the node says so, writes nothing more, does not start again on it, and is filled.
 #[test]
-fn database_whose_log_was_cut_off_is_found_out_by_the_others() {
+fn truncated_database_log_is_detected_by_peers() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     let [first, second] = cluster.nodes.as_slice() else { panic!("two nodes") };
     let id = first.id().to_owned();
@@ -129,7 +129,7 @@ fn intact_database_is_not_quarantined() {
 
 /// A node that has no others is the same one of the same cluster, and begins with nothing in it.
 #[test]
-fn damaged_database_of_a_node_alone_leaves_it_its_cluster() {
+fn lone_node_keeps_its_cluster_after_database_damage() {
     let Some(mut cluster) = Cluster::new(1, 0) else { return };
     let before = cluster.nodes[0].get("status.get", &json!({}));
     cluster.nodes[0].kill();

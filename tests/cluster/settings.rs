@@ -16,7 +16,7 @@ const SPREAD_BOUND: Duration = Duration::from_secs(2);
 
 /// `voters.probation`: every node follows, also one that was away.
 #[test]
-fn change_on_one_node_counts_on_all_and_after_a_restart() {
+fn setting_applies_on_all_nodes_and_survives_a_restart() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let begun = Instant::now();
     set(&cluster.nodes[0], &["voters.probation=1s"]);
@@ -61,7 +61,7 @@ fn change_on_one_node_counts_on_all_and_after_a_restart() {
 
 /// `logs.lines`. The disk takes no lines, so that a reader sees what is in memory.
 #[test]
-fn as_many_lines_of_an_agent_are_in_memory_as_the_setting_says() {
+fn log_lines_in_memory_follow_the_setting() {
     let Some(cluster) = Cluster::new(1, 0) else { return };
     let node = &cluster.nodes[0];
     fs::write(node.data().join("logs"), "no folder").unwrap();
@@ -145,7 +145,7 @@ fn change_without_a_majority_waits_and_is_made_in_order() {
 
 /// `voters.absence`.
 #[test]
-fn lost_voter_is_replaced_as_soon_as_the_setting_says() {
+fn lost_voter_is_replaced_after_the_configured_time() {
     let Some(mut cluster) = Cluster::new(4, 0) else { return };
     set(&cluster.nodes[0], &["voters.probation=1s", "voters.absence=10s"]);
     await_voters(&cluster, 3);

@@ -74,7 +74,7 @@ fn steward_that_dies_at_any_step_leaves_one_alert() {
 /// The steward dies after one notification, and its successor sends only the next one.
 #[test]
 fn each_change_of_an_alert_is_to_be_notified_by_one_node() {
-    each_seed("alerts::notices", 0..20, |seed| {
+    each_seed("alerts::each_change_of_an", 0..20, |seed| {
         let mut world = calm(seed);
         let busy = Dice::new(seed, 34).index(MACHINES);
         let steward = steward(&world, busy);
@@ -104,7 +104,7 @@ fn each_change_of_an_alert_is_to_be_notified_by_one_node() {
 /// Every node finds the problem, and a node restarts while the problem lasts.
 #[test]
 fn lasting_problem_is_notified_once_and_so_is_its_end() {
-    each_seed("alerts::problem", 0..10, |seed| {
+    each_seed("alerts::lasting_problem_is_notified", 0..10, |seed| {
         let mut world = calm(seed);
         let subject = Subject::Schedule("backup".parse().unwrap());
         let failed = ProblemView::new(ProblemKind::ScheduleFailed, subject, "backup failed");
@@ -139,8 +139,8 @@ fn lasting_problem_is_notified_once_and_so_is_its_end() {
 }
 
 #[test]
-fn alert_of_a_node_goes_with_the_node_that_says_it() {
-    each_seed("alerts::goes", 0..20, |seed| {
+fn alert_is_removed_with_the_node_that_reported_it() {
+    each_seed("alerts::alert_is_removed_with", 0..20, |seed| {
         let mut world = calm(seed);
         let busy = Dice::new(seed, 33).index(MACHINES);
         let subject = Subject::Node(world.id(busy));
@@ -163,8 +163,8 @@ fn alert_of_a_node_goes_with_the_node_that_says_it() {
 }
 
 #[test]
-fn who_acknowledges_one_says_so_everywhere_and_the_next_is_nobodys() {
-    each_seed("alerts::acknowledges", 0..10, |seed| {
+fn acknowledgement_applies_on_every_node_and_to_one_episode_only() {
+    each_seed("alerts::acknowledgement_applies_on_every", 0..10, |seed| {
         let mut world = calm(seed);
         let subject = Subject::Node(world.id(0));
         let breach = breach(&world, 0);
@@ -190,7 +190,7 @@ fn who_acknowledges_one_says_so_everywhere_and_the_next_is_nobodys() {
 /// member saw a graceful leave.
 #[test]
 fn member_that_is_missing_at_the_start_of_a_node_is_reported() {
-    each_seed("alerts::missing", 0..40, |seed| {
+    each_seed("alerts::member_that_is_missing", 0..40, |seed| {
         let mut world = calm(seed);
         let [dead, left, started] = [0, 1, 2];
         let known = world.sees(started, dead).unwrap().name;
@@ -219,8 +219,8 @@ fn member_that_is_missing_at_the_start_of_a_node_is_reported() {
 
 /// Each side of a partition reports only facts, and no returned node counts as lost.
 #[test]
-fn cut_off_node_says_so_and_claims_nothing_of_the_others() {
-    each_seed("alerts::cut_off", 0..40, |seed| {
+fn partitioned_node_reports_its_isolation_and_blames_no_peer() {
+    each_seed("alerts::partitioned_node_reports_its", 0..40, |seed| {
         let mut world = calm(seed);
         let alone = Dice::new(seed, 33).index(MACHINES);
         let calm = |_: usize| Vec::new();
@@ -247,8 +247,8 @@ fn cut_off_node_says_so_and_claims_nothing_of_the_others() {
 }
 
 #[test]
-fn alert_that_comes_again_and_again_is_one_with_a_number() {
-    each_seed("alerts::again", 0..5, |seed| {
+fn recurring_alert_is_one_alert_with_a_count() {
+    each_seed("alerts::recurring_alert_is_one", 0..5, |seed| {
         let mut world = calm(seed);
         let subject = Subject::Node(world.id(0));
         let breach = breach(&world, 0);

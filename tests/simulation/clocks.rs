@@ -15,8 +15,8 @@ const ERRORS: [i64; 6] = [10 * MINUTE, 60 * MINUTE, 30 * YEAR, -10 * MINUTE, -3 
 
 /// Covers one wrong clock of three and all three, with and without restarts at the change.
 #[test]
-fn clock_that_was_wrong_leaves_nothing_behind() {
-    each_seed("clocks::clock_that_was_wrong", 0..240, |seed| {
+fn wrong_clock_has_no_lasting_effect() {
+    each_seed("clocks::wrong_clock_has_no", 0..240, |seed| {
         let error = ERRORS[usize::try_from(seed % 6).unwrap()];
         let restarts = seed / 6 % 2 == 1;
         let wrong = if seed / 12 % 2 == 1 { 0..3 } else { 2..3 };

@@ -38,13 +38,13 @@ const SETTLE: Duration = Duration::from_secs(30);
 
 /// An acknowledged change counts once, any other at most once.
 #[test]
-fn acknowledged_changes_are_counted_once_whatever_goes_wrong_for_every_seed() {
+fn acknowledged_changes_are_counted_once_under_faults_for_every_seed() {
     each_seed("crdt::acknowledged_changes", 0..500, |seed| count_through(seed, None));
 }
 
 /// Control: the test detects a node that acknowledges before its write is durable.
 #[test]
-fn change_acknowledged_before_it_is_on_disk_is_missed() {
+fn acknowledgement_before_the_disk_write_is_detected() {
     let found = first_failure(0..200, |seed| {
         let result = count_through(seed, Some(Planted::EarlyAcknowledgement));
         // The lost event of the change is detected too.
@@ -55,7 +55,7 @@ fn change_acknowledged_before_it_is_on_disk_is_missed() {
 }
 
 #[test]
-fn minority_goes_on_counting_and_nothing_is_lost_when_the_split_heals() {
+fn minority_keeps_counting_and_loses_nothing_on_healing() {
     each_seed("crdt::minority", 0..300, |seed| {
         let mut world = World::cluster(setup(seed, 5));
         let cut = world.isolate(&[0, 1]);
@@ -84,8 +84,8 @@ fn minority_goes_on_counting_and_nothing_is_lost_when_the_split_heals() {
 }
 
 #[test]
-fn what_a_node_added_stays_when_it_is_put_out() {
-    each_seed("crdt::what_a_node_added", 0..200, |seed| {
+fn counts_of_a_revoked_node_are_kept() {
+    each_seed("crdt::counts_of_a_revoked", 0..200, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         done(world.ask(2, add(7)))?;
         done(world.ask(1, add(1)))?;
@@ -167,7 +167,7 @@ fn variable_that_was_removed_during_a_split_does_not_come_back() {
 }
 
 #[test]
-fn variable_of_one_node_is_on_no_other_and_outlives_a_restart() {
+fn local_variable_is_not_replicated_and_survives_a_restart() {
     let mut world = World::cluster(setup(1, 3));
     let set = |value: &str| VariableCommand::Write { value: value.to_owned(), expected: None };
     world.ask(0, change("own", CrdtScope::Local, set("here"))).unwrap().unwrap();

@@ -129,8 +129,8 @@ fn exclusive_agent_takes_its_folder_along_for_every_seed() {
 
 /// The second machine is a worker that runs the programs of its own user alone.
 #[test]
-fn copies_stay_on_nodes_that_may_run_the_agent_for_every_seed() {
-    each_seed("data::copies_stay", 0..50, |seed| {
+fn replicas_stay_on_nodes_that_may_run_the_agent_for_every_seed() {
+    each_seed("data::replicas_stay_on_nodes", 0..50, |seed| {
         let mut world = cluster(seed);
         let (node, role) = (world.id(1), Role::Worker);
         drop(world.ask(0, Command::SetRole { node, role }));
@@ -150,7 +150,7 @@ fn copies_stay_on_nodes_that_may_run_the_agent_for_every_seed() {
 }
 
 #[test]
-fn next_node_gets_the_copies_that_do_not_fit_for_every_seed() {
+fn next_node_gets_the_replicas_that_do_not_fit_for_every_seed() {
     each_seed("data::next_node_gets", 0..50, |seed| {
         let (mut world, agent) = writing(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
@@ -173,8 +173,8 @@ fn next_node_gets_the_copies_that_do_not_fit_for_every_seed() {
 
 /// A copy takes longer than the interval between two copies.
 #[test]
-fn newest_copy_on_two_nodes_is_known_for_every_seed() {
-    each_seed("data::newest_copy", 0..50, |seed| {
+fn newest_snapshot_on_two_nodes_is_known_for_every_seed() {
+    each_seed("data::newest_snapshot_on_two", 0..50, |seed| {
         let (mut world, agent) = writing(seed, PartitionClass::default());
         world.slow_copies = Some(Duration::from_millis(1_500));
 

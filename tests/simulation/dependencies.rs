@@ -25,8 +25,8 @@ use crate::harness::{
 const SOON: Duration = Duration::from_secs(5);
 
 #[test]
-fn agent_starts_once_what_it_needs_runs() {
-    each_seed("dependencies::agent_starts_once_what", 0..1_000, |seed| {
+fn agent_starts_once_its_dependencies_run() {
+    each_seed("dependencies::agent_starts_once_its", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let (db, web) = (name("db"), name("web"));
         want(&mut world, 1, needing(&web, &db, OnLoss::Ignore));
@@ -44,7 +44,7 @@ fn agent_starts_once_what_it_needs_runs() {
 }
 
 #[test]
-fn loss_does_to_an_agent_what_it_said() {
+fn lost_dependency_triggers_the_configured_reaction() {
     for (loss, meanwhile, lives) in
         [(OnLoss::Ignore, 1, 1), (OnLoss::Stop, 0, 2), (OnLoss::Restart, 1, 2)]
     {
@@ -68,7 +68,7 @@ fn loss_does_to_an_agent_what_it_said() {
 }
 
 #[test]
-fn cycle_of_waits_is_refused() {
+fn dependency_cycle_is_refused() {
     let mut world = World::cluster(setup(1, 2));
     let (a, b, c) = (name("a"), name("b"), name("c"));
     want(&mut world, 0, needing(&a, &b, OnLoss::Stop));
@@ -146,7 +146,7 @@ fn temporary_and_transient_agents_end_by_their_policy() {
 /// processes: see `grandchildren_die_with_the_agent`.
 #[test]
 fn losing_instance_takes_its_tree_along_for_every_seed() {
-    each_seed("dependencies::losing_life", 0..1_000, |seed| {
+    each_seed("dependencies::losing_instance_takes_its", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         let (db, web) = (name("db"), name("web"));
         for spec in [workload::spec(db.clone()), needing(&web, &db, OnLoss::Restart)] {
@@ -197,8 +197,8 @@ fn hang_on(world: &mut World, machine: usize, agent: &Name) {
 /// Under any combination of strategies, replicas, groups, dependencies and faults, every agent ends
 /// up with one instance.
 #[test]
-fn related_agents_are_whole_again_for_every_seed() {
-    each_seed("dependencies::related_agents", 0..1_000, |seed| {
+fn dependent_agents_recover_for_every_seed() {
+    each_seed("dependencies::dependent_agents_recover_for", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         for spec in zoo(seed) {
             want(&mut world, 0, spec);

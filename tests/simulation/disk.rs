@@ -8,7 +8,7 @@ use covey_sim::{World, workload};
 use crate::harness::{name, settle, setup};
 
 #[test]
-fn node_with_a_full_disk_refuses_changes_and_says_so() {
+fn node_with_a_full_disk_refuses_changes_and_reports_it() {
     let mut world = World::cluster(setup(1, 3));
     world.disk_mut(1).full = true;
 
@@ -22,7 +22,7 @@ fn node_with_a_full_disk_refuses_changes_and_says_so() {
 }
 
 #[test]
-fn node_with_a_mended_disk_catches_up_after_its_restart() {
+fn node_with_a_repaired_disk_catches_up_after_its_restart() {
     let mut world = World::cluster(setup(1, 3));
     world.disk_mut(1).full = true;
     world.ask(0, workload::start(name("one"), false));

@@ -53,8 +53,8 @@ fn replicated_event_survives_the_loss_of_its_node() {
 }
 
 #[test]
-fn event_of_a_node_whose_cluster_is_away_says_that_there_is_one_copy() {
-    each_seed("events::event_of_a_node", 0..100, |seed| {
+fn event_on_an_isolated_node_reports_one_replica() {
+    each_seed("events::event_on_an_isolated", 0..100, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         world.power_off(1);
         world.power_off(2);
@@ -67,8 +67,8 @@ fn event_of_a_node_whose_cluster_is_away_says_that_there_is_one_copy() {
 }
 
 #[test]
-fn event_whose_copies_are_cut_off_is_answered_in_time() {
-    each_seed("events::event_whose_copies", 0..100, |seed| {
+fn event_with_unreachable_replicas_is_answered_in_time() {
+    each_seed("events::event_with_unreachable_replicas", 0..100, |seed| {
         let mut world = World::cluster(setup(seed, 2));
         world.isolate(&[0]);
 
@@ -83,8 +83,8 @@ fn event_whose_copies_are_cut_off_is_answered_in_time() {
 }
 
 #[test]
-fn events_told_together_stay_together_on_every_disk() {
-    each_seed("events::events_told_together", 0..300, |seed| {
+fn events_of_one_batch_stay_together_on_every_disk() {
+    each_seed("events::events_of_one_batch", 0..300, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         world.start_faults(Faults::new(seed, &FAULTS));
         for round in 0..60_u64 {
@@ -103,8 +103,8 @@ fn events_told_together_stay_together_on_every_disk() {
 }
 
 #[test]
-fn member_that_was_away_goes_on_after_what_the_others_dropped() {
-    each_seed("events::member_that_was_away", 0..200, |seed| {
+fn returning_member_continues_after_the_deleted_events() {
+    each_seed("events::returning_member_continues_after", 0..200, |seed| {
         let mut world = World::cluster(kept(seed, 3, (Duration::from_hours(1), 20_000)));
         receipt(&mut world, 0, 10, EventClass::Local)?;
         world.run_for(Duration::from_secs(3));
@@ -122,7 +122,7 @@ fn member_that_was_away_goes_on_after_what_the_others_dropped() {
 }
 
 #[test]
-fn newcomer_takes_what_is_left() {
+fn new_member_fetches_the_retained_events() {
     let mut world = World::cluster(kept(1, 2, (Duration::from_hours(1), 20_000)));
     world.power_off(1);
     world.run_for(Duration::from_secs(10));
@@ -141,8 +141,8 @@ fn newcomer_takes_what_is_left() {
 }
 
 #[test]
-fn node_that_flaps_takes_few_events_which_add_up() {
-    each_seed("events::node_that_flaps", 0..5, |seed| {
+fn flapping_node_causes_few_events_with_correct_totals() {
+    each_seed("events::flapping_node_causes_few", 0..5, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         world.network.weather = Weather::FAIR;
         for _ in 0..20 {
@@ -168,7 +168,7 @@ fn node_that_flaps_takes_few_events_which_add_up() {
 }
 
 #[test]
-fn day_of_churn_loses_nothing_that_is_to_be_kept() {
+fn day_of_churn_loses_no_retained_event() {
     // A sample runs one hour of it.
     let hours = if is_sampled() { 1 } else { 24 };
     let age = Duration::from_hours(hours) / 4;

@@ -51,8 +51,8 @@ fn exclusive_agent_never_runs_twice_for_every_seed() {
 }
 
 #[test]
-fn larger_side_starts_it_after_the_smaller_side_stopped_it() {
-    each_seed("exclusive::larger_side_starts", 0..1_000, |seed| {
+fn majority_starts_the_agent_after_the_minority_stopped_it() {
+    each_seed("exclusive::majority_starts_the_agent", 0..1_000, |seed| {
         let (mut world, agent) = started(seed, 3);
         let holder = place(&world, &agent);
 
@@ -70,8 +70,8 @@ fn larger_side_starts_it_after_the_smaller_side_stopped_it() {
 
 /// Independent of where the agent ran before.
 #[test]
-fn of_two_the_side_of_the_voter_runs_it() {
-    each_seed("exclusive::of_two_the_side", 0..1_000, |seed| {
+fn voter_side_of_two_nodes_runs_the_agent() {
+    each_seed("exclusive::voter_side_of_two", 0..1_000, |seed| {
         let (mut world, agent) = started(seed, 2);
 
         world.isolate(&[0]);

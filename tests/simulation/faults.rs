@@ -21,12 +21,12 @@ const SETTLE: Duration = Duration::from_secs(30);
 const QUIET_MESSAGES_PER_S: u64 = 600;
 
 #[test]
-fn cluster_is_whole_again_after_every_fault_for_every_seed() {
-    each_seed("faults::cluster_is_whole", 0..1_000, |seed| storm(seed, 5, &Fault::ALL));
+fn cluster_recovers_from_every_fault_for_every_seed() {
+    each_seed("faults::cluster_recovers_from_every", 0..1_000, |seed| storm(seed, 5, &Fault::ALL));
 }
 
 #[test]
-fn small_and_large_clusters_are_whole_again_too() {
+fn small_and_large_clusters_recover_too() {
     each_seed("faults::small_and_large", 0..1_000, |seed| {
         let machines = [2, 3, 8, 12];
         let pick = usize::try_from(seed % 4).unwrap();

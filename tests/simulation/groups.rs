@@ -19,7 +19,7 @@ use crate::harness::{all_run, each_seed, name, place, settle, setup, starts, wai
 const SOON: Duration = Duration::from_secs(5);
 
 #[test]
-fn exit_of_one_restarts_those_that_the_strategy_selects() {
+fn exit_restarts_the_siblings_that_the_strategy_selects() {
     for (strategy, expected) in [
         (GroupStrategy::OneForOne, [1, 2, 1]),
         (GroupStrategy::OneForAll, [2, 2, 2]),
@@ -40,8 +40,8 @@ fn exit_of_one_restarts_those_that_the_strategy_selects() {
 }
 
 #[test]
-fn loss_of_a_node_is_an_end_of_what_it_held() {
-    each_seed("groups::loss_of_a_node_is_an_end_of", 0..1_000, |seed| {
+fn node_loss_counts_as_an_exit_of_its_agents() {
+    each_seed("groups::node_loss_counts_as", 0..1_000, |seed| {
         let (mut world, members) = group(seed, GroupStrategy::OneForAll);
         let holder = place(&world, &members[0]);
         let before: Vec<_> = members.iter().map(|it| world.copies(it)[0].1).collect();
@@ -95,8 +95,8 @@ fn parked_sibling_stops_those_that_need_it_until_a_person_restarts_it() {
 
 /// All members run in the end, and no further restart follows.
 #[test]
-fn groups_come_to_rest_for_every_seed() {
-    each_seed("groups::groups_come_to_rest", 0..1_000, |seed| {
+fn groups_stabilize_for_every_seed() {
+    each_seed("groups::groups_stabilize_for_every", 0..1_000, |seed| {
         let strategies =
             [GroupStrategy::OneForAll, GroupStrategy::RestForOne, GroupStrategy::OneForOne];
         let pick = usize::try_from(seed % 3).unwrap();

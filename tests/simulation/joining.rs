@@ -18,7 +18,7 @@ use crate::{
 /// An agent whose name is taken in the cluster stays behind as a conflict; removed names do not
 /// count as taken.
 #[test]
-fn joiner_brings_its_agents_but_for_those_that_the_cluster_has_for_every_seed() {
+fn joiner_imports_its_agents_except_for_existing_names_for_every_seed() {
     each_seed("joining", 0..100, |seed| {
         let mut world = World::new(setup(seed, 2));
         world.boot_all();

@@ -42,8 +42,8 @@ fn agent_never_runs_on_both_sides_for_every_seed() {
 }
 
 #[test]
-fn larger_side_takes_over_and_smaller_side_says_why_not() {
-    each_seed("majority::larger_side_takes_over", 0..1_000, |seed| {
+fn majority_takes_over_and_minority_reports_why_it_stopped() {
+    each_seed("majority::majority_takes_over_and", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 5));
         let agent = name("ledger");
         want(&mut world, 0, majority_only(&agent));
@@ -104,8 +104,8 @@ fn two_members_that_are_split_both_stop() {
 
 /// A process that is known to be dead has no instances.
 #[test]
-fn death_that_is_certain_is_not_waited_out() {
-    each_seed("majority::death_that_is_certain_is", 0..1_000, |seed| {
+fn certain_death_skips_the_waiting_period() {
+    each_seed("majority::certain_death_skips_the", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("ledger");
         want(&mut world, 0, majority_only(&agent));

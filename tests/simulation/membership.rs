@@ -78,8 +78,8 @@ fn node_that_leaves_gracefully_has_left_and_comes_back() {
 }
 
 #[test]
-fn revoked_node_is_put_out_everywhere() {
-    each_seed("membership::revoked_node_is_put_out", 0..1_000, |seed| {
+fn revoked_node_is_removed_everywhere() {
+    each_seed("membership::revoked_node_is_removed", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         let node = world.id(3);
 
@@ -100,7 +100,7 @@ fn revoked_node_is_put_out_everywhere() {
 
 /// All certificates derive from the founder, and stay valid after the founder's removal.
 #[test]
-fn second_admin_goes_on_when_the_founder_is_lost_and_put_out() {
+fn second_admin_continues_after_the_founder_is_lost_and_revoked() {
     let mut world = World::cluster(setup(1, 3));
     let [founder, operator, admin] = [0, 1, 2].map(|index| world.id(index));
     world.kill(0);
@@ -123,7 +123,7 @@ fn second_admin_goes_on_when_the_founder_is_lost_and_put_out() {
 }
 
 #[test]
-fn member_with_a_lower_role_does_less_also_after_a_restart() {
+fn lowered_role_applies_also_after_a_restart() {
     let mut world = World::cluster(setup(1, 3));
     let [founder, operator, admin] = [0, 1, 2].map(|index| world.id(index));
     let demote = Command::SetRole { node: founder, role: Role::Operator };

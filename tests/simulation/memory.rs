@@ -16,7 +16,7 @@ mod tests {
 
     /// Of an earlier incarnation only events remain, and only the newest.
     #[test]
-    fn node_weighs_the_same_after_a_thousand_restarts_of_another() {
+    fn memory_is_constant_over_a_thousand_restarts_of_a_peer() {
         let mut world = World::grown(Setup { measured: true, ..Setup::new(1, 3) });
         world.rest();
         world.boot_all();

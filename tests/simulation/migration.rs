@@ -26,7 +26,7 @@ use covey_types::{
 use crate::harness::{each_seed, name, runs_everywhere, settle, setup};
 
 #[test]
-fn moved_agent_keeps_its_count_and_answers_all_but_a_moment() {
+fn moved_agent_keeps_its_count_and_pauses_only_briefly() {
     each_seed("migration::moved_agent_keeps_its_count", 0..1_000, |seed| {
         let (mut world, agent) = counting(seed, 3);
         let holder = holder_of(&world, &agent);
@@ -72,7 +72,7 @@ fn stopped_agent_resumes_with_its_count() {
 
 /// One instance remains, with at least the state that two nodes kept.
 #[test]
-fn hand_off_with_a_kill_at_any_step_leaves_one_copy_for_every_seed() {
+fn hand_off_with_a_kill_at_any_step_leaves_one_instance_for_every_seed() {
     each_seed("migration::hand_off_with", 0..1_000, |seed| {
         let machines = [3, 4, 5][usize::try_from(seed % 3).unwrap()];
         let (mut world, agent) = counting(seed, machines);
@@ -140,7 +140,7 @@ fn failed_hand_off_leaves_the_agent_running_with_its_count() {
 
 /// The count is at least the newest on another node's disk.
 #[test]
-fn crashed_agent_goes_on_from_the_newest_copy_for_every_seed() {
+fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
     each_seed("migration::crashed_agent", 0..1_000, |seed| {
         let machines = [3, 4, 5][usize::try_from(seed % 3).unwrap()];
         let (mut world, agent) = counting(seed, machines);
@@ -169,8 +169,8 @@ fn crashed_agent_goes_on_from_the_newest_copy_for_every_seed() {
 }
 
 #[test]
-fn copies_outlive_all_nodes_off() {
-    each_seed("migration::copies_outlive", 0..1_000, |seed| {
+fn snapshots_survive_a_full_shutdown() {
+    each_seed("migration::snapshots_survive_a_full", 0..1_000, |seed| {
         let (mut world, agent) = counting(seed, 4);
         world.run_for(Duration::from_millis(2_500));
 
@@ -185,8 +185,8 @@ fn copies_outlive_all_nodes_off() {
 
 /// At rest, exactly two nodes keep a copy.
 #[test]
-fn two_nodes_keep_the_copy() {
-    each_seed("migration::two_nodes_keep_the_copy", 0..200, |seed| {
+fn two_nodes_keep_the_snapshot() {
+    each_seed("migration::two_nodes_keep_the_snapshot", 0..200, |seed| {
         let (mut world, agent) = counting(seed, 5);
         let holder = holder_of(&world, &agent);
         world.kill(holder);
@@ -532,14 +532,14 @@ fn aborted_plan_moves_nothing_more() {
 
 /// Agents migrate under all faults.
 #[test]
-fn agents_that_move_about_survive_every_fault_for_every_seed() {
-    each_seed("migration::agents_that_move", 0..1_000, move_about);
+fn migrating_agents_survive_every_fault_for_every_seed() {
+    each_seed("migration::migrating_agents_survive_every", 0..1_000, move_about);
 }
 
 /// A leaving node sends a state to a target that never runs the agent. Until the leaver's report
 /// expires, the other nodes trust it.
 #[test]
-fn agent_that_a_leaver_sent_in_vain_starts_once_the_leaver_is_believed_no_more() {
+fn agent_of_a_failed_hand_off_starts_once_the_report_of_its_source_expires() {
     move_about(800).unwrap();
 }
 

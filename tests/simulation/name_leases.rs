@@ -32,8 +32,8 @@ fn name_never_has_two_holders_for_every_seed() {
 }
 
 #[test]
-fn larger_side_is_granted_it_after_the_smaller_side_let_go() {
-    each_seed("name_leases::larger_side_is_granted", 0..1_000, |seed| {
+fn majority_is_granted_the_name_after_the_minority_released_it() {
+    each_seed("name_leases::majority_is_granted_the", 0..1_000, |seed| {
         let mut scene = Scene::new(seed, 3);
         let one = scene.names[0].clone();
         let first = scene.granted(0, &one);
@@ -55,8 +55,8 @@ fn larger_side_is_granted_it_after_the_smaller_side_let_go() {
 
 /// The machine was frozen past the end of its lease, and another node holds the name.
 #[test]
-fn node_that_stood_still_does_not_hold_it_when_it_goes_on() {
-    each_seed("name_leases::node_that_stood_still", 0..1_000, |seed| {
+fn frozen_node_has_lost_the_name_when_it_resumes() {
+    each_seed("name_leases::frozen_node_has_lost", 0..1_000, |seed| {
         let mut scene = Scene::new(seed, 3);
         let one = scene.names[0].clone();
         let first = scene.granted(0, &one);
@@ -76,7 +76,7 @@ fn node_that_stood_still_does_not_hold_it_when_it_goes_on() {
 /// The names of a killed node are free as soon as it has restarted.
 #[test]
 fn later_incarnation_of_a_node_holds_no_names_and_blocks_none() {
-    each_seed("name_leases::later_life_of_a_node", 0..1_000, |seed| {
+    each_seed("name_leases::later_incarnation_of_a", 0..1_000, |seed| {
         let mut scene = Scene::new(seed, 3);
         let one = scene.names[0].clone();
         scene.granted(2, &one);
@@ -117,8 +117,8 @@ fn minority_is_refused_at_once() {
 
 /// Replicated names are submitted to the Raft group: of two holders in a partition, one loses.
 #[test]
-fn names_move_to_the_group_and_back() {
-    each_seed("name_leases::names_move_to_the_group", 0..300, |seed| {
+fn names_switch_to_consensus_and_back() {
+    each_seed("name_leases::names_switch_to_consensus", 0..300, |seed| {
         let mut scene = Scene::new(seed, 3);
         scene.keep(NameBackend::Replicated);
         let names = scene.names.clone();

@@ -48,7 +48,7 @@ fn taken_name_is_refused_on_every_node_for_every_seed() {
 
 /// Within a second.
 #[test]
-fn names_of_a_crashed_agent_go_everywhere_for_every_seed() {
+fn names_of_a_crashed_agent_are_released_everywhere_for_every_seed() {
     each_seed("names::names_of_a_crashed_agent", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("printer");
@@ -274,7 +274,7 @@ fn namespace_is_cleaned_up_everywhere_for_every_seed() {
 
 /// Removed metadata disappears everywhere, too.
 #[test]
-fn metadata_is_told_everywhere() {
+fn metadata_is_replicated_everywhere() {
     let mut world = World::cluster(setup(1, 3));
     let printer = name("printer");
     claim(&mut world, 0, &printer).unwrap();

@@ -26,8 +26,8 @@ const SOON: Duration = Duration::from_secs(5);
 /// Exactly one instance runs, on the reported node. Strategies that depend on the members alone
 /// choose the predicted node.
 #[test]
-fn agent_runs_where_its_strategy_says() {
-    each_seed("placement::agent_runs_where_its", 0..100, |seed| {
+fn agent_is_placed_by_its_strategy() {
+    each_seed("placement::agent_is_placed_by", 0..100, |seed| {
         for strategy in [
             PlacementStrategy::Rendezvous,
             PlacementStrategy::LeastLoaded,
@@ -80,7 +80,7 @@ fn lowest_ask_gets_the_agent() {
 
 /// For a thousand requests, while the members stay the same.
 #[test]
-fn every_node_names_the_same_place_each_time() {
+fn placement_is_deterministic_on_every_node() {
     let mut world = World::cluster(setup(1, 4));
     let agents: Vec<_> = (0..10).map(|n| name(&format!("agent-{n}"))).collect();
     for agent in &agents {
@@ -203,7 +203,7 @@ fn cap_holds_for_every_strategy() {
 }
 
 #[test]
-fn agent_that_fits_nowhere_says_why_and_starts_when_it_can() {
+fn unplaceable_agent_reports_why_and_starts_when_it_fits() {
     let mut world = World::cluster(setup(1, 3));
     let agent = name("camera");
     let mut spec = workload::spec(agent.clone());
@@ -255,8 +255,8 @@ fn pinned_agent_waits_for_its_node() {
 }
 
 #[test]
-fn agents_apart_never_share_a_node_and_agents_near_always_do() {
-    each_seed("placement::agents_apart_never_share", 0..100, |seed| {
+fn affinity_and_anti_affinity_hold() {
+    each_seed("placement::affinity_and_anti_affinity", 0..100, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         let (a, b, c) = (name("a"), name("b"), name("c"));
         let mut apart = workload::spec(b.clone());
@@ -308,8 +308,8 @@ fn next_steward_places_what_the_last_one_did_not() {
 
 /// A node that joins moves no agents either.
 #[test]
-fn nothing_moves_but_what_a_dead_node_held() {
-    each_seed("placement::nothing_moves_but_what_a", 0..100, |seed| {
+fn only_the_agents_of_a_dead_node_move() {
+    each_seed("placement::only_the_agents_of", 0..100, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         world.kill(3);
         world.run_for(Duration::from_secs(2));
@@ -390,7 +390,7 @@ fn list_is_whole_while_a_member_is_out_of_reach() {
 /// The fail-over targets match those predicted before the loss.
 #[test]
 fn predicted_failover_target_is_the_one_chosen() {
-    each_seed("placement::refuge_foretold_is_the", 0..100, |seed| {
+    each_seed("placement::predicted_failover_target_is", 0..100, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         let agents: Vec<_> = (0..12).map(|n| name(&format!("agent-{n}"))).collect();
         for agent in &agents {

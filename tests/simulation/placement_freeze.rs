@@ -15,7 +15,7 @@ const LIMIT: Duration = Duration::from_secs(30);
 
 /// `supervision.S9`
 #[test]
-fn frozen_agent_waits_for_its_node_and_goes_on_there() {
+fn frozen_agent_waits_for_its_node_and_resumes_there() {
     let (mut world, agent) = frozen(1);
     let home = place(&world, &agent);
     let other = (home + 1) % 3;

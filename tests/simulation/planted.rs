@@ -24,7 +24,7 @@ fn missing_repair_breaks_convergence() {
 }
 
 #[test]
-fn loser_that_runs_on_breaks_one_copy() {
+fn surviving_loser_violates_one_instance() {
     let found = first_failure(SEEDS, |seed| {
         storm(seed, Planted::LoserRunsOn, invariant::one_instance::check)
     });
@@ -57,7 +57,7 @@ fn range_that_skips_changes_breaks_contiguity() {
 }
 
 #[test]
-fn clean_up_of_a_later_life_breaks_one_winner() {
+fn cleanup_by_a_later_incarnation_violates_one_winner() {
     let found = first_failure(SEEDS, |seed| {
         storm(seed, Planted::StaleCleanup, invariant::one_winner::check)
     });

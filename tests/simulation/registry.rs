@@ -69,7 +69,7 @@ fn agent_that_survives_on_both_sides_runs_once_after_healing() {
 }
 
 #[test]
-fn name_of_another_node_is_refused_and_free_once_given_up() {
+fn name_of_another_node_is_refused_until_it_is_released() {
     let mut world = World::cluster(setup(1, 3));
     let name = name("printer");
     claim(&mut world, 0, &name).unwrap();
@@ -89,7 +89,7 @@ fn name_of_another_node_is_refused_and_free_once_given_up() {
 }
 
 #[test]
-fn name_of_a_dead_node_goes_nowhere() {
+fn name_of_a_dead_node_has_no_route() {
     let mut world = World::cluster(setup(1, 3));
     let name = name("printer");
     claim(&mut world, 2, &name).unwrap();

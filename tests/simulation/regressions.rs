@@ -50,7 +50,7 @@ fn claims_of_an_earlier_incarnation_take_no_name_back() {
 
 /// After a notified suspension of one second, the node stayed silent for five more.
 #[test]
-fn node_speaks_as_soon_as_its_machine_wakes_from_a_short_sleep() {
+fn node_sends_heartbeats_right_after_a_short_sleep() {
     for seed in 0..20 {
         let mut world = World::cluster(crate::harness::setup(seed, 3));
         world.sleep(1, true);
@@ -70,21 +70,21 @@ fn node_speaks_as_soon_as_its_machine_wakes_from_a_short_sleep() {
 /// After a partition, returning nodes started agents that were not visible yet, and every higher
 /// epoch ended the previous instance: an agent moved five times.
 #[test]
-fn agent_does_not_go_round_while_a_split_heals() {
+fn agent_does_not_bounce_while_a_partition_heals() {
     crate::placement::start_amid_disagreement(741).unwrap();
 }
 
 /// The report that a node keeps a copy was lost. Each rejection of the copy implied as much, and
 /// was answered with the same copy again.
 #[test]
-fn who_is_told_that_a_copy_is_kept_looks_again() {
+fn node_reevaluates_when_a_snapshot_is_acknowledged() {
     rolling::restart(206).unwrap();
 }
 
 /// A node mistook an early report of the target for the confirmation that the agent runs, and
 /// started the agent a second time.
 #[test]
-fn agent_that_claims_its_name_before_it_is_heard_of_is_waited_for() {
+fn agent_whose_claim_precedes_its_record_is_awaited() {
     rolling::restart(1762).unwrap();
 }
 

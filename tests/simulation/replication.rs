@@ -20,8 +20,8 @@ use crate::harness::{each_seed, name, run_while, settle, setup};
 
 /// No copy skips a change, and no machine reuses a version after a power loss.
 #[test]
-fn copies_of_one_version_are_alike_whatever_goes_wrong_for_every_seed() {
-    each_seed("replication::copies_of_one_version", 0..1_000, |seed| {
+fn replicas_of_one_version_are_equal_under_faults_for_every_seed() {
+    each_seed("replication::replicas_of_one_version", 0..1_000, |seed| {
         let machines = 3 + usize::try_from(seed % 2).unwrap();
         let mut setup = setup(seed, machines);
         setup.weather = Weather::STORM;
@@ -64,7 +64,7 @@ fn name_removed_during_a_split_does_not_come_back() {
 
 /// Bytes on the wire, including all protocol overhead.
 #[test]
-fn ten_idle_nodes_with_ten_thousand_names_say_little() {
+fn ten_idle_nodes_with_ten_thousand_names_send_little() {
     let mut world = measured(1, 10);
     for index in 0..10 {
         register(&mut world, index, &names(&format!("n{index}"), 1_000));
@@ -102,7 +102,7 @@ fn slow_network_repairs_what_a_node_missed() {
 
 /// The partitioned member receives the thousand changes, not the twenty thousand older names.
 #[test]
-fn one_that_was_away_gets_what_changed() {
+fn returning_node_gets_the_changes() {
     let mut world = measured(1, 3);
     register(&mut world, 0, &names("before", 20_000));
     assert!(world.run_until(Duration::from_secs(30), one_fingerprint));

@@ -55,8 +55,8 @@ fn lone_node_runs_its_agents_again() {
 }
 
 #[test]
-fn last_one_on_learns_what_changed_while_it_was_off() {
-    each_seed("restart::last_one", 0..1_000, |seed| {
+fn last_node_to_start_learns_the_missed_changes() {
+    each_seed("restart::last_node_to_start", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("one");
         run_agent(&mut world, 0, &agent);

@@ -193,7 +193,7 @@ fn freeze_of_two_seconds_moves_nothing() {
 }
 
 #[test]
-fn long_freeze_ends_with_one_copy() {
+fn long_freeze_ends_with_one_instance() {
     each_seed("supervision::long_freeze_ends_with", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("counter");
@@ -224,8 +224,8 @@ fn crashed_agent_starts_again_where_it_was() {
 
 /// Neither a migration nor the loss of a node resets the restart count.
 #[test]
-fn restarts_and_the_last_end_follow_an_agent_to_its_next_node() {
-    each_seed("supervision::restarts_and_the_last_end", 0..100, |seed| {
+fn restart_count_and_last_exit_follow_an_agent_to_its_next_node() {
+    each_seed("supervision::restart_count_and_last", 0..100, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("flapping");
         let mut spec = workload::spec(agent.clone());
@@ -332,7 +332,7 @@ fn restarted_agent_has_a_new_handle_under_the_same_name() {
 
 /// Starting agents are listed as such at once.
 #[test]
-fn slow_starts_hold_nobody_up() {
+fn slow_starts_delay_no_other_agent() {
     let mut world = World::cluster(setup(1, 3));
     let names = |word: &str| (0..20).map(|n| name(&format!("{word}-{n}"))).collect::<Vec<_>>();
     let (slow, quick) = (names("slow"), names("quick"));

@@ -227,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_without_an_answer_fail_once_when_the_node_is_lost() {
+    fn pending_requests_fail_once_when_the_node_is_lost() {
         let mut session = AssistantSession::default();
         for id in ["1", "2", r#""a""#] {
             session.on_line(&format!(r#"{{"jsonrpc":"2.0","id":{id},"method":"tools/call"}}"#));

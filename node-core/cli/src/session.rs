@@ -242,7 +242,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wait_for_a_session_that_still_runs_is_no_success() {
+    fn waiting_for_a_session_that_still_runs_fails() {
         let error = check_result(7, None).unwrap_err();
 
         assert_eq!(error.exit_code(), ExitCode::from(4));

@@ -55,7 +55,7 @@ fn profile_of_the_command_line_precedes_the_folder_of_the_environment() {
 }
 
 #[test]
-fn status_begins_with_what_is_wrong() {
+fn status_lists_problems_first() {
     let name = Name::new("web").unwrap();
     let subject = covey_types::alert::Subject::Agent(name.clone());
     let problem = ProblemView::new(ProblemKind::AgentFailed, subject, "web keeps crashing");
@@ -91,7 +91,7 @@ fn status_begins_with_what_is_wrong() {
 }
 
 #[test]
-fn every_verb_says_what_it_does() {
+fn every_command_has_a_description() {
     fn check(command: &clap::Command) {
         for verb in command.get_subcommands().filter(|verb| verb.get_name() != "help") {
             assert!(verb.get_about().is_some(), "{}", verb.get_name());
@@ -115,13 +115,13 @@ fn help_teaches_by_example_and_names_the_exit_codes() {
 }
 
 #[test]
-fn command_is_known_by_its_first_letters_if_no_other_has_them() {
+fn unique_prefix_selects_a_command() {
     assert!(parse("sem acquire door 2").is_ok());
     assert_eq!(parse("st a").unwrap_err().kind(), ErrorKind::InvalidSubcommand);
 }
 
 #[tokio::test]
-async fn stop_without_a_name_tells_the_agent_from_the_node() {
+async fn stop_without_a_name_asks_whether_agent_or_node_is_meant() {
     let error = run(parse("stop").unwrap(), &Out::new(false)).await.unwrap_err();
 
     assert_eq!(error.exit_code(), std::process::ExitCode::from(2));
@@ -130,7 +130,7 @@ async fn stop_without_a_name_tells_the_agent_from_the_node() {
 }
 
 #[test]
-fn setting_counts_for_all_for_one_or_here() {
+fn setting_applies_to_the_cluster_to_one_node_or_locally() {
     for line in [
         "setting list",
         "setting list lock",
@@ -208,7 +208,7 @@ fn command_of_a_job_follows_its_options() {
 }
 
 #[test]
-fn arguments_that_fight_are_refused() {
+fn conflicting_arguments_are_refused() {
     for line in [
         "agent move a",
         "agent move a kitchen --anywhere",
@@ -231,7 +231,7 @@ fn arguments_that_fight_are_refused() {
 
 /// `recovery` and `recover` differ by one letter, and only the first changes nothing.
 #[test]
-fn data_of_the_cluster_is_given_up_only_if_confirmed() {
+fn discarding_cluster_data_needs_confirmation() {
     for (line, confirmed) in [
         ("coordination recovery", true),
         ("coordination recover", false),
@@ -248,7 +248,7 @@ fn data_of_the_cluster_is_given_up_only_if_confirmed() {
 }
 
 #[test]
-fn options_of_the_whole_may_stand_behind_the_verb() {
+fn global_options_may_follow_the_command() {
     let folder = tempfile::tempdir().unwrap();
 
     let covey = parse(&format!("node ls --json --data {}", folder.path().display())).unwrap();
@@ -259,7 +259,7 @@ fn options_of_the_whole_may_stand_behind_the_verb() {
 }
 
 #[test]
-fn table_is_aligned_as_its_titles_say() {
+fn table_columns_align_with_their_titles() {
     let rows = [["otter", "7", "-"], ["blue-heron", "12", "3.1ms"]];
     let rows = rows.map(|row| row.map(str::to_owned).to_vec());
 
@@ -280,13 +280,13 @@ fn table_is_aligned_by_the_width_on_the_screen() {
 }
 
 #[test]
-fn names_of_others_cannot_steer_the_terminal() {
+fn remote_names_cannot_inject_terminal_escapes() {
     assert_eq!(clean("a\u{1b}[31mb\r\nc"), "a\u{fffd}[31mb\u{fffd}\u{fffd}c");
     assert!(!table(&["N"], &[vec!["\u{1b}]0;x\u{7}".to_owned()]]).contains('\u{1b}'));
 }
 
 #[test]
-fn mark_under_a_mistake_stays_on_a_line_of_its_own() {
+fn error_marker_stays_on_its_own_line() {
     let mistake = toml::from_str::<toml::Table>("lobby_port = \u{1b}").unwrap_err().to_string();
 
     let text = clean_lines(&mistake);
@@ -306,7 +306,7 @@ fn node_is_found_by_name_or_by_the_start_of_its_id() {
 }
 
 #[test]
-fn node_that_can_be_any_of_several_is_refused_with_all_of_them() {
+fn ambiguous_node_is_refused_with_all_candidates() {
     let nodes = [(NodeId([0xaa; 32]), "otter"), (NodeId([0xab; 32]), "otter")];
 
     let error = find::node("otter", &nodes).unwrap_err().to_string();
@@ -335,7 +335,7 @@ fn requests_show_the_code_as_the_other_screen_does() {
 }
 
 #[test]
-fn spans_read_as_people_type_them() {
+fn durations_are_parsed_in_common_notations() {
     assert_eq!(words::parse_span("30s"), Ok(Duration::from_secs(30)));
     assert_eq!(words::parse_span("500ms"), Ok(Duration::from_millis(500)));
     assert_eq!(words::parse_span("2h"), Ok(Duration::from_hours(2)));
@@ -345,7 +345,7 @@ fn spans_read_as_people_type_them() {
 }
 
 #[test]
-fn moments_are_dates_of_the_calendar() {
+fn timestamps_are_shown_as_calendar_dates() {
     for (wall, text) in [
         (0, "1970-01-01T00:00:00Z"),
         (951_782_399_999, "2000-02-28T23:59:59Z"),
@@ -358,7 +358,7 @@ fn moments_are_dates_of_the_calendar() {
 }
 
 #[test]
-fn specification_takes_its_files_from_beside_it() {
+fn files_of_a_specification_are_relative_to_it() {
     let folder = Scratch::new("spec");
     fs::write(folder.0.join("a.py"), "print(1)").unwrap();
     let text = r#"{ "runtime": { "kind": "program", "command": ["python3", "a.py"],
@@ -376,7 +376,7 @@ fn specification_takes_its_files_from_beside_it() {
 }
 
 #[test]
-fn specification_may_say_its_name() {
+fn specification_may_contain_its_name() {
     let folder = Scratch::new("named");
     let text = r#"{ "name": "b", "runtime": { "kind": "builtin", "agent": "echo" } }"#;
     fs::write(folder.0.join("b.json"), text).unwrap();
@@ -401,7 +401,7 @@ fn specification_with_a_misspelt_field_is_refused() {
 }
 
 #[test]
-fn file_travels_under_the_name_given() {
+fn file_is_sent_under_the_given_name() {
     let folder = Scratch::new("file");
     fs::write(folder.0.join("a.py"), "x").unwrap();
     let path = folder.0.join("a.py").display().to_string();
@@ -429,7 +429,7 @@ fn image_makes_the_agent_a_container() {
 
 /// Tests run in the folder of their package.
 #[test]
-fn files_that_a_command_names_by_relative_paths_travel_along() {
+fn files_with_relative_paths_in_a_command_are_sent_along() {
     let travel = |arguments: &[&str]| {
         let spec = spec::of(&start(arguments)).unwrap();
         let Runtime::Program(program) = spec.runtime else { panic!("no program") };
@@ -474,7 +474,7 @@ fn failed_start_shows_the_last_line_that_the_program_wrote() {
 }
 
 #[test]
-fn file_that_is_missing_is_an_error_of_usage() {
+fn missing_file_is_a_usage_error() {
     let error = spec::of(&start(&["--file", "/no/such/file", "--", "python3"])).unwrap_err();
 
     assert_eq!(error.exit_code(), std::process::ExitCode::from(2));
@@ -492,7 +492,7 @@ fn node_cannot_be_started_with_a_name_that_rename_refuses() {
 }
 
 #[tokio::test]
-async fn control_file_of_a_node_that_is_gone_gets_no_token() {
+async fn stale_control_file_leaks_no_token() {
     let folder = Scratch::new("gone");
     let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let token = covey_node::control::Token::new([7; 32]).reveal();

@@ -165,7 +165,7 @@ fn job_fails_if_its_files_collide_or_are_missing() {
 }
 
 #[test]
-fn job_has_the_surroundings_of_a_terminal() {
+fn job_gets_the_environment_of_a_terminal() {
     let node = Node::start("UTC");
     let script = r#"
         seq 2 | while read n; do covey run -n -- echo $n; done
@@ -203,7 +203,7 @@ fn program_runs_in_the_time_zone_of_its_node() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn small_program_guards_the_agents() {
+fn guard_binary_guards_the_agents() {
     let node = Node::start("UTC");
 
     node.read(&["start", "talker", "--", "sh", "-c", "echo runs; sleep 1000"]);
@@ -215,7 +215,7 @@ fn small_program_guards_the_agents() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn node_without_the_small_program_is_its_own_guard() {
+fn node_without_the_guard_binary_guards_agents_itself() {
     // A hard link needs the file system of the executable.
     let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let alone = folder.path().canonicalize().unwrap().join("covey");

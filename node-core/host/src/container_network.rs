@@ -27,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn machine_and_lan_are_no_containers() {
+    fn host_and_lan_addresses_are_not_containers() {
         let network = ContainerNetwork { gateway: Ipv4Addr::new(10, 88, 0, 1), prefix: 16 };
         let is_container = |text: &str| network.is_container(text.parse().unwrap());
 

@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn end_of_an_output_begins_with_a_frame() {
+    async fn output_tail_begins_at_a_frame_boundary() {
         let folder = tempfile::tempdir().unwrap();
         let spool = JobSpool::new(folder.path().join("output"));
         for _ in 0..10 {
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn reader_waits_for_no_end_of_an_output_that_was_closed() {
+    async fn reader_does_not_wait_on_a_closed_output() {
         let folder = tempfile::tempdir().unwrap();
         let spool = JobSpool::new(folder.path().join("output"));
         spool.append(JobStream::Stdout, b"one").await.unwrap();

@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn latency_is_taken_once_and_adds_up() {
+    fn latency_is_read_once_and_accumulates() {
         let meter = InstanceMeter::new();
         for ms in 1..=100 {
             meter.count(&"get".into(), Duration::from_millis(ms), &Ok(Bytes::new()));
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn calls_are_counted_by_what_became_of_them() {
+    fn calls_are_counted_by_outcome() {
         let meter = InstanceMeter::new();
         let count = |method: &str, result: Result<Bytes, LocalCallError>| {
             meter.count(&method.into(), Duration::from_micros(3), &result);

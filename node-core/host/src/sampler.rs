@@ -122,7 +122,7 @@ mod tests {
     use super::Sampler;
 
     #[test]
-    fn machine_has_a_processor_and_uses_part_of_its_memory() {
+    fn machine_reports_a_cpu_and_used_memory() {
         let (mut sampler, machine) = Sampler::new().unwrap();
 
         let measure = sampler.sample(std::path::Path::new("."));

@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_address_is_refused() {
+    fn invalid_address_is_refused() {
         for text in ["", "a b", "box:", "box:0", "box:70000", "/ip4/1.2.3.4", "/nonsense", "[::1"] {
             assert_eq!(
                 Typed::parse(text),
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn loopback_is_told_last_and_only_where_it_serves() {
+    fn loopback_is_announced_last_and_only_where_usable() {
         let all = addresses(&["/ip4/127.0.0.1/tcp/1", "/ip4/10.0.0.2/tcp/1"]);
 
         assert_eq!(

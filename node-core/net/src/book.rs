@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn address_that_worked_comes_before_all_that_is_heard_or_listed() {
+    fn working_address_precedes_discovered_and_listed_ones() {
         let book = AddressBook::default();
         book.add_lobby_addresses(node(1), AddressOrigin::Reached, at(1));
 
@@ -286,7 +286,7 @@ mod tests {
 
     /// A machine with many bridges lists all their addresses, and its LAN address last.
     #[test]
-    fn member_is_dialled_first_where_it_was_heard_and_everywhere_in_time() {
+    fn member_is_dialled_at_its_discovered_address_first_then_at_all() {
         let book = AddressBook::default();
         let bridge = |n: u8| format!("/ip4/172.{n}.0.1/tcp/4701").parse::<Multiaddr>().unwrap();
         let bridges: Vec<_> = (17..117).map(bridge).collect();
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_do_not_push_members_out() {
+    fn non_members_do_not_evict_members() {
         let book = AddressBook::default();
         book.set_members([node(0)].into());
         book.add_fabric_addresses(node(0), AddressOrigin::Reached, at(1));

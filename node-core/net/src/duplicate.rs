@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn later_of_two_gives_way_and_one_of_two_that_started_together() {
+    fn later_duplicate_yields_and_one_of_two_simultaneous_ones() {
         let minute = Duration::from_mins(1);
 
         assert!(instance(1, 0).yields_to(2, minute));

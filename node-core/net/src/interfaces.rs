@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn interface_of_the_lan_is_looked_after_however_many_others_there_are() {
+    fn lan_interface_is_used_among_any_number_of_others() {
         let containers = (10..200).map(|index| v6(index, &format!("fe80::{index}")));
         let lan = [v4(1, [10, 0, 0, 1]), v6(2, "fe80::1"), v6(2, "fd77::1"), v6(2, "fd78::1")];
 

@@ -184,7 +184,7 @@ mod tests {
     use crate::lobby;
 
     #[tokio::test]
-    async fn wanted_port_is_taken_once_the_program_that_had_it_is_gone() {
+    async fn preferred_port_is_bound_once_its_holder_exits() {
         let other = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let wanted = other.local_addr().unwrap().port();
         let mut swarm = lobby::swarm(&Keypair::generate_ed25519()).unwrap();

@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn address_gets_room_back_when_a_connection_ends() {
+    fn address_regains_a_slot_when_a_connection_ends() {
         let mut counts = SourceCounts::default();
         let from: Multiaddr = "/ip4/10.0.0.1/tcp/1".parse().unwrap();
         let other: Multiaddr = "/ip4/10.0.0.2/tcp/1".parse().unwrap();

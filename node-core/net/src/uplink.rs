@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn link_without_a_gateway_is_told_from_a_cable_and_a_bridge() {
+    fn link_without_a_gateway_is_distinguished_from_a_cable_and_a_bridge() {
         let bridge = card("docker0", [172, 17, 0, 1]);
         let beside = |ip| classify(vec![bridge.clone(), card("eth0", ip)], &ANY, "");
 

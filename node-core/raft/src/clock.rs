@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn clock_goes_on_from_what_others_reached_and_with_time() {
+    async fn clock_resumes_from_the_replicated_time_and_advances() {
         let clock = LeaderClock::default();
 
         let first = clock.now(1, 5_000);

@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_packet_that_was_written_is_read() {
+    fn every_stored_packet_encoding_is_read() {
         let write = |packet: &RaftPacket| packet.encode().unwrap().to_vec();
         check("packet", |from| RaftPacket::deserialize(from), write, RaftPacket::decode);
     }

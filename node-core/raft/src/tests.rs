@@ -51,7 +51,7 @@ const CLUSTER: RaftGroupId = RaftGroupId { cluster: ClusterId([9; 32]), number: 
 
 /// One node is a group at once, and its restart has everything.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn group_of_one_agrees_at_once_and_remembers() {
+async fn single_node_group_commits_at_once_and_persists() {
     let mut site = Site::new();
     site.start(0, 1).await;
 
@@ -64,7 +64,7 @@ async fn group_of_one_agrees_at_once_and_remembers() {
 
 /// Few entries may be long: the log does not grow until there are five thousand of them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn log_of_long_entries_is_left_out_up_to_a_snapshot() {
+async fn log_of_large_entries_is_purged_up_to_a_snapshot() {
     let mut site = Site::new();
     site.start(0, 1).await;
     let long = || CoordinationCommand::Write {
@@ -176,7 +176,7 @@ async fn voters_follow_the_members() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn fixed_one_of_two_computers_gets_the_vote_and_keeps_it() {
+async fn fixed_computer_of_two_becomes_and_stays_the_voter() {
     let mut site = Site::new();
     site.portable.insert(0);
     site.start(0, 1).await;
@@ -338,7 +338,7 @@ async fn node_that_was_away_for_long_gets_a_snapshot() {
 
 /// A node whose file is lost comes back as a learner under another number, and votes again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_whose_file_is_lost_is_filled_again() {
+async fn node_with_a_lost_store_is_refilled() {
     let mut site = Site::new();
     site.three().await;
     site.add(0, 3).await.unwrap();

@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn outage_is_no_measure_of_the_network() {
+    async fn outage_does_not_affect_the_latency_estimate() {
         let timing = Timing::new();
 
         hear(&timing, SILENCE_TIMEOUT, 2).await;

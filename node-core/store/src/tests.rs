@@ -38,7 +38,7 @@ const A: NodeId = NodeId([1; 32]);
 const B: NodeId = NodeId([2; 32]);
 
 #[tokio::test]
-async fn what_was_appended_is_there_after_reopening() {
+async fn appended_records_survive_reopening() {
     let folder = Folder::new();
     let (mut store, loaded) = open(&folder.database()).await;
     assert!(loaded.shared.is_empty() && loaded.events.is_empty() && loaded.profile.is_none());
@@ -94,7 +94,7 @@ async fn closed_store_is_one_file_though_handles_remain() {
 }
 
 #[tokio::test]
-async fn later_value_of_a_key_stands() {
+async fn later_value_of_a_key_wins() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
 
@@ -117,7 +117,7 @@ async fn later_value_of_a_key_stands() {
 }
 
 #[tokio::test]
-async fn clearing_forgets_shared_values_before_it_alone() {
+async fn clearing_removes_only_earlier_shared_values() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
 
@@ -199,7 +199,7 @@ async fn full_disk_fails_this_append_whole_and_every_later_one() {
 }
 
 #[tokio::test]
-async fn file_that_is_no_database_is_refused_and_left_alone() {
+async fn non_database_file_is_refused_and_left_unchanged() {
     let folder = Folder::new();
     let garbage = b"this is not a database; ".repeat(1_000);
     std::fs::write(folder.database(), &garbage).unwrap();
@@ -211,7 +211,7 @@ async fn file_that_is_no_database_is_refused_and_left_alone() {
 }
 
 #[tokio::test]
-async fn damaged_page_is_refused_and_left_alone() {
+async fn damaged_page_is_refused_and_left_unchanged() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, (1..500).map(|seq| event(A, seq, seq, started())).collect()).await;

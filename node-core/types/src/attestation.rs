@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn signature_is_of_one_answer_and_one_node() {
+    fn signature_binds_one_response_and_one_node() {
         let [one, two] = [1, 2].map(|seed| SigningKey::from_bytes(&[seed; 32]));
         let node = |key: &SigningKey| NodeId(key.verifying_key().to_bytes());
         let agent = Name::new("planner").unwrap();

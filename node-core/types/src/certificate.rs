@@ -377,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn admin_that_was_put_out_vouches_for_no_one_but_the_members_it_had() {
+    fn revoked_admin_vouches_only_for_its_existing_members() {
         let (_, founder) = founded();
         let second = founder.issue(&key(2), (node(3), Role::Admin), (7, Wall(20), None));
         let third = second.issue(&key(3), (node(4), Role::Worker), (8, Wall(30), None));

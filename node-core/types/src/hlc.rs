@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn clock_goes_on_after_every_stamp_of_the_millisecond_it_remembers() {
+    fn clock_resumes_after_every_stamp_of_its_stored_millisecond() {
         let mut before = Clock::new(NODE, Wall(0));
         let last = (0..3).map(|_| before.stamp(at(0, 1_000))).max();
 

@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn name_comes_back_whole_and_sorts_like_its_text() {
+    fn name_round_trips_and_sorts_like_its_text() {
         let longest = "x".repeat(MAX_LEN);
         let names = ["queue", "queue-2", "queues", &longest];
 

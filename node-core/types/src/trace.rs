@@ -83,7 +83,7 @@ mod tests {
     const SPAN: &str = "00f067aa0ba902b7";
 
     #[test]
-    fn context_is_read_as_it_is_written() {
+    fn context_round_trips() {
         for (flags, sampled) in [("01", true), ("00", false)] {
             let text = format!("00-{TRACE}-{SPAN}-{flags}");
 

@@ -135,14 +135,14 @@ mod tests {
     }
 
     #[test]
-    fn ninety_ninth_of_two_hundred_leaves_two_above() {
+    fn p99_of_two_hundred_leaves_two_above() {
         let samples: Vec<f64> = (1..=200_u32).map(f64::from).collect();
 
         assert_eq!(told(&samples, 99).value.to_bits(), 198.0_f64.to_bits());
     }
 
     #[test]
-    fn nothing_measured_is_nothing_told() {
+    fn empty_sample_gives_no_figure() {
         let mut report = Report::new(false);
 
         report.median("name", "ms", &[]);

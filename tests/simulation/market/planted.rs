@@ -4,21 +4,21 @@ use super::world::{Bazaar, Planted, Storm};
 use crate::harness::first_failure;
 
 #[test]
-fn repeating_under_another_key_doubles_what_was_acknowledged() {
+fn retry_under_another_key_doubles_an_acknowledged_request() {
     let found = found(Planted::FreshNumbers);
 
     assert!(found.is_some_and(|why| why.contains("acknowledged")));
 }
 
 #[test]
-fn steward_that_nobody_follows_leaves_auctions_open() {
+fn steward_without_a_successor_leaves_auctions_open() {
     let found = found(Planted::NoSuccessor);
 
     assert!(found.is_some_and(|why| why.contains("ends")));
 }
 
 #[test]
-fn clock_of_the_node_in_place_of_the_entry_has_nodes_differ() {
+fn local_clock_instead_of_entry_time_makes_nodes_diverge() {
     let found = found(Planted::OwnClock);
 
     assert!(found.is_some_and(|why| why.contains("alike")));

@@ -49,7 +49,7 @@ fn frozen_process_is_suspect_within_four_seconds_and_dead_within_ten() {
 }
 
 #[test]
-fn frozen_process_that_goes_on_before_death_restarts_nothing() {
+fn frozen_process_that_resumes_in_time_restarts_nothing() {
     each_seed("membership::failure::frozen_process_that", 0..1_000, |seed| {
         let (mut world, _) = world_and_victim(seed, 3);
         let victim = run_agent(&mut world, 0, &name("counter"));
@@ -93,8 +93,8 @@ fn link_loss_up_to_six_seconds_moves_nothing() {
 
 /// Half of all liveness messages are lost for good, as if sent by datagram.
 #[test]
-fn half_of_all_signs_lost_among_ten_nodes_kill_nobody() {
-    each_seed("membership::failure::half", 0..1_000, |seed| {
+fn loss_of_half_of_all_heartbeats_kills_none_of_ten_nodes() {
+    each_seed("membership::failure::loss_of_half_of", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 10));
         world.network.weather = Weather { lost_signs: 500, ..Weather::CALM };
 
@@ -126,7 +126,7 @@ fn bad_network_moves_no_agent() {
 
 /// A machine runs its process for only a few milliseconds at a time, on a lossy network.
 #[test]
-fn starved_node_takes_nobody_for_dead() {
+fn starved_node_declares_no_peer_dead() {
     each_seed("membership::failure::starved", 0..1_000, |seed| {
         let (mut world, starved) = world_and_victim(seed, 4);
         let mut dice = Dice::new(seed, 9);

@@ -78,8 +78,8 @@ fn earlier_incarnation_is_gone_within_two_seconds_and_never_comes_back() {
 
 /// Discovery reports every node again every ten seconds.
 #[test]
-fn member_found_again_is_neither_connected_again_nor_told_of() {
-    each_seed("membership::leave::member", 0..1_000, |seed| {
+fn rediscovered_member_is_neither_reconnected_nor_reported() {
+    each_seed("membership::leave::rediscovered_member_is_neither", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         world.run_for(Duration::from_secs(12));
         let before = (connections(&world), facts(&world));
@@ -93,8 +93,8 @@ fn member_found_again_is_neither_connected_again_nor_told_of() {
 
 /// Discovery stops; the members still send heartbeats, and stay.
 #[test]
-fn source_that_lists_nobody_any_more_takes_nobody_away() {
-    each_seed("membership::leave::source", 0..1_000, |seed| {
+fn empty_discovery_source_removes_no_member() {
+    each_seed("membership::leave::empty_discovery_source_removes", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         run_agent(&mut world, 0, &name("counter"));
         world.run_for(Duration::from_secs(12));

@@ -56,8 +56,8 @@ fn false_accusation_ends_with_everyone_agreeing_on_alive() {
 
 /// After a restart, a node cannot reach a member that a third node hears.
 #[test]
-fn views_that_differ_are_shown_with_who_says_so() {
-    each_seed("membership::reports::views_that", 0..1_000, |seed| {
+fn differing_views_are_shown_with_their_reporters() {
+    each_seed("membership::reports::differing_views_are_shown", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         world.cut(vec![(0, 2), (2, 0)]);
         world.kill(0);

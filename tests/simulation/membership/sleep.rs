@@ -14,15 +14,15 @@ const GRACE: Duration = Duration::from_millis(7_000);
 
 /// With or without notice, and with or without a monotonic clock that stops during suspension.
 #[test]
-fn machine_that_slept_asks_before_it_acts() {
-    each_seed("membership::sleep::machine", 0..1_000, |seed| {
+fn resumed_machine_syncs_before_it_acts() {
+    each_seed("membership::sleep::resumed_machine_syncs_before", 0..1_000, |seed| {
         let span = Dice::new(seed, 9).duration(Duration::from_secs(7), Duration::from_secs(30));
         sleep_and_wake(seed, span)
     });
 }
 
 #[test]
-fn laptop_that_slept_ten_minutes_asks_before_it_acts() {
+fn laptop_that_slept_ten_minutes_syncs_before_it_acts() {
     each_seed("membership::sleep::laptop", 0..1_000, |seed| {
         sleep_and_wake(seed, Duration::from_mins(10))
     });
@@ -60,8 +60,8 @@ fn announced_sleep_is_no_death_and_its_agents_run_elsewhere_at_once() {
 }
 
 #[test]
-fn node_that_was_told_of_a_sleep_that_never_came_is_back() {
-    each_seed("membership::sleep::node_that_was_told", 0..1_000, |seed| {
+fn node_returns_after_a_cancelled_sleep() {
+    each_seed("membership::sleep::node_returns_after_a", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         run_agent(&mut world, 0, &name("counter"));
 

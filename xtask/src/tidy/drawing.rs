@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn drawing_of_what_exists_is_fine() {
+    fn drawing_that_matches_the_tree_passes() {
         let drawing = "node-core/      the shell\n  src/\n    rpc/  calls\ntests/\n";
         let built = files(&["node-core/src/rpc/serve/a.rs", "tests/a.rs", ".ci/run", "README.md"]);
 
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn folder_that_only_one_of_both_knows_is_found() {
+    fn folder_missing_from_drawing_or_tree_is_found() {
         let drawing = "node-core/\n  src/\n    rpc/\n    gone/\n";
         let built = files(&["node-core/src/rpc/a.rs", "node-core/src/guard/a.rs", "ui/a.ts"]);
 

@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn log_names_a_node_where_its_lines_begin_among_others() {
+    fn log_shows_the_node_where_the_source_of_lines_changes() {
         let line = |node, seq: u64| LogLine {
             seq,
             at: Wall(0),

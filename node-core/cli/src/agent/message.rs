@@ -192,7 +192,7 @@ mod tests {
     use covey_node::control::ErrorCode;
 
     #[test]
-    fn result_without_an_answer_is_no_success() {
+    fn result_without_a_response_is_a_failure() {
         let code = |error: Option<ErrorCode>| {
             let state =
                 CallState { pending: error.is_none(), answer: None, error: error.map(Into::into) };
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn message_that_some_agents_lack_is_no_success() {
+    fn message_that_misses_some_agents_is_a_failure() {
         assert!(check_all_reached(0, 2).is_ok());
         assert!(check_all_reached(1, 2).is_err());
     }

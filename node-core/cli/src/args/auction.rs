@@ -227,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn programs_get_json_unless_a_format_is_chosen() {
+    fn scripts_get_json_unless_a_format_is_chosen() {
         assert_eq!(LedgerFormat::of(None, true), LedgerFormat::Ndjson);
         assert_eq!(LedgerFormat::of(None, false), LedgerFormat::Csv);
         assert_eq!(LedgerFormat::of(Some(LedgerFormat::Csv), true), LedgerFormat::Csv);

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn programs_get_json_unless_a_format_is_chosen() {
+    fn scripts_get_json_unless_a_format_is_chosen() {
         assert_eq!(export_format(None, true), ExportFormat::Json);
         assert_eq!(export_format(None, false), ExportFormat::Csv);
         assert_eq!(export_format(Some(ExportFormat::Csv), true), ExportFormat::Csv);

@@ -66,7 +66,7 @@ fn assert_complete(plan: &ImportPlan, file: &str) {
 }
 
 #[test]
-fn file_that_cannot_be_imported_is_refused_with_the_place_of_the_mistake() {
+fn invalid_file_is_refused_with_the_position_of_the_error() {
     let folder = tempfile::tempdir().unwrap();
     for (text, error) in [
         ("services:\n  web:\n    image: a\n    image: b\n", "line 4: the key image"),
@@ -90,7 +90,7 @@ fn file_that_cannot_be_imported_is_refused_with_the_place_of_the_mistake() {
 }
 
 #[test]
-fn details_without_a_counterpart_are_in_the_plan() {
+fn unsupported_options_are_listed_in_the_plan() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("compose.yaml");
     let text = r#"
@@ -111,7 +111,7 @@ services:
 }
 
 #[test]
-fn values_mean_the_same_in_the_agent() {
+fn imported_values_keep_their_meaning() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("compose.yaml");
     let text = r#"
@@ -147,7 +147,7 @@ volumes:
 
 /// People copy the commands of a plan.
 #[test]
-fn text_of_the_file_adds_no_command_and_no_line_to_the_plan() {
+fn file_content_cannot_inject_commands_or_lines_into_the_plan() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("compose.yaml");
     let text = r#"
@@ -195,7 +195,7 @@ fn references_follow_the_rules_of_compose() {
 }
 
 #[test]
-fn lines_that_repeat_the_last_one_are_refused_before_they_fill_the_memory() {
+fn exponential_expansion_is_refused_before_it_fills_the_memory() {
     let lines = (1..60).map(|line| format!("V{line}=$V{0}$V{0}\n", line - 1));
     let file = format!("V0=xx\n{}", lines.collect::<String>());
 

@@ -335,7 +335,7 @@ mod tests {
     use covey_node::control::ApiError;
 
     #[tokio::test(start_paused = true)]
-    async fn files_wait_for_the_room_that_other_jobs_use() {
+    async fn uploads_wait_for_space_that_other_jobs_use() {
         let (count, open) = watch::channel(Some(1));
         let full = || -> Result<(), CliError> {
             let reason = "the content store is full".to_owned();
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn job_without_its_files_ends_a_batch() {
+    fn job_with_missing_files_ends_the_batch() {
         let job = || Ok(JobSpec::default());
         let unreadable = || Err(CliError::Usage("cannot read a".to_owned()));
         let mut following = [job(), unreadable(), job()].into_iter();

@@ -23,7 +23,7 @@ use super::{
 pub(super) const ALONE: &str = "listen = [\"127.0.0.1\"]\nmdns = false\nsame_machine = false\n";
 
 #[tokio::test]
-async fn mistake_in_the_settings_is_shown_with_a_mark_under_its_place() {
+async fn settings_error_is_shown_with_a_marker_at_its_position() {
     let folder = Scratch::new("mistake");
     fs::write(folder.0.join(StartOptions::FILE), "lobby_port = \"x\"\n").unwrap();
     let covey = ["covey", "--data", folder.0.to_str().unwrap(), "node"];

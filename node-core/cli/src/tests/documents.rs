@@ -7,7 +7,7 @@ use clap::{Parser as _, error::ErrorKind};
 use super::Covey;
 
 #[test]
-fn command_lines_of_the_documents_are_taken() {
+fn command_lines_of_the_documents_parse() {
     let mut lines = 0;
     for (place, text) in documents() {
         let mut fence = "";
@@ -96,7 +96,7 @@ fn commands(line: &str) -> Vec<Vec<String>> {
 }
 
 #[test]
-fn calls_are_found_in_a_line_for_the_shell() {
+fn invocations_are_extracted_from_a_shell_line() {
     let line = r##"n=$(covey a 'b #c' "$d") && covey e --f=g > h  # covey i"##;
 
     assert_eq!(commands(line), [vec!["covey", "a", "b #c", "$d"], vec!["covey", "e", "--f=g"]]);

@@ -41,7 +41,7 @@ impl Posted {
 }
 
 #[tokio::test(start_paused = true)]
-async fn port_that_never_answers_is_given_up_and_gets_no_token() {
+async fn silent_port_times_out_and_gets_no_token() {
     let Posted { client, server, _used } = Posted::new("silent");
 
     let refused = client.request(&GetStatus {}).await.unwrap_err();
@@ -126,7 +126,7 @@ async fn prove(stream: &mut tokio::net::TcpStream, token: [u8; 32]) -> String {
 }
 
 #[tokio::test]
-async fn panel_under_another_host_name_says_how_to_forward_its_port() {
+async fn panel_under_another_host_name_explains_port_forwarding() {
     let folder = Scratch::new("forward");
     fs::write(folder.0.join(StartOptions::FILE), ALONE).unwrap();
     let options = StartOptions::in_folder(folder.0.clone()).unwrap();

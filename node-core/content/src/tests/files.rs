@@ -74,7 +74,7 @@ fn names_links_modes_and_extended_attributes_survive() {
 }
 
 #[test]
-fn archive_has_all_that_its_tree_has() {
+fn archive_contains_its_whole_tree() {
     let ((_folder, store), source) = (store(AMPLE), varied_folder());
     let (id, mut archive) = (store.put_tree(source.path()).unwrap(), Vec::new());
 
@@ -285,7 +285,7 @@ memory[0] = 2";
 
 /// The temporary folder has reflinks only on some machines.
 #[test]
-fn frozen_folder_has_the_files_of_its_instant() {
+fn frozen_folder_is_snapshotted_at_one_instant() {
     let ((folder, store), source) = (store(AMPLE), tempdir().unwrap());
     write(&source, "database", bytes(1, 5 << 20));
     write(&source, "log", "first");

@@ -28,7 +28,7 @@ const THIRD: NodeId = NodeId([3; 32]);
 const ASKED: Ticket = Ticket(900);
 
 #[test]
-fn local_events_are_answered_without_another_node() {
+fn local_events_are_acknowledged_without_another_node() {
     let mut store = Store::new();
 
     let receipt = store.report(vec![report(), report()], EventClass::Local);
@@ -52,7 +52,7 @@ fn replicated_events_wait_until_another_disk_has_them() {
 }
 
 #[test]
-fn replicated_events_of_a_lone_node_say_that_there_is_one_copy() {
+fn replicated_events_on_a_lone_node_report_one_replica() {
     for standing in [StoreContext::Single, StoreContext::Lonely] {
         let mut store = Store::new();
         assert_eq!(store.report(vec![report()], EventClass::Replicated), Ok(None));
@@ -66,7 +66,7 @@ fn replicated_events_of_a_lone_node_say_that_there_is_one_copy() {
 }
 
 #[test]
-fn copy_that_does_not_come_about_is_said_in_time() {
+fn replication_timeout_is_reported() {
     let mut store = Store::new();
     store.report(vec![report()], EventClass::Replicated).unwrap();
     store.sync();
@@ -80,7 +80,7 @@ fn copy_that_does_not_come_about_is_said_in_time() {
 }
 
 #[test]
-fn disk_that_fails_answers_who_waits_for_a_copy() {
+fn disk_failure_answers_requests_that_wait_for_a_replica() {
     let mut store = Store::new();
     store.report(vec![report()], EventClass::Replicated).unwrap();
 
@@ -91,7 +91,7 @@ fn disk_that_fails_answers_who_waits_for_a_copy() {
 }
 
 #[test]
-fn parent_must_be_known() {
+fn unknown_parent_is_refused() {
     let mut store = Store::new();
     store.report(vec![report()], EventClass::Local).unwrap();
     let child = |origin, seq| vec![AppEvent { parent: Some(EventId { origin, seq }), ..report() }];
@@ -106,7 +106,7 @@ fn parent_must_be_known() {
 }
 
 #[test]
-fn origin_hears_what_is_on_disk_and_not_before() {
+fn origin_is_acknowledged_only_after_the_write() {
     let mut store = Store::new();
 
     store.hear(vec![event(OTHER, 1, None)]);
@@ -119,7 +119,7 @@ fn origin_hears_what_is_on_disk_and_not_before() {
 }
 
 #[test]
-fn origin_hears_of_many_commits_at_once() {
+fn acknowledgements_to_the_origin_are_batched() {
     let mut store = Store::new();
     store.hear(vec![event(OTHER, 1, None)]);
     store.sync();
@@ -139,7 +139,7 @@ fn origin_hears_of_many_commits_at_once() {
 }
 
 #[test]
-fn origin_that_comes_back_hears_again_what_is_on_disk() {
+fn returning_origin_is_acknowledged_again() {
     let mut store = Store::new();
     store.hear(vec![event(OTHER, 1, None)]);
     store.sync();
@@ -153,7 +153,7 @@ fn origin_that_comes_back_hears_again_what_is_on_disk() {
 }
 
 #[test]
-fn part_of_a_batch_is_not_taken() {
+fn partial_batch_is_not_accepted() {
     let mut store = Store::new();
     let part = |index| event(OTHER, 2 + u64::from(index), place(index, 3));
     let batch: Vec<_> = (0..3).map(part).collect();
@@ -167,7 +167,7 @@ fn part_of_a_batch_is_not_taken() {
 }
 
 #[test]
-fn batch_is_told_in_one_message_however_large() {
+fn batch_of_any_size_is_pushed_in_one_message() {
     let mut store = Store::new();
     let large = |_| {
         let body = serde_json::json!({ "text": "x".repeat(10_000) });
@@ -185,7 +185,7 @@ fn batch_is_told_in_one_message_however_large() {
 
 /// Those of others lie between them.
 #[test]
-fn what_is_thousands_behind_is_sent_from_memory() {
+fn peer_thousands_of_events_behind_is_served_from_memory() {
     let mut store = Store::new();
     store.hear_kept(OTHER, 0);
     for number in 1..=5 {
@@ -204,7 +204,7 @@ fn what_is_thousands_behind_is_sent_from_memory() {
 }
 
 #[test]
-fn what_is_no_more_among_the_newest_is_read_from_disk() {
+fn events_beyond_the_cache_are_read_from_disk() {
     let mut store = Store::new();
     store.report(vec![report(); 9], EventClass::Local).unwrap();
     let written = store.sync();
@@ -226,7 +226,7 @@ fn what_is_no_more_among_the_newest_is_read_from_disk() {
 
 /// E2: a number that others heard of would be given again after a crash.
 #[test]
-fn what_is_not_on_disk_is_given_to_nobody() {
+fn unsynced_events_are_sent_to_no_peer() {
     let mut store = Store::new();
     store.report(vec![report()], EventClass::Local).unwrap();
     store.sync();
@@ -246,7 +246,7 @@ fn what_is_not_on_disk_is_given_to_nobody() {
 }
 
 #[test]
-fn burst_is_told_of_and_not_pushed() {
+fn burst_is_announced_instead_of_pushed() {
     let mut store = Store::new();
     for _ in 0..10 {
         store.report(vec![report(); 100], EventClass::Local).unwrap();
@@ -261,7 +261,7 @@ fn burst_is_told_of_and_not_pushed() {
 }
 
 #[test]
-fn news_of_what_is_lacking_has_it_asked_for() {
+fn announcement_of_missing_events_triggers_a_fetch() {
     let mut store = Store::new();
 
     store.events.on_head(store.now, OTHER, 7, &mut store.out);
@@ -271,7 +271,7 @@ fn news_of_what_is_lacking_has_it_asked_for() {
 }
 
 #[test]
-fn who_holds_more_is_asked_on_at_once() {
+fn peer_with_more_events_is_asked_again_at_once() {
     let mut store = Store::new();
     let held = SeqRange::up_to(5);
     let piece = EventBatch { origin: OTHER, held, events: vec![event(OTHER, 1, None)] };
@@ -283,7 +283,7 @@ fn who_holds_more_is_asked_on_at_once() {
 }
 
 #[test]
-fn who_asks_for_what_is_gone_hears_what_is_left() {
+fn request_for_deleted_events_returns_the_remaining_ones() {
     let mut store = Store::new();
     store.report(vec![report(); 9], EventClass::Local).unwrap();
     store.sync();
@@ -297,7 +297,7 @@ fn who_asks_for_what_is_gone_hears_what_is_left() {
 }
 
 #[test]
-fn gap_is_given_up_when_nobody_fills_it() {
+fn gap_is_skipped_when_no_peer_fills_it() {
     let mut store = Store::new();
     store.hear(vec![event(OTHER, 1, None)]);
     let gone =
@@ -316,7 +316,7 @@ fn gap_is_given_up_when_nobody_fills_it() {
 }
 
 #[test]
-fn gap_that_another_fills_is_none() {
+fn gap_that_a_peer_fills_is_not_skipped() {
     let mut store = Store::new();
     let gone =
         EventBatch { origin: OTHER, held: SeqRange { first: 2, last: 2 }, events: Vec::new() };
@@ -331,7 +331,7 @@ fn gap_that_another_fills_is_none() {
 }
 
 #[test]
-fn retention_takes_of_its_own_what_another_has() {
+fn retention_deletes_own_events_only_if_replicated() {
     for (standing, own) in
         [(StoreContext::Lonely, 3), (StoreContext::Accompanied, 3), (StoreContext::Single, 5)]
     {
@@ -350,7 +350,7 @@ fn retention_takes_of_its_own_what_another_has() {
 }
 
 #[test]
-fn retention_that_is_set_holds_at_once() {
+fn changed_retention_applies_at_once() {
     let mut store = Store::new();
     let (age, bytes) = (Duration::from_secs(5), 1_000);
 
@@ -364,7 +364,7 @@ fn retention_that_is_set_holds_at_once() {
 }
 
 #[test]
-fn member_that_was_put_out_has_no_copies() {
+fn revoked_member_counts_as_no_replica() {
     let mut store = Store::new();
     store.report(vec![report()], EventClass::Local).unwrap();
     store.sync();

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn change_that_comes_alone_waits_for_the_delay_only() {
+    fn single_change_waits_only_for_the_delay() {
         let mut pace = PushTimer::default();
         for at in [0, 1_000_000] {
             pace.note(Instant(at));
@@ -50,7 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_without_end_are_pushed_once_an_interval() {
+    fn continuous_changes_are_pushed_once_per_interval() {
         let mut pace = PushTimer::default();
         let end = Instant::default() + PUSH_INTERVAL * 100;
         let pushes = (0..end.0).step_by(100).filter(|at| {

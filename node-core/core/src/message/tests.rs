@@ -15,7 +15,7 @@ use crate::message::{
 };
 
 #[test]
-fn message_survives_the_wire() {
+fn message_round_trips() {
     let origin = NodeId([3; 32]);
     let shards = [ShardDigest { version: 5, hash: 6 }; 3];
     let holding = HoldingDigest { origin, incarnation: Incarnation(4), shards };
@@ -30,7 +30,7 @@ fn message_survives_the_wire() {
 }
 
 #[test]
-fn heartbeat_keeps_its_bytes() {
+fn heartbeat_encoding_is_stable() {
     let sign = LivenessStamp { incarnation: Incarnation(7), refuted: 2 };
     let message = Message::Detect(DetectorMessage::Heartbeat { sign, seq: 300, waking: true });
 
@@ -54,7 +54,7 @@ fn trailing_bytes_are_refused() {
 }
 
 #[test]
-fn any_bytes_give_a_value_or_an_error() {
+fn arbitrary_bytes_decode_or_fail_without_a_panic() {
     let mut rng = ChaCha8Rng::seed_from_u64(1);
     for round in 0..20_000_u32 {
         let mut bytes = vec![0; usize::try_from(round % 300).unwrap()];

@@ -20,7 +20,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn busier_node_asks_for_more() {
+    fn busier_node_asks_a_higher_price() {
         let asks = |idle, cpu_percent, memory_percent| {
             ask(idle, NodeLoad { cpu_percent, memory_percent }).map(Ask::get)
         };

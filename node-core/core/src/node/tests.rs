@@ -56,7 +56,7 @@ fn reply_waits_until_its_records_are_on_disk() {
 }
 
 #[test]
-fn lone_node_starts_what_is_wanted_at_once() {
+fn lone_node_starts_desired_agents_at_once() {
     let mut node = Alone::start();
 
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
@@ -167,7 +167,7 @@ fn crash_after_a_manual_restart_waits_for_its_whole_delay() {
 }
 
 #[test]
-fn stopped_agent_is_no_longer_held() {
+fn stopped_agent_is_released() {
     let mut node = Alone::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     node.report_started("a");
@@ -180,7 +180,7 @@ fn stopped_agent_is_no_longer_held() {
 }
 
 #[test]
-fn restarted_node_runs_what_was_wanted_under_a_higher_epoch() {
+fn restarted_node_runs_desired_agents_under_a_higher_epoch() {
     let mut node = Alone::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     node.sync();
@@ -206,7 +206,7 @@ fn failed_disk_makes_the_node_read_only() {
 }
 
 #[test]
-fn mended_disk_takes_what_had_failed_and_commands_again() {
+fn recovered_disk_retries_failed_writes_and_accepts_commands() {
     let mut node = Alone::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     let failed = node.unsynced.clone();
@@ -224,7 +224,7 @@ fn mended_disk_takes_what_had_failed_and_commands_again() {
 }
 
 #[test]
-fn stranger_may_command_nothing() {
+fn non_member_may_run_no_command() {
     let mut node = Alone::start();
     let stranger = covey_types::NodeId([9; 32]);
     let command = Command::StopAgent { name: Name::new("a").unwrap() };
@@ -454,7 +454,7 @@ fn echo(name: &str) -> AgentSpec {
 }
 
 #[test]
-fn specification_survives_the_wire_with_its_files() {
+fn specification_round_trips_with_its_files() {
     let file = covey_types::agent::SpecFile {
         path: "main.py".to_owned(),
         contents: Arc::from(&b"print(1)"[..]),

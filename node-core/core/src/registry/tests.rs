@@ -54,7 +54,7 @@ fn claim_of_a_node_that_is_down_does_not_count() {
 }
 
 #[test]
-fn loser_is_told_and_withdraws() {
+fn loser_is_notified_and_withdraws() {
     let mut world = World::new();
     world.register().unwrap();
 
@@ -75,7 +75,7 @@ fn taken_name_is_refused_with_its_owner() {
 }
 
 #[test]
-fn owner_may_register_again_and_keeps_its_place() {
+fn owner_may_register_again_and_keeps_its_precedence() {
     let mut world = World::new();
     world.register().unwrap();
     let before = world.registry.claim(&name(), ME).cloned();
@@ -86,7 +86,7 @@ fn owner_may_register_again_and_keeps_its_place() {
 }
 
 #[test]
-fn name_that_was_never_registered_cannot_be_given_up() {
+fn unregistered_name_cannot_be_released() {
     let mut world = World::new();
 
     let refused = world.deregister();
@@ -112,7 +112,7 @@ fn loser_learns_both_values_and_the_reason() {
 
 /// Of a hundred that race for one name on one node, one wins, and 99 get its id.
 #[test]
-fn hundred_racers_have_one_winner() {
+fn hundred_concurrent_claims_have_one_winner() {
     let mut world = World::new();
     let agents: Vec<_> = (0..100).map(|n| world::named(&format!("agent-{n}"))).collect();
     for agent in &agents {
@@ -176,7 +176,7 @@ fn stale_revision_changes_nothing() {
 
 /// A name given up and claimed again is not taken for the one before.
 #[test]
-fn revision_never_comes_back() {
+fn revision_is_never_reused() {
     let mut world = World::new();
     world.register().unwrap();
     let first = world.revision();

@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn token_ends_while_the_agent_can_still_be_ended() {
+    fn token_expires_while_the_agent_can_still_be_stopped() {
         let mut agent_leases = granted(7, 60_000);
         let name = spec().name;
         let ending = AgentLeases::lease(&spec()) - PATIENCE;
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn refusal_is_remembered_until_the_agent_is_granted_or_given_up() {
+    fn refusal_is_remembered_until_the_lease_is_granted_or_released() {
         let (mut agent_leases, name) = (granted(7, 60_000), spec().name);
         let holder = Some(NodeId([9; 32]));
 
@@ -202,7 +202,7 @@ mod tests {
 
     /// A clock that stood still says nothing of leases; a renewal does.
     #[test]
-    fn nothing_granted_counts_after_the_clock_stood_still() {
+    fn grants_are_void_after_a_clock_pause() {
         let (mut agent_leases, name) = (granted(7, 60_000), spec().name);
 
         agent_leases.invalidate();
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn voters_agree_once_something_was_heard_of_them() {
+    fn quorum_is_unknown_until_the_voters_are_set() {
         let mut agent_leases = AgentLeases::default();
         assert!(!agent_leases.voters().has_quorum());
 

@@ -20,7 +20,7 @@ use crate::supervision::placement::{
 /// The same members give the same place a thousand times, in whatever order each node knows
 /// them.
 #[test]
-fn every_node_chooses_the_same_place_whatever_the_order() {
+fn placement_is_the_same_on_every_node_in_any_order() {
     let summaries = summaries(5);
     let mut places = candidates(&summaries);
     let first = choose(&spec("a"), &places);
@@ -101,7 +101,7 @@ fn ten_thousand_agents_are_spread_within_five_percent() {
 }
 
 #[test]
-fn nobody_is_chosen_when_every_node_is_down() {
+fn no_node_is_chosen_when_all_are_down() {
     let summaries = summaries(3);
     let mut places = candidates(&summaries);
     places.iter_mut().for_each(|place| place.reachability = MemberReachability::Away);
@@ -132,7 +132,7 @@ fn program_of_another_user_stays_off_a_node_that_allows_none() {
 }
 
 #[test]
-fn constraints_name_what_does_not_fit() {
+fn violated_constraints_are_named() {
     let summaries = summaries(1);
     let places = candidates(&summaries);
     let placement = Placement {
@@ -176,7 +176,7 @@ fn backoff_doubles_until_the_intensity_is_used_up() {
 }
 
 #[test]
-fn ends_that_messages_caused_use_up_no_restarts() {
+fn exits_caused_by_messages_consume_no_restarts() {
     let rule = RestartRule { max_restarts: 1, backoff_ms: 100, ..RestartRule::default() };
     let mut ends = Vec::new();
     let mut judged = |exit| ExitConsequence::of(&mut ends, Wall(0), &rule, &exit);
@@ -192,7 +192,7 @@ fn ends_that_messages_caused_use_up_no_restarts() {
 }
 
 #[test]
-fn end_before_the_window_is_forgotten() {
+fn exit_before_the_window_is_forgotten() {
     let rule = RestartRule { max_restarts: 1, window_ms: 1_000, ..RestartRule::default() };
     let crash = exit(ExitReason::Exited { code: 1 });
     let after =

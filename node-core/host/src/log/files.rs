@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn line_that_was_cut_short_costs_no_other_line() {
+    fn truncated_line_corrupts_no_other_line() {
         let (files, _folder) = files();
         let web = name("web");
         write(&files, (&web, A), (1, 1));

@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn line_that_repeats_is_kept_once_with_its_number() {
+    fn repeated_line_is_stored_once_with_its_count() {
         let (logs, name, log, _folder) = log();
         for text in ["refused", "refused", "refused", "accepted", "refused"] {
             log.write(LogStream::Stderr, text.to_owned());
@@ -221,7 +221,7 @@ mod tests {
 
     /// A status goes to every node: what it holds of the output fits into one publication.
     #[test]
-    fn last_words_are_bounded() {
+    fn output_tail_is_bounded() {
         let (logs, _name, log, _folder) = log();
         for number in 0..30 {
             log.write(LogStream::Stderr, format!("{number:1000}"));
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn complete_lines_are_copied_once_and_a_repetition_again() {
+    fn complete_lines_are_replicated_once_and_again_when_repeated() {
         let (logs, name, log, _folder) = log();
         let mut last = (0, 0);
         let mut copied = || {

@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn closed_writer_has_written_everything_and_says_what_was_dropped() {
+    fn closed_writer_has_flushed_and_reports_dropped_lines() {
         let folder = tempfile::tempdir().unwrap();
         let files = LogFiles::new(folder.path().join("logs"));
         let writer = LogWriter::start(files.clone());

@@ -383,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_bear_the_id_as_it_was_written() {
+    fn responses_keep_the_id_verbatim() {
         let data = Bytes::from_static(b"[1]");
         let declined = NodeApiError { code: -1, message: "no \"x\"".to_owned(), data };
         let text = |asked| String::from_utf8(answer("\"a\"", asked)).unwrap();
@@ -426,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_of_older_dialects_are_read() {
+    fn responses_of_older_dialects_are_read() {
         for (text, id, result) in [
             (r#"{"jsonrpc":"2.0","id":"7","result":null}"#, Some(7), Ok("null")),
             (r#"{"id":7.0,"result":1,"error":null}"#, Some(7), Ok("1")),
@@ -458,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn answer_that_cannot_be_used_names_its_call_and_the_reason() {
+    fn invalid_response_names_its_call_and_the_reason() {
         for (text, id, why) in [
             (r#"{"id":7,"result":NaN}"#, Some(7), "-32603 the answer is no JSON: expected"),
             (r#"{"result": NaN, "id": 7}"#, Some(7), "-32603 the answer is no JSON: expected"),
@@ -511,7 +511,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_utf_8_are_latin_1() {
+    fn invalid_utf_8_is_read_as_latin_1() {
         let line = OutputLine::new(b"{\"id\":7,\"result\":\"caf\xe9 \xc3\xa9\"}");
 
         let ProgramMessage::Answer { result: Ok(result), .. } = parse(&line) else { panic!() };

@@ -67,7 +67,7 @@ mod tests {
     use super::PendingStarts;
 
     #[tokio::test(start_paused = true)]
-    async fn program_has_as_much_longer_to_start_as_others_start_with_it() {
+    async fn start_timeout_grows_with_concurrent_starts() {
         let starts = PendingStarts::default();
         let limit = Duration::from_secs(10);
         let mut alone = starts.begin(limit);

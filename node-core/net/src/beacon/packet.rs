@@ -88,7 +88,7 @@ mod tests {
         Beacon { node: NodeId([7; 32]), instance: 0xfeed, port: 4_700, index: 3, is_query: true };
 
     #[test]
-    fn beacon_reads_as_it_was_written() {
+    fn beacon_round_trips() {
         for beacon in [BEACON, Beacon { is_query: false, port: 0, index: u32::MAX, ..BEACON }] {
             assert_eq!(Beacon::read(&beacon.write()), Some(beacon));
         }

@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn new_address_is_announced_at_once_and_where_it_is_alone() {
+    fn new_address_is_announced_at_once_on_its_link_only() {
         let (mut state, now) = two_links();
         state.due(now);
         let listening = ["10.0.0.1:4700", "10.0.0.2:4700"].map(|at| at.parse().unwrap());
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn beacon_that_asks_is_answered_and_others_are_not() {
+    fn only_query_beacons_are_answered() {
         let (mut state, _) = two_links();
         let now = Instant::now();
         state.due(now);
@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn link_that_refuses_multicast_leaves_the_other_as_it_is() {
+    fn multicast_failure_on_one_link_spares_the_others() {
         let (mut state, begun) = two_links();
         let refused = MulticastFailure::from(&io::Error::from(io::ErrorKind::AddrInUse));
         state.due(begun);

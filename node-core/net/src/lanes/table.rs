@@ -139,7 +139,7 @@ mod tests {
     const NODE: NodeId = NodeId([1; 32]);
 
     #[test]
-    fn full_queue_says_busy_at_once() {
+    fn full_queue_returns_busy_at_once() {
         let table = SendQueues::default();
         let (peer, _ends) = PeerQueues::new();
         table.insert(NODE, &peer);

@@ -398,7 +398,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn address_that_was_both_announced_and_asked_is_reported() {
+    fn address_that_was_announced_and_queried_is_reported() {
         let ip = |text: &str| text.parse::<IpAddr>().unwrap();
         let addresses = |asked: &[&str], announced: &[&str]| {
             let ips = |texts: &[&str]| texts.iter().map(|text| ip(text)).collect();
@@ -415,13 +415,13 @@ mod tests {
     }
 
     #[test]
-    fn every_question_that_was_written_is_read() {
+    fn every_stored_request_encoding_is_read() {
         let read = |bytes| wire::decode(bytes).ok();
         check("check", |from| CheckQuestion::deserialize(from), wire::encode, read);
     }
 
     #[test]
-    fn every_reply_that_was_written_is_read() {
+    fn every_stored_response_encoding_is_read() {
         let read = |bytes| wire::decode(bytes).ok();
         check("reply", |from| CheckReply::deserialize(from), wire::encode, read);
     }

@@ -233,7 +233,7 @@ mod tests {
 
     /// A source replaces its targets with each answer, and keeps them after a failed request.
     #[test]
-    fn name_that_lists_nobody_leaves_no_targets_and_one_that_fails_leaves_all() {
+    fn empty_dns_answer_clears_targets_and_failed_lookup_keeps_them() {
         let now = Instant::now();
         let at = |port: u16| vec![format!("/ip4/10.0.0.1/tcp/{port}").parse().unwrap()];
         let looked = |result| DnsLookup { name: "nodes.lan".into(), result };

@@ -80,7 +80,7 @@ async fn longest_frame_passes_and_a_longer_one_does_not() {
 }
 
 #[tokio::test]
-async fn frame_to_a_stranger_is_not_connected() {
+async fn frame_to_a_non_member_fails_as_not_connected() {
     let (a, b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
 
     let result = a.net.send_frame(b.node(), Bytes::new());
@@ -131,7 +131,7 @@ async fn member_that_does_not_know_us_denies() {
 }
 
 #[tokio::test]
-async fn someone_else_at_the_address_is_denied() {
+async fn other_node_at_the_address_is_denied() {
     let (mut a, b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
     let c = Peer::start(config(3)).await;
     a.allow(&[b.node()]).await;
@@ -181,7 +181,7 @@ async fn member_comes_back_after_a_disconnect() {
 }
 
 #[tokio::test]
-async fn dial_beside_a_connection_moves_what_is_sent_and_loses_nothing() {
+async fn second_connection_takes_over_without_message_loss() {
     const HALF: u32 = 5_000;
     let (a, b) = connected_pair().await;
     send_numbers(&a, &b, 0..HALF).await;

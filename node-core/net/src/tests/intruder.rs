@@ -41,7 +41,7 @@ struct Stranger {
 }
 
 #[tokio::test]
-async fn stranger_reaches_no_protocol_of_the_fabric() {
+async fn intruder_reaches_no_protocol_of_the_fabric() {
     let (_a, b) = connected_pair().await;
     let mut stranger = stranger();
     let member = peer_of(b.node()).unwrap();

@@ -33,7 +33,7 @@ async fn hello_makes_the_round_trip_to_a_static_address() {
 }
 
 #[tokio::test]
-async fn request_to_nobody_is_unreachable() {
+async fn request_to_an_unknown_node_is_unreachable() {
     let (mut a, b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
 
     a.net.lobby_request(Ticket(1), b.node(), LobbyRequest::Wait).await;
@@ -67,7 +67,7 @@ async fn typed_address_leads_to_the_node() {
 }
 
 #[tokio::test]
-async fn typed_address_that_leads_nowhere_says_why() {
+async fn unreachable_typed_address_reports_the_reason() {
     let a = Peer::start(config(1)).await;
     a.net.set_hello(hello("asker")).await;
     let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();

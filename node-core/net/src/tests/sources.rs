@@ -53,7 +53,7 @@ async fn node_is_found_by_the_address_and_port_of_a_dns_name() {
 
 /// Seeds that cannot be resolved, and settings that are none, are told of; the node runs.
 #[tokio::test]
-async fn seeds_that_lead_nowhere_are_reported_and_stop_nothing() {
+async fn unreachable_seeds_are_reported_and_block_nothing() {
     let server = dns_server(1).await;
     let seeds = NetConfig {
         static_addresses: vec!["no address".to_owned(), "127.0.0.1:1".to_owned()],
@@ -93,7 +93,7 @@ async fn address_of_this_node_is_no_failure() {
 
 /// A known node that another source finds is one node, with one report per source.
 #[tokio::test]
-async fn node_found_twice_is_told_as_one() {
+async fn node_found_twice_is_reported_once() {
     let b = Peer::start(config(2)).await;
     let address = format!("127.0.0.1:{}", b.lobby_port());
     let server = dns_server(b.lobby_port()).await;
@@ -109,7 +109,7 @@ async fn node_found_twice_is_told_as_one() {
 }
 
 #[tokio::test]
-async fn stranger_says_whether_it_reaches_our_ports_and_what_time_it_is() {
+async fn peer_reports_our_port_reachability_and_its_time() {
     let b = Peer::start(config(2)).await;
     let address = format!("127.0.0.1:{}", b.lobby_port());
     let a = Peer::start(NetConfig { static_addresses: vec![address], ..config(1) }).await;
@@ -129,7 +129,7 @@ async fn stranger_says_whether_it_reaches_our_ports_and_what_time_it_is() {
 
 /// Two with one key know each other by a sign of the other, and the later one gives way.
 #[tokio::test]
-async fn second_node_with_the_same_key_gives_way() {
+async fn second_node_with_the_same_key_yields() {
     let mut first = Peer::start(config(1)).await;
     tokio::time::sleep(Duration::from_millis(10)).await;
     let at = format!("127.0.0.1:{}", first.lobby_port());

@@ -23,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cells_are_escaped_as_rfc_4180_has_it() {
+    fn cells_are_escaped_by_rfc_4180() {
         for (cell, expected) in [
             ("plain", "plain"),
             ("a,b", "\"a,b\""),

@@ -261,7 +261,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_episode_that_two_told_of_is_one() {
+    fn episode_reported_by_two_nodes_is_merged() {
         let subject = Subject::Node(NodeId([7; 32]));
         let raised = |wall| {
             let (rule, severity) = (AlertRule::NodeLost, Severity::Critical);

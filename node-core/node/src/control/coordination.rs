@@ -168,7 +168,7 @@ mod tests {
 
     /// Two shells of one machine were once one holder, and both had the lock.
     #[test]
-    fn who_names_no_session_is_nobody_else() {
+    fn caller_without_a_session_gets_a_distinct_one() {
         let night = Name::new("night").unwrap();
 
         assert_ne!(session(None, None).unwrap(), session(None, None).unwrap());
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn key_of_another_request_is_refused_in_words() {
+    fn reused_idempotency_key_is_refused_with_an_explanation() {
         let key = IdempotencyKey::new("job-1").unwrap();
         let refused =
             ApiError::from(ProposeError::Refused(ApplyError::Key(KeyError::Reused { key })));

@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn parent_that_is_not_among_them_keeps_nobody_back() {
+    fn missing_parent_delays_no_event() {
         let order = causal(vec![event(3, Some(1)), event(4, None)], links);
 
         assert_eq!(order.iter().map(|event| event.seq).collect::<Vec<_>>(), [3, 4]);

@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn link_reads_back_as_it_was_written_and_is_short() {
+    fn link_round_trips_and_is_short() {
         let text = link().to_string();
 
         assert_eq!(text.parse(), Ok(link()));

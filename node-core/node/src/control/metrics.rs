@@ -309,14 +309,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_quarter_of_an_hour_is_read_in_steps_of_five_seconds() {
+    fn fifteen_minutes_are_read_in_steps_of_five_seconds() {
         let window = MetricsWindow::new(Wall(1_700_000_003_999), None, None).unwrap();
 
         assert_eq!(window, MetricsWindow { from: 1_699_999_100, step: 5, count: 180 });
     }
 
     #[test]
-    fn a_day_is_read_in_whole_minutes() {
+    fn day_is_read_in_whole_minutes() {
         let window = MetricsWindow::new(Wall(1_700_000_003_999), Some(86_400), None).unwrap();
 
         assert_eq!((window.step, window.count), (480, 180));

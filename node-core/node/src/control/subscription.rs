@@ -229,7 +229,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn silence_of_names_and_settings_is_broken_by_an_empty_patch() {
+    async fn idle_name_and_setting_subscriptions_get_an_empty_patch() {
         let (head, mut heads) = watch::channel(3);
         let mut frames = FrameWriter::new(1, &Topic::Settings { after: None });
         let start = Instant::now();

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn lease_lasts_from_the_asking_and_ends_before_the_group_ends_it() {
+    async fn lease_counts_from_the_request_and_expires_locally_first() {
         let (name_lease, claim, lease) =
             (NameLeaseClock::default(), Epoch(7), Duration::from_secs(6));
         name_lease.extend_lease(claim, (Instant::now(), clock::uptime()), lease);

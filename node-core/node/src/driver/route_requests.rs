@@ -116,7 +116,7 @@ mod tests {
     const B: NodeId = NodeId([2; 32]);
 
     #[test]
-    fn caller_hears_of_a_route_other_than_the_one_it_tried() {
+    fn caller_is_notified_of_a_new_route() {
         let mut requests = RouteRequests::default();
         let mut answer = seek(&mut requests, PreviousAttempt::NotHere(route(A, 1)));
 
@@ -142,12 +142,12 @@ mod tests {
     }
 
     #[test]
-    fn name_that_no_agent_holds_helps_nobody() {
+    fn unowned_name_resolves_no_route_request() {
         assert!(!is_useful(route(A, 0), PreviousAttempt::Nothing, true));
     }
 
     #[test]
-    fn caller_that_gave_up_takes_no_room() {
+    fn cancelled_route_request_frees_its_slot() {
         let mut requests = RouteRequests::default();
         drop(seek(&mut requests, PreviousAttempt::Nothing));
 

@@ -42,7 +42,7 @@ fn damaged_identity_is_refused_and_left_alone() {
 
 #[cfg(unix)]
 #[test]
-fn identity_is_for_its_user_alone() {
+fn identity_file_is_private_to_its_user() {
     use std::os::unix::fs::PermissionsExt as _;
 
     let dir = Scratch::new("mode");
@@ -60,7 +60,7 @@ fn identity_is_for_its_user_alone() {
 }
 
 #[test]
-fn lock_says_who_has_it_and_is_free_afterwards() {
+fn lock_names_its_holder_and_is_free_afterwards() {
     let dir = Scratch::new("lock");
     assert_eq!(Holder::find(&dir.0), None);
     let lock = Lock::take(&dir.0).unwrap();
@@ -87,7 +87,7 @@ fn folder_that_another_machine_uses_is_refused_with_its_name() {
 }
 
 #[tokio::test]
-async fn broken_node_says_so_and_frees_its_folder() {
+async fn failed_node_reports_it_and_unlocks_its_folder() {
     let dir = Scratch::new("broken");
     let node = start(alone(&dir)).await.unwrap();
 

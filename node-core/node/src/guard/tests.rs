@@ -20,7 +20,7 @@ const FAILED: Outcome = Outcome { result: guard::CallResult::Failed, ran: true }
 const UNSENT: Outcome = Outcome { result: guard::CallResult::Nothing, ran: false };
 
 #[tokio::test(start_paused = true)]
-async fn guards_refuse_in_order_and_give_back_what_was_taken() {
+async fn guards_refuse_in_order_and_return_acquired_permits() {
     let guard = guard(&Values {
         rates: "agent.call:* 1/m burst 3".parse().unwrap(),
         breaker_failures: 1,
@@ -63,7 +63,7 @@ async fn call_waits_in_the_queue_until_another_ends() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn call_waits_no_longer_than_is_set() {
+async fn call_waits_no_longer_than_the_queue_timeout() {
     let guard = narrow(5);
     let _first = enter(&guard, "a").await.unwrap();
 
@@ -78,7 +78,7 @@ async fn call_waits_no_longer_than_is_set() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn caller_that_gives_up_leaves_the_queue_and_its_slot() {
+async fn cancelled_caller_frees_its_queue_entry_and_its_slot() {
     let guard = narrow(5);
     let first = enter(&guard, "a").await.unwrap();
     let waiting = tokio::spawn(timed(guard.clone(), "a"));
@@ -94,7 +94,7 @@ async fn caller_that_gives_up_leaves_the_queue_and_its_slot() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn wider_bulkhead_lets_who_waits_go_on_at_once() {
+async fn wider_bulkhead_admits_queued_calls_at_once() {
     let guard = narrow(5);
     let _first = enter(&guard, "a").await.unwrap();
     let waiting = tokio::spawn(timed(guard.clone(), "a"));
@@ -156,7 +156,7 @@ async fn nodes_together_keep_the_rate_of_the_cluster() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn many_who_come_at_once_wait_for_few_draws() {
+async fn concurrent_callers_share_few_quota_requests() {
     let group = Arc::new(OneGroup::default());
     let node = group.guard(1, "counter.add 1000/s burst 500 cluster");
 
@@ -173,7 +173,7 @@ async fn many_who_come_at_once_wait_for_few_draws() {
 
 /// The choice of the rule, when no majority is there.
 #[tokio::test(start_paused = true)]
-async fn rate_without_a_majority_is_open_or_closed() {
+async fn rate_limit_without_a_majority_fails_open_or_closed() {
     let group = Arc::new(OneGroup::default());
     *group.gone.lock().unwrap() = true;
     let node = group.guard(1, "counter.add 8/s cluster; variable.set 8/s cluster open");

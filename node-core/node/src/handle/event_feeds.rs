@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn events_are_selected_by_kind_or_by_the_beginning_of_their_type() {
+    fn events_are_selected_by_kind_or_type_prefix() {
         let order = json!({ "fact": { "kind": "reported", "type": "shop.order.paid" } });
         let started = json!({ "fact": { "kind": "agent_started", "name": "shop.order" } });
         let is = |kind: &str, event| is_selected(&[kind.to_owned()], event);

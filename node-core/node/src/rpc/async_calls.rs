@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn answer_is_waited_for_and_kept_for_a_while() {
+    async fn response_is_awaited_and_retained_for_a_while() {
         let later = AsyncCalls::default();
         let ends = later.begin(handle(1)).unwrap();
 
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn calls_on_their_way_are_bounded_and_answers_make_room() {
+    async fn pending_calls_are_bounded_and_responses_are_evicted() {
         let later = AsyncCalls::default();
         let mut ends: Vec<_> =
             (0..MAX_LATER).map(|number| later.begin(handle(number)).unwrap()).collect();
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn handles_are_read_as_they_are_written() {
+    fn handles_round_trip() {
         let handle = handle(7);
 
         assert_eq!(handle.to_string().parse(), Ok(handle));

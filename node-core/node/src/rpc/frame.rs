@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_frame_that_was_written_is_read() {
+    fn every_stored_frame_encoding_is_read() {
         let read = |bytes| {
             let frame: &'static Bytes = Box::leak(Box::new(Bytes::from_static(bytes)));
             decode(frame).ok().map(|(head, _)| head)
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn call_keeps_its_bytes() {
+    fn call_encoding_is_stable() {
         let head = FrameHead::Call { id: 300, name: "a", epoch: Epoch(2), method: "b", left_ms: 5 };
 
         let frame = encode(&head, b"{}").unwrap();

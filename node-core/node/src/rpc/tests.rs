@@ -83,7 +83,7 @@ async fn call_for_one_instance_does_not_reach_the_next() {
 
 /// A message to a name that nobody has is an error of its own kind, not silence.
 #[tokio::test]
-async fn unknown_name_is_told_as_such() {
+async fn unknown_name_is_reported_as_unknown() {
     let mut pair = Pair::new();
     let rpc = pair.a.comms.clone();
     let waiting = tokio::spawn(async move { rpc.call(call("nobody", "echo")).await });
@@ -202,7 +202,7 @@ async fn flood_of_one_peer_is_refused_as_busy() {
 }
 
 #[tokio::test]
-async fn oversized_parameters_are_refused_before_they_travel() {
+async fn oversized_parameters_are_refused_before_sending() {
     let pair = Pair::new();
     let params = Bytes::from(vec![b' '; MAX_BODY_LEN + 1]);
 
@@ -224,7 +224,7 @@ async fn logs_come_from_the_node_that_has_them() {
 }
 
 #[tokio::test]
-async fn copies_of_a_log_are_stored_for_their_sender_unless_it_runs_no_agents() {
+async fn log_replicas_are_stored_for_their_sender_unless_it_runs_no_agents() {
     let pair = Pair::new();
     let agent = name("echo");
     let copy = |room| pair.a.comms.copy_logs(B, &agent, pair.a.agents.logs(&agent, 2, None), room);
@@ -298,7 +298,7 @@ async fn breaker_closes_after_a_failover_and_not_after_a_restart() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_callers_get_wrong_stops_no_calls() {
+async fn caller_errors_do_not_open_the_breaker() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
     pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
@@ -312,7 +312,7 @@ async fn what_callers_get_wrong_stops_no_calls() {
 /// A call that is repeated under its key is answered alike, also while the first is being handled,
 /// and after its caller gave up.
 #[tokio::test(start_paused = true)]
-async fn call_under_a_key_is_done_once() {
+async fn call_with_an_idempotency_key_runs_once() {
     for there in [A, B] {
         let pair = Pair::new();
         let side = if there == A { &pair.a } else { &pair.b };
@@ -339,7 +339,7 @@ async fn call_under_a_key_is_done_once() {
 
 /// The agent begins after eight seconds and answers three seconds later.
 #[tokio::test(start_paused = true)]
-async fn time_of_a_call_can_run_from_when_the_agent_begins() {
+async fn call_timeout_can_start_when_the_agent_begins() {
     for there in [A, B] {
         let pair = Pair::new();
         let side = if there == A { &pair.a } else { &pair.b };
@@ -378,7 +378,7 @@ async fn key_of_another_call_is_refused() {
 
 /// A notice is over once the agent's mailbox has it; who cannot take it is told of like in a call.
 #[tokio::test]
-async fn notice_is_not_answered_and_its_loss_is_told() {
+async fn notice_gets_no_response_and_its_loss_is_reported() {
     let mut pair = Pair::new();
     pair.b.agents.run("echo", 1);
     pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
@@ -395,7 +395,7 @@ async fn notice_is_not_answered_and_its_loss_is_told() {
 
 /// Order holds also for calls that take their time, and for those with keys.
 #[tokio::test]
-async fn messages_of_one_caller_are_handed_over_in_their_order() {
+async fn messages_of_one_caller_are_delivered_in_order() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
     pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
@@ -421,7 +421,7 @@ async fn messages_of_one_caller_are_handed_over_in_their_order() {
 }
 
 #[tokio::test]
-async fn answer_is_signed_by_the_node_that_runs_the_agent() {
+async fn response_is_signed_by_the_node_that_runs_the_agent() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
     pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));

@@ -177,7 +177,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn answers_are_forgotten_when_they_are_old() {
+    async fn old_responses_expire() {
         let window = KeyWindow::default();
         first(&window, "k").finish(Ok(Bytes::from_static(b"1")));
         assert!(matches!(
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn oldest_of_too_many_are_forgotten() {
+    async fn oldest_responses_are_evicted_above_the_limit() {
         let window = KeyWindow::default();
         for number in 0..=MAX_KEPT {
             first(&window, &number.to_string()).finish(Ok(Bytes::new()));
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn bytes_of_answers_are_bounded() {
+    async fn total_size_of_responses_is_bounded() {
         let window = KeyWindow::default();
         let answer = Bytes::from(vec![b'1'; 1 << 20]);
         for number in 0..100 {
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_was_not_done_is_tried_again() {
+    async fn unexecuted_call_may_be_retried() {
         let window = KeyWindow::default();
         for fault in [RpcFault::NotHere, RpcFault::Busy, RpcFault::Crashed, RpcFault::TimedOut] {
             first(&window, "k").finish(Err(fault));

@@ -215,7 +215,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn error_without_an_id_is_that_of_a_request_that_no_server_got() {
+    fn error_without_an_id_belongs_to_an_undelivered_request() {
         let error = |id: &str| {
             format!(r#"{{"jsonrpc":"2.0","error":{{"code":-32000,"message":"no"}},"id":{id}}}"#)
         };

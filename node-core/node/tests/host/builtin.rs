@@ -48,7 +48,7 @@ async fn ticker_counts_seconds_by_itself() {
 }
 
 #[tokio::test]
-async fn calls_that_reach_no_agent_say_why() {
+async fn undeliverable_calls_report_the_reason() {
     let mut world = World::new();
     world.run(&builtin("echo", Builtin::Echo)).await;
     let at = |epoch| {
@@ -68,7 +68,7 @@ async fn calls_that_reach_no_agent_say_why() {
 }
 
 #[tokio::test]
-async fn stopped_agent_is_gone_and_says_so_once() {
+async fn stopped_agent_is_removed_and_reported_once() {
     let mut world = World::new();
     world.run(&builtin("echo", Builtin::Echo)).await;
 
@@ -116,7 +116,7 @@ async fn waiting_calls_delay_no_others_until_the_mailbox_is_full() {
 }
 
 #[tokio::test]
-async fn message_over_its_time_ends_a_builtin_agent_too() {
+async fn message_timeout_also_ends_a_builtin_agent() {
     let mut world = World::new();
     let mut spec = builtin("echo", Builtin::Echo);
     spec.limits.handle_ms = 20;

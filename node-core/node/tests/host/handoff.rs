@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use crate::support::{PATIENCE, World, builtin, call, name, program, request};
 
 #[tokio::test]
-async fn counter_takes_no_call_before_it_has_its_state() {
+async fn counter_accepts_no_call_before_its_state_is_restored() {
     let mut world = World::new();
     let spec = stateful(builtin("counter", Builtin::Counter));
     world.host.start_agent(Arc::new(spec), Epoch(1));
@@ -29,7 +29,7 @@ async fn counter_takes_no_call_before_it_has_its_state() {
 
 /// Of calls from many sides at once, each is either in the state or not handled.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn suspended_counter_has_exactly_what_it_answered() {
+async fn state_of_a_suspended_counter_matches_its_responses() {
     let mut world = World::new();
     begin(&mut world, stateful(builtin("counter", Builtin::Counter)), None).await;
     let mut callers = JoinSet::new();
@@ -57,7 +57,7 @@ async fn suspended_counter_has_exactly_what_it_answered() {
 }
 
 #[tokio::test]
-async fn call_that_was_held_back_is_answered_after_the_agent_goes_on() {
+async fn held_call_is_answered_after_the_agent_resumes() {
     let mut world = World::new();
     begin(&mut world, stateful(builtin("counter", Builtin::Counter)), Some(state("7"))).await;
     world.host.suspend_agent(&name("counter"), Epoch(1));
@@ -71,7 +71,7 @@ async fn call_that_was_held_back_is_answered_after_the_agent_goes_on() {
 }
 
 #[tokio::test]
-async fn call_that_was_held_back_goes_elsewhere_when_the_agent_stops() {
+async fn held_call_is_redirected_when_the_agent_stops() {
     let mut world = World::new();
     begin(&mut world, stateful(builtin("counter", Builtin::Counter)), None).await;
     world.host.suspend_agent(&name("counter"), Epoch(1));
@@ -87,7 +87,7 @@ async fn call_that_was_held_back_goes_elsewhere_when_the_agent_stops() {
 
 /// What was answered before a stop is in the last copy.
 #[tokio::test]
-async fn stopped_agent_gives_its_state_once_more() {
+async fn stopped_agent_exports_its_final_state() {
     let mut world = World::new();
     begin(&mut world, stateful(builtin("counter", Builtin::Counter)), None).await;
     world.ask("counter", "add", r#"{"by": 3}"#).await;
@@ -101,7 +101,7 @@ async fn stopped_agent_gives_its_state_once_more() {
 }
 
 #[tokio::test]
-async fn changed_state_is_copied_by_itself() {
+async fn changed_state_is_snapshotted_automatically() {
     let mut world = World::new();
     let mut spec = stateful(builtin("counter", Builtin::Counter));
     spec.handoff.checkpoint_ms = 100;
@@ -135,7 +135,7 @@ async fn python_example_continues_in_another_instance() {
 
 /// An agent without the methods stays where it is.
 #[tokio::test]
-async fn program_without_a_state_says_so_and_goes_on() {
+async fn stateless_program_reports_no_state_and_keeps_running() {
     let mut world = World::new();
     let text = include_str!("agent.py");
     let spec = stateful(program("plain", &["python3", "agent.py"], &[("agent.py", text)]));

@@ -6,7 +6,7 @@ use covey_types::agent::ExitReason;
 use crate::support::{World, is_running, program, python};
 
 #[tokio::test]
-async fn agent_over_its_memory_is_killed() {
+async fn agent_over_its_memory_limit_is_killed() {
     let mut world = World::new();
     let mut spec = python("eater");
     spec.limits.memory_mib = 100;
@@ -37,7 +37,7 @@ async fn memory_of_children_counts() {
 }
 
 #[tokio::test]
-async fn agent_over_its_time_is_killed() {
+async fn agent_over_its_timeout_is_killed() {
     let mut world = World::new();
     let mut spec = python("slow");
     spec.limits.handle_ms = 300;
@@ -52,7 +52,7 @@ async fn agent_over_its_time_is_killed() {
 }
 
 #[tokio::test]
-async fn waiting_behind_others_is_not_the_agents_time() {
+async fn queueing_does_not_count_towards_the_timeout() {
     let mut world = World::new();
     let script = "read line; echo '{\"id\":0,\"result\":1}'; n=0\n\
                   while read line; do n=$((n+1)); sleep 0.2; echo '{\"id\":'$n',\"result\":'$n'}'; done";

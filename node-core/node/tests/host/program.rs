@@ -83,7 +83,7 @@ async fn notices_of_an_agent_that_does_not_read_are_bounded() {
 }
 
 #[tokio::test]
-async fn agent_knows_itself_and_nothing_of_the_node() {
+async fn agent_gets_its_own_variables_and_none_of_the_node() {
     let mut world = World::new();
     let mut spec = python("space/greeter");
     let Runtime::Program(Program { env, .. }) = &mut spec.runtime else { panic!() };
@@ -104,7 +104,7 @@ async fn agent_knows_itself_and_nothing_of_the_node() {
 }
 
 #[tokio::test]
-async fn crash_tells_its_code_and_last_words() {
+async fn crash_reports_its_exit_code_and_output_tail() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
 
@@ -120,7 +120,7 @@ async fn crash_tells_its_code_and_last_words() {
 }
 
 #[tokio::test]
-async fn signal_from_outside_is_told() {
+async fn external_signal_is_reported() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
     let pid = world.ask("greeter", "pid", "").await.as_i64().unwrap();
@@ -132,7 +132,7 @@ async fn signal_from_outside_is_told() {
 
 /// An answer that cannot be used fails its call with the reason; a line that is no message is logged.
 #[tokio::test]
-async fn odd_line_fails_one_call_at_most() {
+async fn malformed_line_fails_at_most_one_call() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
     let pid = world.ask("greeter", "pid", "").await;
@@ -173,7 +173,7 @@ async fn answer_without_a_usable_id_fails_its_call_while_others_are_answered() {
 }
 
 #[tokio::test]
-async fn program_that_the_node_cannot_run_is_told_with_the_remedy() {
+async fn unrunnable_program_is_reported_with_the_remedy() {
     let mut world = World::new();
     let broken = [("run", "#!/no/such/interpreter\n")];
     // A shell would run the first line.
@@ -197,7 +197,7 @@ async fn program_that_the_node_cannot_run_is_told_with_the_remedy() {
 }
 
 #[tokio::test]
-async fn program_that_needs_too_long_to_start_is_told_how_to_get_more_time() {
+async fn start_timeout_explains_how_to_extend_it() {
     let mut world = World::new();
     let mut spec = program("slow", &["sleep", "60"], &[]);
     spec.limits.start_ms = 100;
@@ -211,7 +211,7 @@ async fn program_that_needs_too_long_to_start_is_told_how_to_get_more_time() {
 }
 
 #[tokio::test]
-async fn program_that_ends_before_it_is_ready_tells_its_code() {
+async fn exit_before_readiness_reports_its_code() {
     let mut world = World::new();
     let spec = program("brief", &["sh", "-c", "echo sorry >&2; exit 3"], &[]);
 
@@ -240,7 +240,7 @@ async fn program_gets_its_secrets_and_its_log_masks_them() {
 }
 
 #[tokio::test]
-async fn half_an_answer_is_among_the_last_words() {
+async fn partial_response_is_in_the_output_tail() {
     let mut world = World::new();
     let spec = program("brief", &["sh", "-c", r#"read line; printf '{"id":0,"res'"#], &[]);
 
@@ -285,7 +285,7 @@ async fn stop_lets_the_agent_shut_down_gracefully() {
 }
 
 #[tokio::test]
-async fn stop_kills_after_the_grace_what_does_not_listen() {
+async fn stop_kills_an_unresponsive_program_after_the_grace_period() {
     let mut world = World::new();
     let mut spec = python("greeter");
     let Runtime::Program(Program { env, .. }) = &mut spec.runtime else { panic!() };
@@ -529,7 +529,7 @@ async fn only_the_message_that_ended_the_agent_is_charged_for_it() {
 
 /// What the agent has not begun at the deadline is withdrawn; what it has begun is waited for.
 #[tokio::test]
-async fn deadline_may_be_for_the_beginning_alone() {
+async fn deadline_may_apply_to_the_start_only() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
     let agent = name("greeter");
@@ -580,7 +580,7 @@ async fn everything_written_is_in_the_log() {
 }
 
 #[tokio::test]
-async fn node_answers_what_an_agent_asks() {
+async fn node_answers_requests_of_an_agent() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
 

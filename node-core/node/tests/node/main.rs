@@ -34,7 +34,7 @@ async fn lone_node_runs_an_agent_and_answers_for_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn burst_of_agents_starts_whole() {
+async fn burst_of_agents_starts_completely() {
     const AGENTS: usize = 1_000;
     let site = Site::new();
     let node = site.start("a").await;
@@ -52,7 +52,7 @@ async fn burst_of_agents_starts_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn call_of_an_unknown_name_says_so() {
+async fn call_to_an_unknown_name_reports_it() {
     let site = Site::new();
     let node = site.start("a").await;
 
@@ -63,7 +63,7 @@ async fn call_of_an_unknown_name_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn call_of_a_stopped_agent_says_so() {
+async fn call_to_a_stopped_agent_reports_it() {
     let site = Site::new();
     let node = site.start("a").await;
     node.command(node.id(), echo("hello")).await.unwrap();
@@ -118,7 +118,7 @@ async fn killed_node_brings_its_agents_back() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn second_instance_is_told_who_has_the_folder() {
+async fn second_instance_reports_the_holder_of_the_folder() {
     let site = Site::new();
     let node = site.start("a").await;
 
@@ -145,7 +145,7 @@ async fn damaged_identity_keeps_a_node_from_starting() {
 
 /// As the doctor advises for a data folder that was copied, and the refusal of a damaged identity.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_without_its_identity_file_begins_as_another_one() {
+async fn node_without_its_identity_file_gets_a_new_identity() {
     let site = Site::new();
     let node = site.start("a").await;
     let (id, cluster) = (node.id(), node.view_now().await.unwrap().status.cluster);
@@ -166,7 +166,7 @@ async fn node_without_its_identity_file_begins_as_another_one() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_leaves_when_nobody_holds_it() {
+async fn node_leaves_when_its_last_handle_is_dropped() {
     let site = Site::new();
     let node = site.start("a").await;
     let stopped = node.stopped();
@@ -271,7 +271,7 @@ async fn node_that_leaves_hands_its_agents_over() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn members_know_each_other_after_all_were_off() {
+async fn members_reconnect_after_a_full_shutdown() {
     let site = Site::new();
     let (a, b) = (site.start("a").await, site.start("b").await);
     join(&b, &a, Role::Operator).await;

@@ -422,7 +422,7 @@ mod tests {
     use crate::types::Vote;
 
     #[tokio::test]
-    async fn store_of_an_earlier_format_opens_whole_and_a_copy_is_kept() {
+    async fn store_of_an_earlier_format_is_migrated_and_backed_up() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("group");
         let format = *FORMATS.end();
@@ -446,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn disk_is_trusted_the_less_the_longer_it_stood_still() {
+    fn disk_distrust_time_grows_with_the_stall() {
         let after = |millis| distrust_time(Duration::from_millis(millis));
 
         assert_eq!(distrust_time(Duration::from_micros(900)), Duration::ZERO);

@@ -18,7 +18,7 @@ use crate::{
 /// An answer that arrives after a restart of the caller is not matched with a request of the new
 /// process.
 #[tokio::test(start_paused = true)]
-async fn answer_to_an_earlier_process_is_for_nobody() {
+async fn response_to_an_earlier_process_is_dropped() {
     let line = Arc::new(Line::default());
     let transport = || Arc::clone(&line) as Arc<dyn RaftTransport>;
     let processes = [(); 2].map(|()| RaftCalls::new(transport(), CLUSTER).unwrap());

@@ -7,7 +7,7 @@ use super::{Site, holder, id, name};
 
 /// Each change has the same number on every node under every leader, and is published exactly once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn changes_are_told_alike_by_all_through_a_change_of_leader_and_a_restart() {
+async fn all_nodes_report_the_same_changes_across_failover_and_restart() {
     let mut site = Site::new();
     site.three().await;
     let leader = site.leader().unwrap();

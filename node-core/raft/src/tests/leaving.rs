@@ -4,7 +4,7 @@ use super::{CoordinationResponse, PATIENCE, Site, id};
 
 /// The leader leaves; another leads before it is gone, and everything is there.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leader_that_leaves_is_followed_before_it_is_gone() {
+async fn leaving_leader_transfers_leadership_first() {
     let mut site = Site::new();
     site.three().await;
     let leader = site.leader().unwrap();
@@ -21,7 +21,7 @@ async fn leader_that_leaves_is_followed_before_it_is_gone() {
 
 /// Of two, the one that votes leaves; the other goes on alone, with everything.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn of_two_the_voter_may_leave() {
+async fn voter_of_a_two_node_group_may_leave() {
     let mut site = Site::new();
     site.two().await;
     assert_eq!(site.add(1, 5).await, Ok(CoordinationResponse::Counted { value: 5 }));
@@ -37,7 +37,7 @@ async fn of_two_the_voter_may_leave() {
 
 /// A voter of three of four leaves: the fourth votes instead, at once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn spare_votes_for_one_that_leaves() {
+async fn spare_replaces_a_leaving_voter() {
     let mut site = Site::new();
     site.four().await;
     let leader = site.leader().unwrap();
@@ -54,7 +54,7 @@ async fn spare_votes_for_one_that_leaves() {
 
 /// Voters leave one after the other, first a follower and then the leader: the last decides alone.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn last_of_three_agrees_alone_after_the_others_left() {
+async fn last_of_three_commits_alone_after_the_others_left() {
     let mut site = Site::new();
     site.three().await;
     let leader = site.leader().unwrap();
@@ -71,7 +71,7 @@ async fn last_of_three_agrees_alone_after_the_others_left() {
 
 /// Of three voters one is down; another leaves, and the last must not wait for the one that is down.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn voter_that_leaves_takes_the_vote_of_one_that_is_down_along() {
+async fn leaving_voter_also_removes_a_dead_voter() {
     let mut site = Site::new();
     site.three().await;
     let leader = site.leader().unwrap();

@@ -19,7 +19,7 @@ const HOLDERS: u64 = 2;
 const THREADS: usize = 2;
 
 #[test]
-fn what_is_agreed_on_is_linearizable_and_lasts() {
+fn history_is_linearizable_and_durable() {
     let reports = Mutex::new(Vec::new());
     let failure = first_failure(chosen(SEEDS), |seed| {
         let report = World::run(seed, None)?;
@@ -42,7 +42,7 @@ fn what_is_agreed_on_is_linearizable_and_lasts() {
 /// Disks take no writes for a while, that of the leader with entries on their way as often as not,
 /// and their nodes stay reachable: nothing acknowledged is lost, and others lead.
 #[test]
-fn disks_that_take_no_writes_lose_nothing_that_was_acknowledged() {
+fn write_failures_lose_no_acknowledged_entry() {
     let failure = first_failure(chosen(SEEDS), |seed| World::run_on_bad_disks(seed).map(drop));
 
     if let Some((seed, why)) = failure {
@@ -78,21 +78,21 @@ fn lagging_node_takes_no_former_lease_for_a_new_one() {
 /// A leader died between the two steps of a change of voters: its successor completes the change.
 /// Regression: the successor waited for the former leader for ever, and replaced no dead voter.
 #[test]
-fn change_of_voters_that_is_half_done_is_finished() {
+fn interrupted_membership_change_is_completed() {
     assert_eq!(World::run(21, None).map(drop), Ok(()));
 }
 
 /// What a machine took in is judged by the index of its log. It was once judged by the count of
 /// wishes, of which an entry has several: entries counted as agreed on before they were.
 #[test]
-fn what_was_taken_in_is_judged_by_the_index_of_the_log() {
+fn applied_state_is_compared_by_log_index() {
     assert_eq!(World::run(117, None).map(drop), Ok(()));
 }
 
 /// A process ended while a snapshot that it had received was written: the log up to it was purged on
 /// disk before, and the process never began again.
 #[test]
-fn log_is_purged_after_the_snapshot_that_it_came_with_is_written() {
+fn log_is_purged_only_after_the_received_snapshot_is_written() {
     assert_eq!(World::run(204, None).map(drop), Ok(()));
 }
 
@@ -136,7 +136,7 @@ fn leader_that_commits_alone_is_found() {
 
 /// Commands that named no session were once one holder.
 #[test]
-fn shells_of_one_session_are_found() {
+fn shells_that_share_a_session_are_detected() {
     let why = World::run_holders(0, Some(Planted::OneSession)).unwrap_err();
     assert!(!why.starts_with("not in time"), "{why}");
 }

@@ -50,7 +50,7 @@ async fn follower_that_answered_recently_receives_the_commit_index() {
 /// Where one entry follows the other, each says that the one before is agreed on; after the last, that
 /// is told.
 #[tokio::test(start_paused = true)]
-async fn entries_that_follow_each_other_tell_how_far_the_log_is_agreed_on() {
+async fn consecutive_appends_carry_the_commit_index() {
     let (line, mut link) = link().await;
     let option = RPCOption::new(Duration::from_secs(1));
 

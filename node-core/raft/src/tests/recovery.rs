@@ -44,7 +44,7 @@ async fn learner_recovers_everything_and_the_old_voter_follows() {
 
 /// With a reachable majority there is nothing to recover.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn group_that_agrees_is_not_recovered() {
+async fn group_with_a_quorum_refuses_forced_recovery() {
     let mut site = Site::new();
     site.two().await;
 
@@ -56,7 +56,7 @@ async fn group_that_agrees_is_not_recovered() {
 
 /// The one of two survivors that holds less sends people to the other.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn member_that_holds_less_does_not_recover() {
+async fn member_with_a_shorter_log_refuses_forced_recovery() {
     let mut site = Site::new();
     site.four().await;
     site.isolate(3);
@@ -76,7 +76,7 @@ async fn member_that_holds_less_does_not_recover() {
 /// What one voter acknowledges is on the other member's disk; one that does not write is waited for
 /// once, and not for each change.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn voter_waits_for_the_member_that_learns() {
+async fn voter_waits_for_the_learner() {
     let mut site = Site::new();
     site.two().await;
     for round in 1..=10 {

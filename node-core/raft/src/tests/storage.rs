@@ -39,14 +39,14 @@ impl StoreBuilder<Types, RaftLog, StateMachine, TempDir> for Files {
 }
 
 #[test]
-fn log_and_state_keep_what_openraft_asks_of_them() {
+fn store_passes_the_openraft_test_suite() {
     Suite::test_all(Files).unwrap();
 }
 
 /// The process ends in the middle of each write: what is opened is what was before it or after it,
 /// and nothing that was acknowledged is missing.
 #[tokio::test]
-async fn store_that_was_written_in_part_holds_a_prefix_of_what_was_asked() {
+async fn partly_written_store_holds_a_prefix_of_the_writes() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("group");
     let (disk, loaded) = LogDisk::open(&path).await.unwrap();
@@ -141,7 +141,7 @@ async fn log_is_purged_once_a_snapshot_has_it() {
 /// Who led when its process ended answers no read before it is elected again: it does not know any
 /// more what was acknowledged in its term.
 #[tokio::test]
-async fn leader_that_starts_again_does_not_lead_on() {
+async fn restarted_leader_does_not_resume_leading() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("group");
     let (disk, loaded) = LogDisk::open(&path).await.unwrap();
@@ -157,7 +157,7 @@ async fn leader_that_starts_again_does_not_lead_on() {
 }
 
 #[tokio::test]
-async fn store_of_another_format_is_refused_and_left_alone() {
+async fn store_of_another_format_is_refused_and_left_unchanged() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("group");
     let (disk, _) = LogDisk::open(&path).await.unwrap();
@@ -176,7 +176,7 @@ async fn store_of_another_format_is_refused_and_left_alone() {
 
 /// It was closed, and is opened again at once.
 #[tokio::test]
-async fn store_that_was_closed_takes_no_more_and_opens_again() {
+async fn closed_store_rejects_writes_and_reopens() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("group");
     let (disk, loaded) = LogDisk::open(&path).await.unwrap();

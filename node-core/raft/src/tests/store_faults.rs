@@ -134,7 +134,7 @@ async fn restart_while_a_store_is_filled_changes_nothing() {
 
 /// It is looked at again and again, and reported once.
 #[tokio::test]
-async fn store_of_a_later_format_is_left_alone_though_others_could_fill_another() {
+async fn store_of_a_later_format_is_not_quarantined() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join(CLUSTER.to_string());
     let (disk, _) = LogDisk::open(&path).await.unwrap();

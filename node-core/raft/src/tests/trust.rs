@@ -103,7 +103,7 @@ async fn steward_passes_on_no_answer_without_the_signature_of_its_node() {
 
 /// A steward once named the node that is paid for a task.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn task_is_given_for_pay_only_to_the_node_that_runs_the_agent() {
+async fn paid_task_is_assigned_only_to_the_node_that_runs_the_agent() {
     let mut site = Site::new();
     site.three().await;
     let leader = site.leader().unwrap();

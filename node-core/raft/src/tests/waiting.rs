@@ -32,7 +32,7 @@ async fn barrier_breaks_when_the_node_of_a_party_dies() {
 
 /// A process waits for nothing that an earlier one waited for.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn restarted_node_waits_for_nothing() {
+async fn restart_cancels_the_waits_of_a_node() {
     let mut site = Site::new();
     site.start(0, 1).await;
     let generation = arrive(&site, 0).await;

@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn job_takes_no_place_from_the_jobs_that_it_submits() {
+    fn job_takes_no_slot_from_the_jobs_that_it_submits() {
         let spec = JobSpec { command: vec!["true".to_owned()], ..JobSpec::default() };
         let (agent, places) = (Name::of_node(OWN), Some(1));
         let node = TaskCandidate { agent, node: OWN, extra: 0, node_load: None, ask: None, places };
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn timeout_is_shown_and_makes_no_job_different() {
+    fn timeout_is_shown_and_does_not_affect_job_identity() {
         let limited = JobSpec { timeout_ms: Some(5_000), ..JobSpec::default() };
         let jobs = [&JobSpec::default(), &limited].map(|spec| NewTask::job(spec, OWN).unwrap());
         let mark = ApplyContext { clock: 1, by: OWN, at: Wall(1) };

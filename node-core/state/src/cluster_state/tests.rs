@@ -28,7 +28,7 @@ use crate::{
 };
 
 #[test]
-fn repeated_request_is_answered_alike_and_done_once() {
+fn repeated_request_gets_the_same_response_and_applies_once() {
     let mut log = Log::default();
 
     let answers = [log.add("one", 5), log.add("one", 5), log.add("two", 5)];
@@ -38,7 +38,7 @@ fn repeated_request_is_answered_alike_and_done_once() {
 
 /// Answers were once forgotten by their number: ten thousand other requests later, it was done again.
 #[test]
-fn key_is_kept_for_ten_minutes_whatever_else_is_asked() {
+fn key_is_kept_for_ten_minutes_regardless_of_other_requests() {
     let mut log = Log::default();
     log.add("invoice", 1).unwrap();
     for number in 0..20_000 {
@@ -53,7 +53,7 @@ fn key_is_kept_for_ten_minutes_whatever_else_is_asked() {
 }
 
 #[test]
-fn request_with_a_new_key_is_refused_where_there_are_too_many() {
+fn new_key_is_refused_above_the_key_limit() {
     let mut log = Log::default();
     for number in 0..KeyedResponses::CAPACITY {
         log.add(&number.to_string(), 1).unwrap();
@@ -136,7 +136,7 @@ fn request_that_was_refused_may_be_made_again_under_its_key() {
 }
 
 #[test]
-fn proposal_is_applied_once_and_not_after_its_process_gave_it_up() {
+fn proposal_is_applied_once_and_never_after_it_was_abandoned() {
     let mut log = Log::default();
     let mut propose = |number, oldest| {
         let id = Some(ProposalId { process: 7, number, oldest });
@@ -171,7 +171,7 @@ fn key_belongs_to_an_agent_wherever_it_runs_and_credits_to_their_owner() {
 }
 
 #[test]
-fn value_and_entries_survive_their_encoding() {
+fn value_and_entries_round_trip() {
     let mut log = Log::default();
     log.add("one", -1).unwrap();
     let (id, nothing) = (ProposalId { process: 7, number: 0, oldest: 0 }, Vec::new());

@@ -23,7 +23,7 @@ const OTHER: NodeId = NodeId([2; 32]);
 const LEASE: Duration = Duration::from_secs(6);
 
 #[test]
-fn name_has_one_holder_until_it_is_given_up() {
+fn name_has_one_holder_until_it_is_released() {
     let mut log = Log::default();
     let (one, other) = (log.lease(ONE, "a"), log.lease(OTHER, "a"));
 
@@ -67,7 +67,7 @@ fn names_end_with_the_lease_and_are_free() {
 
 /// The leader measured the lease before it took the renewal in.
 #[test]
-fn end_of_a_lease_that_was_renewed_meanwhile_frees_nothing() {
+fn stale_expiry_of_a_renewed_lease_frees_nothing() {
     let mut log = Log::default();
     let lease = log.lease(ONE, "a");
     log.claim(ONE, lease, "x").unwrap();
@@ -80,7 +80,7 @@ fn end_of_a_lease_that_was_renewed_meanwhile_frees_nothing() {
 
 /// A restarted node ends the lease of its earlier process, with all names under it.
 #[test]
-fn later_life_holds_nothing_of_the_earlier_one() {
+fn later_incarnation_inherits_no_names() {
     let mut log = Log::default();
     let old = log.lease(ONE, "earlier");
     log.claim(ONE, old, "x").unwrap();
@@ -94,7 +94,7 @@ fn later_life_holds_nothing_of_the_earlier_one() {
 }
 
 #[test]
-fn lease_of_another_node_is_nobodys_to_take_or_give_back() {
+fn lease_of_another_node_cannot_be_used_or_released() {
     let lock = LockKey::names(ONE);
     let acts = [
         Seat::Renew { lock: lock.clone(), token: 1 },
@@ -108,7 +108,7 @@ fn lease_of_another_node_is_nobodys_to_take_or_give_back() {
 }
 
 #[test]
-fn what_is_said_under_a_token_that_is_over_changes_nothing() {
+fn command_with_an_expired_token_changes_nothing() {
     let mut log = Log::default();
     let lease = log.lease(ONE, "a");
     let old = log.claim(ONE, lease, "x").unwrap();
@@ -124,7 +124,7 @@ fn what_is_said_under_a_token_that_is_over_changes_nothing() {
 }
 
 #[test]
-fn metadata_is_compared_and_set() {
+fn metadata_supports_compare_and_set() {
     let mut log = Log::default();
     let lease = log.lease(ONE, "a");
     let token = log.claim(ONE, lease, "x").unwrap();
@@ -141,7 +141,7 @@ fn metadata_is_compared_and_set() {
 
 /// A revision from an earlier lease of the name does not match a revision of this one.
 #[test]
-fn revisions_never_come_again() {
+fn revisions_are_never_reused() {
     let mut log = Log::default();
     let lease = log.lease(ONE, "a");
     let token = log.claim(ONE, lease, "x").unwrap();
@@ -154,7 +154,7 @@ fn revisions_never_come_again() {
 }
 
 #[test]
-fn of_a_batch_each_name_is_granted_or_refused_for_itself() {
+fn each_name_of_a_batch_is_granted_or_refused_separately() {
     let mut log = Log::default();
     let (one, other) = (log.lease(ONE, "a"), log.lease(OTHER, "a"));
     log.claim(ONE, one, "y").unwrap();
@@ -198,7 +198,7 @@ fn batch_that_is_too_large_is_refused_whole() {
 }
 
 #[test]
-fn no_more_names_are_held_than_there_is_room_for() {
+fn number_of_held_names_is_bounded() {
     let mut log = Log::default();
     let lease = log.lease(ONE, "a");
     let names: Vec<NameClaim> =
@@ -216,7 +216,7 @@ fn no_more_names_are_held_than_there_is_room_for() {
 }
 
 #[test]
-fn followers_are_told_what_changed_or_that_it_is_forgotten() {
+fn followers_get_the_changes_or_a_gap() {
     let mut log = Log::default();
     let lease = log.lease(ONE, "a");
     let token = log.claim(ONE, lease, "x").unwrap();

@@ -61,7 +61,7 @@ fn first_answer_before_the_deadline_counts_for_every_seed() {
 }
 
 #[test]
-fn second_person_learns_who_answered_and_a_late_one_that_the_default_counts() {
+fn late_answer_learns_the_winning_answer_or_the_default() {
     let mut log = Log::default();
     let [quick, slow] = [log.ask(plan()), log.ask(plan())];
 

@@ -39,7 +39,7 @@ fn planned_time_is_run_once_for_the_owner() {
 }
 
 #[test]
-fn times_that_a_wrong_clock_passed_are_open_again() {
+fn times_missed_under_a_wrong_clock_are_planned_again() {
     let mut log = Log::with(OverlapRule::Skip);
     let (after, planned) = (Wall(10), Wall(900));
     log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 89 }).unwrap();
@@ -112,7 +112,7 @@ fn failed_and_missed_runs_are_events() {
 }
 
 #[test]
-fn latest_runs_are_kept_and_survive_their_encoding() {
+fn latest_runs_are_kept_and_round_trip() {
     let mut log = Log::with(OverlapRule::Skip);
     let kept = u64::try_from(Schedule::KEPT_RUNS).unwrap();
     for number in 1..=kept + 5 {

@@ -109,7 +109,7 @@ fn text_that_repeats_a_large_value_is_not_built() {
 }
 
 #[test]
-fn invalid_plan_is_rejected_with_its_place() {
+fn invalid_plan_is_rejected_with_the_position_of_the_error() {
     let needs = |other: &str| StepPlan { needs: [other.to_owned()].into(), ..step("true") };
     for (steps, reason) in [
         (vec![], "steps: a workflow has 1 to 200 steps, not 0"),

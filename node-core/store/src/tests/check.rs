@@ -7,7 +7,7 @@ use crate::{
 };
 
 #[tokio::test]
-async fn sound_events_have_no_faults() {
+async fn intact_events_have_no_faults() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, vec![event(A, 1, 1, started()), event(A, 2, 2, report("a.b"))]).await;

@@ -45,7 +45,7 @@ async fn follower_gets_each_event_once_while_more_arrive() {
 }
 
 #[tokio::test]
-async fn what_was_dropped_is_told_as_a_gap() {
+async fn dropped_events_are_reported_as_a_gap() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, (1..=9).map(|seq| event(A, seq, seq, started())).collect()).await;
@@ -66,7 +66,7 @@ async fn what_was_dropped_is_told_as_a_gap() {
 }
 
 #[tokio::test]
-async fn who_follows_wakes_when_events_are_written() {
+async fn follower_wakes_when_events_are_written() {
     let folder = Folder::new();
     let (store, _) = open(&folder.database()).await;
     let mut news = store.store.subscribe_events();
@@ -79,7 +79,7 @@ async fn who_follows_wakes_when_events_are_written() {
 }
 
 #[test]
-fn word_that_is_no_position_is_refused() {
+fn invalid_position_is_refused() {
     for text in ["", "?", "AAAA", "oldest"] {
         assert!(text.parse::<FollowPosition>().is_err(), "{text}");
     }

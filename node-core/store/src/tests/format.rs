@@ -15,7 +15,7 @@ use crate::{
 /// The next format has one step more. With the copy in its place, and without the newer recovery
 /// file, the database is as it was.
 #[tokio::test]
-async fn database_is_brought_to_the_next_format_and_a_copy_is_kept() {
+async fn database_is_migrated_and_backed_up() {
     let folder = with_an_event().await;
     let path = folder.database();
     let copy = copy_of(&path, FORMAT);
@@ -41,7 +41,7 @@ async fn database_is_brought_to_the_next_format_and_a_copy_is_kept() {
 }
 
 #[tokio::test]
-async fn database_of_any_other_format_is_refused_and_left_alone() {
+async fn database_of_any_other_format_is_refused_and_left_unchanged() {
     for (found, change) in [(99, "PRAGMA user_version = 99"), (3, "PRAGMA user_version = 3")] {
         let folder = with_an_event().await;
         edit(&folder.database(), change).await;

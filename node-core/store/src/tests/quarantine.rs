@@ -113,7 +113,7 @@ async fn database_that_is_gone_or_empty_is_refused() {
 
 /// An older copy would give numbers twice.
 #[tokio::test]
-async fn older_copy_of_a_database_is_refused() {
+async fn stale_backup_of_a_database_is_refused() {
     let folder = Folder::new();
     filled(&folder).await;
     let older = fs::read(folder.database()).unwrap();
@@ -130,7 +130,7 @@ async fn older_copy_of_a_database_is_refused() {
 /// What was written since the start lies in a log beside the database; without it, the database is
 /// an older one.
 #[tokio::test]
-async fn log_that_is_cut_off_is_an_older_database() {
+async fn truncated_log_counts_as_a_stale_database() {
     let folder = Folder::new();
     filled(&folder).await;
     let (mut store, _) = open(&folder.database()).await;
@@ -149,7 +149,7 @@ async fn log_that_is_cut_off_is_an_older_database() {
 
 /// A node that is alone finds out by itself that its log lost events of some seconds ago.
 #[tokio::test]
-async fn log_that_lost_its_end_within_a_life_is_an_older_database() {
+async fn log_truncated_within_an_incarnation_counts_as_a_stale_database() {
     let folder = Folder::new();
     filled(&folder).await;
     let (mut store, _) = open(&folder.database()).await;
@@ -171,7 +171,7 @@ async fn log_that_lost_its_end_within_a_life_is_an_older_database() {
 
 /// Others were told of events only once they were here, so a database without them lost its end.
 #[tokio::test]
-async fn database_that_lacks_own_events_of_others_is_refused_from_then_on() {
+async fn database_missing_own_events_that_peers_hold_stays_refused() {
     let folder = Folder::new();
     filled(&folder).await;
     let (mut store, _) = open(&folder.database()).await;
@@ -193,7 +193,7 @@ async fn database_that_lacks_own_events_of_others_is_refused_from_then_on() {
 
 /// A bit of an event that leaves it readable.
 #[tokio::test]
-async fn event_that_says_something_else_is_found() {
+async fn altered_event_is_detected() {
     let folder = Folder::new();
     filled(&folder).await;
     let (mut store, _) = open(&folder.database()).await;
@@ -219,7 +219,7 @@ async fn event_that_says_something_else_is_found() {
 
 /// A bit in the middle of each page, and at its head: found, or of no matter to what is read.
 #[tokio::test]
-async fn database_with_a_flipped_bit_or_cut_off_is_refused_or_whole() {
+async fn bit_flipped_or_truncated_database_is_refused_or_intact() {
     let folder = Folder::new();
     filled(&folder).await;
     let (_store, whole) = open(&folder.database()).await;

@@ -13,7 +13,7 @@ use crate::{EventOrder, Store, StoreEvent, StoreEventQuery};
 
 /// Those of one teller that say nothing but what happened take an insert of their own.
 #[tokio::test]
-async fn events_of_any_shape_are_read_back_as_they_were_told() {
+async fn events_of_any_shape_round_trip() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let fact = |seq: u64| {
@@ -130,7 +130,7 @@ async fn pages_follow_each_other_while_events_arrive() {
 }
 
 #[tokio::test]
-async fn events_before_and_after_a_place_are_found_in_either_order() {
+async fn events_before_and_after_a_position_are_found_in_either_order() {
     let folder = Folder::new();
     let store = with_history(&folder).await;
     let newest = StoreEventQuery { limit: 3, ..StoreEventQuery::default() };
@@ -171,7 +171,7 @@ async fn newest_of_a_kind_are_read_along_an_index() {
 }
 
 #[tokio::test]
-async fn beginning_of_a_type_finds_every_type_below_it() {
+async fn type_prefix_finds_all_subtypes() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let types = ["shop.order", "shop.order.paid", "shop.orders", "shop.order-2", "shipping.done"];
@@ -192,7 +192,7 @@ async fn beginning_of_a_type_finds_every_type_below_it() {
 }
 
 #[tokio::test]
-async fn correlation_and_parent_find_what_belongs_to_them() {
+async fn queries_by_correlation_and_parent_find_their_events() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let belongs = |correlation: &str, parent| {
@@ -269,7 +269,7 @@ pub(super) fn report(kind: &str) -> EventKind {
 
 /// What a node lost with its disk is named by its next event, and nothing else is missing.
 #[tokio::test]
-async fn events_go_on_after_those_that_are_lost() {
+async fn events_continue_after_a_lost_range() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let lost = event(B, 33, 33, EventKind::EventsLost { from: 3, to: 32 });

@@ -13,7 +13,7 @@ use super::{A, B, Folder, Told, event, follow::drop_before, open, query::report,
 use crate::StoreEvent;
 
 #[tokio::test]
-async fn too_old_events_go_from_the_first_on() {
+async fn expired_events_are_deleted_oldest_first() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     // The fourth of A was stamped by a clock that was behind.
@@ -34,7 +34,7 @@ async fn too_old_events_go_from_the_first_on() {
 }
 
 #[tokio::test]
-async fn numbers_are_not_given_again_when_all_events_went() {
+async fn numbers_are_not_reused_after_all_events_are_deleted() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, (1..=3).map(|seq| event(A, seq, seq, started())).collect()).await;
@@ -49,7 +49,7 @@ async fn numbers_are_not_given_again_when_all_events_went() {
 }
 
 #[tokio::test]
-async fn own_events_that_nobody_else_has_stay_whatever_they_take() {
+async fn unreplicated_own_events_are_kept_regardless_of_size() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, (1..=9).map(|seq| event(A, seq, seq, started())).collect()).await;
@@ -62,7 +62,7 @@ async fn own_events_that_nobody_else_has_stay_whatever_they_take() {
 }
 
 #[tokio::test]
-async fn events_take_what_they_may_and_the_file_shrinks_with_them() {
+async fn events_stay_within_the_size_limit_and_the_file_shrinks() {
     const LIMIT: u64 = 4 << 20;
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
@@ -89,7 +89,7 @@ async fn events_take_what_they_may_and_the_file_shrinks_with_them() {
 }
 
 #[tokio::test]
-async fn growth_is_told_once_until_old_events_were_looked_at() {
+async fn growth_is_reported_once_until_retention_has_run() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let expiry = Expiry { before: Wall(0), bytes: 1 << 20, own: (A, 0) };

@@ -12,7 +12,7 @@ use crate::sql::{self, ConnectOptions as _, Connection as _};
 /// Another process holds the database: what is appended fails, and is written in its order and
 /// acknowledged once it lets go.
 #[tokio::test]
-async fn what_was_refused_is_written_once_the_disk_takes_it() {
+async fn failed_write_is_retried_when_the_disk_recovers() {
     let folder = Folder::new();
     let options = writing(&folder.database()).busy_timeout(Duration::from_millis(10));
     let (events, said) = mpsc::channel(16);
@@ -41,7 +41,7 @@ async fn what_was_refused_is_written_once_the_disk_takes_it() {
 
 /// As many events wait as may, and one more is said to be too much; none of them is lost by that.
 #[tokio::test]
-async fn what_waits_for_the_disk_is_bounded() {
+async fn pending_writes_are_bounded() {
     const MOST: u64 = 200_000;
     let folder = Folder::new();
     let options = writing(&folder.database()).busy_timeout(Duration::from_millis(10));

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn next_message_is_the_most_urgent_once_a_place_is_free() {
+    fn next_message_is_the_most_urgent_once_a_slot_is_free() {
         let mut queue = MessageQueue::new(1);
         for (priority, message) in [
             (TaskPriority::Normal, "first"),
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn notice_keeps_its_place_in_the_queue_and_takes_none_at_the_agent() {
+    fn notice_keeps_its_queue_position_and_takes_no_slot() {
         let mut queue = MessageQueue::new(1);
         for (answered, message) in [(true, 1), (false, 2), (true, 3), (false, 4)] {
             queue.push(TaskPriority::Normal, answered, message);

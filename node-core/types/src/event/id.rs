@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn event_reads_back_as_it_is_written() {
+    fn event_round_trips() {
         let id = EventId { origin: NodeId([9; 32]), seq: 12 };
 
         assert_eq!(id.to_string().parse(), Ok(id));

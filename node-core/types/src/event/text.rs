@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn fact_of_a_later_version_is_kept_as_it_was_written() {
+    fn event_kind_of_a_later_version_is_preserved_verbatim() {
         for (text, known) in [
             (r#"{"kind":"moon_rose","over":["hill"]}"#, None),
             (r#"{"kind":"agent_started","name":"a","took_ms":7}"#, Some("agent_started")),
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn fact_that_repeated_is_read_as_its_kind_with_its_number() {
+    fn repeated_event_is_read_as_its_kind_with_a_count() {
         let names = ["a", "b"].map(|name| Name::new(name).unwrap()).to_vec();
         let started = EventKind::AgentStarted { name: names[1].clone() };
         let repeats = Repeats { times: 3, since: Wall(7), names };

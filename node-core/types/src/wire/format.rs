@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_value_survives() {
+    fn every_kind_of_value_round_trips() {
         keeps((u8::MAX, u16::MAX, u32::MAX, u64::MAX, u128::MAX));
         keeps((i8::MIN, i16::MIN, i32::MIN, i64::MIN, i128::MIN));
         keeps((i8::MAX, i16::MAX, -1_i32, -300_i64, i128::MAX));
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_stay_as_they_are() {
+    fn encoding_is_stable() {
         let node = Node { inner: Inner { a: 300 }, name: "ab".to_owned() };
 
         assert_eq!(
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn older_version_reads_what_a_later_one_adds_to() {
+    fn older_version_ignores_added_fields() {
         let inner = later::Inner { a: 1, b: vec!["new".to_owned()] };
         let node = later::Node { inner, name: "n".to_owned(), weight: Some(5) };
         let said = (later::Talk::Node(node), later::Talk::Count { of: 2, most: 9 }, 7_u8);
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn later_version_reads_what_an_older_one_lacks() {
+    fn later_version_defaults_missing_fields() {
         let node = Node { inner: Inner { a: 1 }, name: "n".to_owned() };
         let said = (Talk::Node(node), Talk::Count { of: 2 }, 7_u8);
 
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn variant_of_a_later_version_is_told_from_garbage() {
+    fn unknown_variant_is_distinguished_from_garbage() {
         let bytes = to_bytes(&later::Talk::Goodbye(1)).unwrap();
 
         assert_eq!(from_bytes::<Talk>(&bytes), Err(FormatError::Variant(3)));
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn nesting_without_end_is_refused() {
+    fn unbounded_nesting_is_refused() {
         #[derive(Debug, Deserialize)]
         struct Nested {
             _within: Option<Box<Self>>,

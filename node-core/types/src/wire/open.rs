@@ -179,7 +179,7 @@ mod tests {
     open!(Value, Next);
 
     #[test]
-    fn value_of_a_later_version_is_passed_on_whole() {
+    fn value_of_a_later_version_is_forwarded_intact() {
         let next =
             [Next::Name("a".to_owned()), Next::Size { wide: 1, high: 2 }, Next::Colour(0xff_00_00)];
         let bytes = to_bytes(&next).unwrap();
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn value_of_an_older_version_is_known_whole() {
+    fn value_of_an_older_version_is_fully_decoded() {
         let bytes = to_bytes(&Value::Size { wide: 1 }).unwrap();
 
         let next: Next = from_bytes(&bytes).unwrap();

@@ -6,7 +6,7 @@ use super::{
 };
 
 #[test]
-fn calls_at_the_same_time_come_in_any_order() {
+fn concurrent_calls_may_take_effect_in_any_order() {
     let history = [
         at(0, 10, CounterOp::Add(1), 3),
         at(0, 10, CounterOp::Add(2), 2),
@@ -17,7 +17,7 @@ fn calls_at_the_same_time_come_in_any_order() {
 }
 
 #[test]
-fn read_of_what_was_before_is_refused() {
+fn stale_read_is_refused() {
     let history = [at(0, 1, CounterOp::Add(1), 1), at(2, 3, CounterOp::Read, 0)];
 
     let refused = check::<Counter>(&history);
@@ -26,7 +26,7 @@ fn read_of_what_was_before_is_refused() {
 }
 
 #[test]
-fn unknown_call_is_done_late_or_never() {
+fn call_with_an_unknown_outcome_applies_late_or_never() {
     let unknown = || Call::begun(CounterOp::Add(5), 0);
     let reads = |values: [i64; 2]| {
         [unknown(), at(20, 21, CounterOp::Read, values[0]), at(30, 31, CounterOp::Read, values[1])]
@@ -127,7 +127,7 @@ fn token_of_another_is_refused_while_it_is_good() {
 
 /// Regression: the number of orders doubled with each request that was given up.
 #[test]
-fn requests_that_were_given_up_are_checked_at_once() {
+fn cancelled_requests_are_checked_quickly() {
     let acquire = |holder| LockOp::Acquire { holder, lease: 100, permits: 1 };
     let given_up = (10..50).map(|holder| Call::begun(acquire(holder), 0));
     let history = |second| {
@@ -145,7 +145,7 @@ fn requests_that_were_given_up_are_checked_at_once() {
 }
 
 #[test]
-fn five_hundred_calls_with_unknown_ones_are_checked_at_once() {
+fn five_hundred_calls_with_unknown_outcomes_are_checked_quickly() {
     let mut value = 0;
     let mut history = Vec::new();
     for call in 0..500_u64 {

@@ -116,7 +116,7 @@ mod tests {
     use super::dependency;
 
     #[test]
-    fn dependency_says_what_its_loss_means() {
+    fn dependency_argument_specifies_the_reaction_to_its_loss() {
         let read = |text| dependency(text).map(|it| (it.on.to_string(), it.loss));
 
         assert_eq!(read("db"), Ok(("db".to_owned(), OnLoss::Ignore)));

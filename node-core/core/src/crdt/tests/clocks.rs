@@ -10,7 +10,7 @@ use rand_chacha::{
 use crate::records::{Causality, VectorClock};
 
 #[test]
-fn clocks_compare_as_the_writes_they_know_do() {
+fn clocks_compare_like_their_sets_of_writes() {
     for seed in 0..500 {
         let mut dice = dice(seed);
         let mut known = vec![(VectorClock::default(), BTreeSet::new()); 4];
@@ -37,7 +37,7 @@ fn clocks_compare_as_the_writes_they_know_do() {
 }
 
 #[test]
-fn merging_needs_no_order() {
+fn merge_is_order_independent() {
     for seed in 0..500 {
         let mut dice = dice(seed);
         let [a, b, c] = [(); 3].map(|()| {
@@ -58,7 +58,7 @@ fn merging_needs_no_order() {
 
 /// A truncated clock covers fewer writes, and never a write that it had not covered.
 #[test]
-fn pruned_clock_knows_no_write_that_it_did_not_know() {
+fn pruning_adds_no_write_to_a_clock() {
     for seed in 0..500 {
         let mut dice = dice(seed);
         let mut clock = VectorClock::default();

@@ -9,7 +9,7 @@ use crate::{
 };
 
 #[test]
-fn counter_is_the_sum_of_what_both_sides_did() {
+fn counter_sums_the_changes_of_both_sides() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
 
     one.add(5).unwrap();
@@ -24,7 +24,7 @@ fn counter_is_the_sum_of_what_both_sides_did() {
 }
 
 #[test]
-fn writer_knows_its_own_change_before_it_is_on_disk_and_nobody_else_does() {
+fn unsynced_change_is_visible_to_its_writer_only() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
 
     assert_eq!(one.add(2), Ok(2));
@@ -37,7 +37,7 @@ fn writer_knows_its_own_change_before_it_is_on_disk_and_nobody_else_does() {
 /// C2: others heard nothing that a power cut takes back, so what is counted afterwards is counted
 /// once.
 #[test]
-fn power_cut_takes_only_what_nobody_heard_of() {
+fn power_cut_loses_only_unpublished_changes() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
     one.add(10).unwrap();
     one.sync();
@@ -55,7 +55,7 @@ fn power_cut_takes_only_what_nobody_heard_of() {
 
 /// C1.
 #[test]
-fn node_with_an_empty_disk_counts_beside_what_it_forgot() {
+fn node_with_an_empty_disk_adds_to_its_lost_counts() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
     one.add(10).unwrap();
     one.sync();
@@ -75,7 +75,7 @@ fn node_with_an_empty_disk_counts_beside_what_it_forgot() {
 
 /// C1: also if it comes back within one life, and hears what it said before from the others.
 #[test]
-fn node_that_left_the_cluster_and_came_back_counts_beside_what_it_forgot() {
+fn rejoined_node_adds_to_its_earlier_counts() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
     one.add(10).unwrap();
     one.sync();
@@ -94,7 +94,7 @@ fn node_that_left_the_cluster_and_came_back_counts_beside_what_it_forgot() {
 }
 
 #[test]
-fn counts_under_a_wrong_clock_and_after_it_arrive() {
+fn counts_replicate_during_and_after_a_wrong_clock() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
     one.wall += 3_600_000;
     one.add(10).unwrap();
@@ -111,7 +111,7 @@ fn counts_under_a_wrong_clock_and_after_it_arrive() {
 }
 
 #[test]
-fn counter_that_would_pass_its_bounds_is_refused() {
+fn counter_overflow_is_refused() {
     let mut one = Site::new(1);
     one.add(i64::MAX).unwrap();
 
@@ -120,7 +120,7 @@ fn counter_that_would_pass_its_bounds_is_refused() {
 }
 
 #[test]
-fn sides_that_pass_the_bounds_together_are_added_up_all_the_same() {
+fn sides_that_overflow_only_together_are_still_summed() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
     one.add(i64::MAX).unwrap();
     two.add(i64::MAX).unwrap();
@@ -133,7 +133,7 @@ fn sides_that_pass_the_bounds_together_are_added_up_all_the_same() {
 }
 
 #[test]
-fn tally_counts_to_the_end_of_64_bits_and_no_further() {
+fn tally_is_limited_to_64_bits() {
     let full = CounterEntry { added: u64::MAX - 1, ..CounterEntry::default() };
 
     assert_eq!(full.change(1).map(|tally| tally.added), Some(u64::MAX));
@@ -145,7 +145,7 @@ fn tally_counts_to_the_end_of_64_bits_and_no_further() {
 }
 
 #[test]
-fn another_name_is_refused_where_there_are_as_many_as_may_be() {
+fn counter_beyond_the_maximum_number_is_refused() {
     let mut one = Site::new(1);
     let add = |n: usize| CrdtCommand::Count { counter: name(&format!("c{n}")), by: 1 };
     assert!((0..CrdtState::CAPACITY).all(|n| one.ask(add(n)).is_ok()));

@@ -17,7 +17,7 @@ const SITES: usize = 3;
 /// With lost, doubled and late messages, and lost power or disks, an acknowledged change counts once,
 /// and any other change at most once.
 #[test]
-fn counter_holds_what_was_acknowledged_for_every_seed() {
+fn counter_contains_every_acknowledged_change_for_every_seed() {
     for seed in 0..SEEDS {
         let mut dice = dice(seed);
         let mut sites: Vec<_> = (1..=3).map(Site::new).collect();
@@ -81,7 +81,7 @@ fn lose_power(
 
 /// C4, C5: each write that was acknowledged stands, or one that knew of it does.
 #[test]
-fn no_write_goes_but_for_one_that_knew_of_it_for_every_seed() {
+fn write_is_superseded_only_by_a_causally_later_one_for_every_seed() {
     for seed in 0..SEEDS {
         let mut dice = dice(seed);
         let mut sites: Vec<_> = (1..=3).map(Site::new).collect();

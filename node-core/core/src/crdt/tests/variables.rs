@@ -16,7 +16,7 @@ use crate::{
 };
 
 #[test]
-fn write_that_knew_of_another_supersedes_it_on_every_node() {
+fn causally_later_write_supersedes_on_every_node() {
     let (mut one, mut two) = pair(MergeStrategy::KeepAll);
     two.set("two");
     exchange(&mut one, &mut two);
@@ -25,7 +25,7 @@ fn write_that_knew_of_another_supersedes_it_on_every_node() {
 }
 
 #[test]
-fn writes_of_two_sides_come_to_what_the_strategy_says() {
+fn concurrent_writes_are_resolved_by_the_strategy() {
     for (strategy, sides, merged) in [
         (MergeStrategy::LastWriteWins, ["9", "10"], Some("10")),
         (MergeStrategy::Max, ["10", "9"], Some("10")),
@@ -47,7 +47,7 @@ fn writes_of_two_sides_come_to_what_the_strategy_says() {
 }
 
 #[test]
-fn write_that_knows_of_a_conflict_settles_it() {
+fn write_after_a_conflict_resolves_it() {
     let (mut one, mut two) = pair(MergeStrategy::KeepAll);
     one.set("a");
     two.set("b");
@@ -60,7 +60,7 @@ fn write_that_knows_of_a_conflict_settles_it() {
 }
 
 #[test]
-fn strategies_need_no_order() {
+fn strategies_are_order_independent() {
     let values = ["3", "[1]", "10", "-2", "text", "[\"b\",1]"];
     for strategy in MergeStrategy::MERGING {
         let merged = strategy.merge(&values);
@@ -75,7 +75,7 @@ fn strategies_need_no_order() {
 }
 
 #[test]
-fn removal_takes_what_it_knew_of_and_nothing_else() {
+fn removal_deletes_only_observed_writes() {
     for (strategy, left) in [(MergeStrategy::LastWriteWins, None), (MergeStrategy::Max, Some("7"))]
     {
         let (mut one, mut two) = pair(strategy);
@@ -92,7 +92,7 @@ fn removal_takes_what_it_knew_of_and_nothing_else() {
 
 /// A variable that was removed while a node was away does not return with the node.
 #[test]
-fn removed_variable_does_not_come_back_from_one_that_was_away() {
+fn removed_variable_is_not_resurrected_by_a_returning_node() {
     let (mut one, mut two) = pair(MergeStrategy::Max);
     let mut away = Site::new(3);
     away.learn(&two);
@@ -126,7 +126,7 @@ fn superseded_write_is_withdrawn_by_its_writer() {
 /// A writer continues its count after a withdrawal: with a count from zero, a remote write that had
 /// seen the first value would seem to have seen the next.
 #[test]
-fn writer_that_withdrew_goes_on_counting() {
+fn writer_keeps_its_sequence_after_a_withdrawal() {
     let (mut one, mut two) = pair(MergeStrategy::KeepAll);
     let mut three = Site::new(3);
     three.learn(&one);
@@ -144,7 +144,7 @@ fn writer_that_withdrew_goes_on_counting() {
 }
 
 #[test]
-fn version_grows_with_every_write_that_is_heard_of() {
+fn version_grows_with_every_received_write() {
     let (mut one, mut two) = pair(MergeStrategy::LastWriteWins);
     let first = one.version();
     let conflict =
@@ -160,7 +160,7 @@ fn version_grows_with_every_write_that_is_heard_of() {
 }
 
 #[test]
-fn terms_travel_with_the_variable() {
+fn terms_replicate_with_the_variable() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
     let terms =
         VariableTerms { rule: ValueRule::Integer { min: 1, max: 9 }, writers: [one.me].into() };
@@ -180,7 +180,7 @@ fn terms_travel_with_the_variable() {
 }
 
 #[test]
-fn what_no_strategy_could_keep_is_refused() {
+fn write_that_fits_no_strategy_is_refused() {
     let mut one = Site::new(1);
     let register = |value: &str, rule, strategy| {
         let merge =
@@ -205,7 +205,7 @@ fn what_no_strategy_could_keep_is_refused() {
 }
 
 #[test]
-fn values_have_one_bound_together() {
+fn values_share_one_size_limit() {
     let mut one = Site::new(1);
     let value = "x".repeat(Variable::MAX_LEN);
     let full = (0..=256).find(|n| {
@@ -218,7 +218,7 @@ fn values_have_one_bound_together() {
 }
 
 #[test]
-fn local_variable_is_on_this_disk_alone() {
+fn local_variable_is_not_replicated() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
     let made = one.local(write("mine", None));
     let Ok(CrdtOutcome::Wrote { version }) = made else { panic!("{made:?}") };

@@ -13,7 +13,7 @@ use covey_types::{
 use super::{EventClass, EventKind, ME, OTHER, Store, report};
 
 #[test]
-fn agent_that_crashes_a_thousand_times_takes_few_events() {
+fn thousand_crashes_are_aggregated_into_few_events() {
     let mut store = Store::new();
     for _ in 0..1_000 {
         for fact in [exited("a", AgentPhase::BackingOff), placed("a"), started("a")] {
@@ -34,7 +34,7 @@ fn agent_that_crashes_a_thousand_times_takes_few_events() {
 }
 
 #[test]
-fn agents_that_share_a_fate_share_an_event_that_names_them() {
+fn agents_with_the_same_outcome_share_one_event() {
     let mut store = Store::new();
     let names: Vec<String> = (0..400).map(|number| format!("agent-{number}")).collect();
 
@@ -53,7 +53,7 @@ fn agents_that_share_a_fate_share_an_event_that_names_them() {
 }
 
 #[test]
-fn news_of_an_agent_waits_for_no_other_and_comes_after_what_was_before() {
+fn agent_event_is_not_delayed_and_keeps_its_order() {
     let mut store = Store::new();
     for _ in 0..3 {
         store.append(exited("a", AgentPhase::BackingOff));
@@ -69,7 +69,7 @@ fn news_of_an_agent_waits_for_no_other_and_comes_after_what_was_before() {
 }
 
 #[test]
-fn what_is_asked_for_is_an_event_each_time() {
+fn requested_actions_are_never_aggregated() {
     let mut store = Store::new();
     let removed = EventKind::AgentRemoved { name: name("a") };
 

@@ -17,7 +17,7 @@ use crate::{
 const GROUP: NodeId = NodeId([7; 32]);
 
 #[test]
-fn change_that_comes_twice_is_kept_once_and_told_to_nobody() {
+fn duplicate_change_is_stored_once_and_not_pushed() {
     let mut store = Store::new();
     store.agreed(&[1, 2]);
     store.agreed(&[2, 3]);
@@ -30,7 +30,7 @@ fn change_that_comes_twice_is_kept_once_and_told_to_nobody() {
 }
 
 #[test]
-fn change_that_another_brought_first_is_not_taken_again() {
+fn change_received_from_a_peer_is_not_stored_again() {
     let mut store = Store::new();
     store.hear(vec![change(1), change(2)]);
 
@@ -40,7 +40,7 @@ fn change_that_another_brought_first_is_not_taken_again() {
 }
 
 #[test]
-fn changes_after_a_gap_wait_for_those_that_others_have() {
+fn changes_after_a_gap_wait_for_those_of_peers() {
     let mut store = Store::new();
     store.agreed(&[4, 5]);
     assert!(store.sync().is_empty());
@@ -60,7 +60,7 @@ fn changes_after_a_gap_wait_for_those_that_others_have() {
 }
 
 #[test]
-fn gap_that_nobody_fills_is_given_up() {
+fn unfilled_gap_is_skipped() {
     let mut store = Store::new();
     store.agreed(&[4, 5]);
     let due = store.events.next_timeout().unwrap();

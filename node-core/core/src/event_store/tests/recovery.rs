@@ -13,7 +13,7 @@ use crate::message::Digest;
 
 /// The numbers up to 32 may have been given; others hold those up to 3.
 #[test]
-fn own_events_come_back_and_numbers_go_on_above_all_that_were_given() {
+fn own_events_are_recovered_and_numbering_continues_above_them() {
     let mut store = store(33);
     store.append(started());
     assert_eq!(store.sync(), [], "nothing has a number yet");
@@ -36,7 +36,7 @@ fn own_events_come_back_and_numbers_go_on_above_all_that_were_given() {
 }
 
 #[test]
-fn nobody_heard_of_it_and_it_goes_on_above() {
+fn numbering_skips_ahead_if_no_peer_has_own_events() {
     for (standing, patience) in [(StoreContext::Single, 0), (StoreContext::Lonely, 10)] {
         let mut store = store(33);
         store.append(started());
@@ -54,7 +54,7 @@ fn nobody_heard_of_it_and_it_goes_on_above() {
 }
 
 #[test]
-fn reports_and_numbers_are_as_ever_where_nothing_is_lost() {
+fn numbering_is_unchanged_if_nothing_was_lost() {
     let mut store = store(1);
 
     store.report(vec![report()], EventClass::Local).unwrap();
@@ -64,7 +64,7 @@ fn reports_and_numbers_are_as_ever_where_nothing_is_lost() {
 
 /// What others were told was on this disk before, so one that does not hold it lost its end.
 #[test]
-fn disk_that_lost_the_end_of_what_it_held_is_found_out() {
+fn disk_that_lost_its_latest_events_is_detected() {
     let mut store = store(1);
     store.append(started());
     store.sync();
@@ -81,7 +81,7 @@ fn disk_that_lost_the_end_of_what_it_held_is_found_out() {
 
 /// A disk that is known to be lost is no news.
 #[test]
-fn own_events_that_are_looked_for_are_not_found_missing() {
+fn own_events_under_recovery_are_not_reported_missing() {
     let mut store = store(33);
 
     store.hear_kept(OTHER, 3);
@@ -92,7 +92,7 @@ fn own_events_that_are_looked_for_are_not_found_missing() {
 
 /// A member that holds more events keeps them, and one that holds fewer fetches the missing ones.
 #[test]
-fn others_keep_what_they_hold_before_a_loss() {
+fn peers_keep_their_events_from_before_a_loss() {
     for (held, took) in [(5, true), (3, true), (2, false)] {
         let mut store = Store::new();
         store.hear((1..=held).map(|seq| event(OTHER, seq, None)).collect());
@@ -111,7 +111,7 @@ fn others_keep_what_they_hold_before_a_loss() {
 }
 
 #[test]
-fn newcomer_begins_at_a_loss_before_which_there_is_nothing() {
+fn new_node_starts_at_a_loss_without_earlier_events() {
     let mut store = Store::new();
 
     store.hear(vec![lost(THIRD, 1, 33)]);

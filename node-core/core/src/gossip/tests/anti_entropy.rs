@@ -12,7 +12,7 @@ use crate::{
 };
 
 #[test]
-fn range_that_skips_a_change_is_not_applied_but_asked_for() {
+fn range_that_skips_a_change_triggers_a_fetch() {
     let (mut a, mut b) = (Copy::new(A), Copy::new(B));
     a.claim("one");
     let first = a.changes_after(0);
@@ -28,7 +28,7 @@ fn range_that_skips_a_change_is_not_applied_but_asked_for() {
 }
 
 #[test]
-fn repair_makes_copies_equal_whatever_was_lost() {
+fn repair_converges_after_any_loss() {
     let (mut a, mut b) = (Copy::new(A), Copy::new(B));
     for n in 0..100 {
         a.claim(&format!("a{n}"));
@@ -44,7 +44,7 @@ fn repair_makes_copies_equal_whatever_was_lost() {
 }
 
 #[test]
-fn equal_versions_with_different_content_are_told_apart_and_repaired() {
+fn diverged_replicas_with_equal_versions_are_detected_and_repaired() {
     let (mut a, mut b) = (Copy::new(A), Copy::new(B));
     a.claim("one");
     let GossipDelta::Shard(mut delta) = a.changes_after(0) else { panic!("a shard") };
@@ -78,7 +78,7 @@ fn newer_incarnation_decides_between_an_old_claim_and_its_removal() {
 }
 
 #[test]
-fn newer_incarnation_without_names_ends_those_of_the_older() {
+fn empty_newer_incarnation_drops_the_names_of_the_older() {
     let (mut a, mut b) = (Copy::new(A), Copy::new(B));
     a.claim("old");
     converse(&mut a, &mut b);
@@ -94,7 +94,7 @@ fn newer_incarnation_without_names_ends_those_of_the_older() {
 /// A node that missed forgotten removals gets the whole shard; entries that both sides hold do not
 /// change for a moment.
 #[test]
-fn one_who_is_behind_gets_the_shard_whole_without_a_flap() {
+fn lagging_peer_gets_the_whole_shard_without_a_flap() {
     let (mut a, mut b) = (Copy::new(A), Copy::new(B));
     a.claim("stays");
     a.claim("goes");
@@ -117,7 +117,7 @@ fn one_who_is_behind_gets_the_shard_whole_without_a_flap() {
 
 /// Small, vital records precede large ones, from each node alike.
 #[test]
-fn newcomer_hears_of_nodes_before_agents_before_names() {
+fn new_node_receives_nodes_then_agents_then_names() {
     let (mut a, mut b) = (Copy::new(A), Copy::new(B));
     let mut c = Copy::new(C);
     for (copy, prefix) in [(&mut a, "a"), (&mut b, "b")] {
@@ -146,7 +146,7 @@ fn newcomer_hears_of_nodes_before_agents_before_names() {
 
 /// Cost follows what changed: a difference in one of many nodes names that one alone.
 #[test]
-fn comparison_names_only_the_groups_that_differ() {
+fn digest_exchange_lists_only_differing_groups() {
     let (mut a, mut b) = (Copy::new(A), Copy::new(B));
     for n in 3..200 {
         let mut other = Copy::new(NodeId([n; 32]));
@@ -169,7 +169,7 @@ fn comparison_names_only_the_groups_that_differ() {
 }
 
 #[test]
-fn newcomer_gets_everything_once_however_many_greet_it() {
+fn new_node_receives_each_shard_once_from_many_peers() {
     let (mut a, mut b) = (Copy::new(A), Copy::new(B));
     for n in 0..5_000 {
         a.claim(&format!("a{n}"));
@@ -211,7 +211,7 @@ fn newcomer_gets_everything_once_however_many_greet_it() {
 }
 
 #[test]
-fn answer_to_a_crossed_offer_leaves_the_other_comparison_alone() {
+fn response_to_a_crossed_offer_leaves_the_other_sync_running() {
     let (mut a, mut b) = (Copy::new(A), Copy::new(B));
     let none = BTreeMap::new();
     a.gossip.on_connected(a.now, B, &none, &mut a.out);
@@ -232,7 +232,7 @@ fn answer_to_a_crossed_offer_leaves_the_other_comparison_alone() {
 }
 
 #[test]
-fn comparison_that_ends_in_silence_is_given_up_for_the_next() {
+fn timed_out_sync_is_replaced_by_the_next() {
     let mut a = Copy::new(A);
     let none = BTreeMap::new();
     a.gossip.on_connected(a.now, B, &none, &mut a.out);
@@ -246,7 +246,7 @@ fn comparison_that_ends_in_silence_is_given_up_for_the_next() {
 
 /// The benchmark measures the time.
 #[test]
-fn reader_asks_nobody() {
+fn read_sends_no_message() {
     let mut a = Copy::new(A);
     a.say(key("name"), Some(claim(1)));
     a.pushed();

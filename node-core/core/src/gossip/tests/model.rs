@@ -19,7 +19,7 @@ const SEEDS: u64 = 1_000;
 const WRITES: u64 = 60;
 
 #[test]
-fn copies_equal_the_model_after_any_interleaving() {
+fn replicas_equal_the_model_after_any_interleaving() {
     for seed in 0..SEEDS {
         run(seed, |_, copies, from, delta| {
             for copy in copies.iter_mut().filter(|copy| copy.me != from) {
@@ -31,7 +31,7 @@ fn copies_equal_the_model_after_any_interleaving() {
 
 /// A third of the pushes is lost, a third doubled, and any may come late.
 #[test]
-fn copies_equal_the_model_though_pushes_are_lost_doubled_and_late() {
+fn replicas_equal_the_model_despite_lost_duplicated_and_late_pushes() {
     for seed in 0..SEEDS {
         let mut late: Vec<(NodeId, GossipDelta)> = Vec::new();
         run(seed, move |dice, copies, from, delta| {

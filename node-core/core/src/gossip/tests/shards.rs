@@ -10,7 +10,7 @@ use super::replicas::{ID, claim, key};
 use crate::{gossip::shard::Shard, message::ShardDelta};
 
 #[test]
-fn removal_older_than_memory_sends_the_shard_whole() {
+fn removal_older_than_the_tombstones_sends_the_whole_shard() {
     let mut shard = Shard::new(ID);
     for n in 0..Shard::MAX_REMOVALS + 2 {
         shard.write(key(&format!("n{n}")), Some(claim(1)));
@@ -24,7 +24,7 @@ fn removal_older_than_memory_sends_the_shard_whole() {
 }
 
 #[test]
-fn large_shard_is_cut_into_pieces_that_continue_one_another() {
+fn large_shard_is_split_into_contiguous_ranges() {
     let mut shard = Shard::new(ID);
     for n in 0..5_000 {
         shard.write(key(&format!("n{n}")), Some(claim(1)));
@@ -46,7 +46,7 @@ fn large_shard_is_cut_into_pieces_that_continue_one_another() {
 /// 12,000 writes for one copy and 6,000 for two, in pieces of any size, of which any may be
 /// lost, doubled or late while the writer goes on.
 #[test]
-fn no_entry_is_lost_at_any_cut() {
+fn no_entry_is_lost_at_any_split() {
     for (seed, (size, writes, copies)) in
         (1..).zip([(1, 6_000, 2), (40, 12_000, 1), (700, 12_000, 1), (PUSH_SIZE, 6_000, 2)])
     {

@@ -34,7 +34,7 @@ fn later_stamp_wins_in_any_order_of_arrival() {
 
 /// Ten minutes ahead.
 #[test]
-fn stamp_that_no_clock_can_have_issued_is_refused() {
+fn impossible_stamp_is_refused() {
     let mut b = Copy::new(B);
     let stamp = Stamp { wall: Wall(NOW.wall.0 + 400 * 365 * 86_400_000), counter: 0, node: A };
 

@@ -11,7 +11,7 @@ use super::watcher::Watcher;
 use crate::{membership::Health, outbox::InternalEvent, records::PeerState};
 
 #[test]
-fn thresholds_stretch_with_late_timers_threefold_at_most() {
+fn late_timers_stretch_thresholds_at_most_threefold() {
     let mut health = Health::new(Instant(0));
 
     let spans: Vec<_> = (0..20)
@@ -26,7 +26,7 @@ fn thresholds_stretch_with_late_timers_threefold_at_most() {
 }
 
 #[test]
-fn thresholds_shrink_again_with_timers_on_time() {
+fn thresholds_shrink_when_timers_are_punctual_again() {
     let mut health = Health::new(Instant(0));
     for _ in 0..20 {
         health.ticked(Instant(0), Duration::from_millis(200));
@@ -55,7 +55,7 @@ fn node_with_late_timers_accuses_later() {
 }
 
 #[test]
-fn node_that_stood_still_hears_before_it_judges() {
+fn resumed_node_listens_before_it_suspects_peers() {
     let mut watcher = Watcher::of(3);
 
     watcher.pass(Duration::from_secs(5));

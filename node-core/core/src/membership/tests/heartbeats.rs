@@ -12,7 +12,7 @@ use crate::{
 };
 
 #[test]
-fn one_heartbeat_makes_nobody_alive() {
+fn single_heartbeat_does_not_mark_a_peer_alive() {
     let mut watcher = Watcher::connected(1);
 
     watcher.heartbeat(1, sign(0));
@@ -36,7 +36,7 @@ fn heartbeat_without_an_echo_is_late_and_has_no_round_trip() {
 }
 
 #[test]
-fn accused_node_raises_its_count_and_tells_everyone() {
+fn accused_node_broadcasts_a_refutation_with_a_higher_count() {
     let mut watcher = Watcher::of(3);
 
     watcher.hears(1, DetectorMessage::Accusation { target: ME, sign: sign(0) });
@@ -46,7 +46,7 @@ fn accused_node_raises_its_count_and_tells_everyone() {
 }
 
 #[test]
-fn accusation_that_was_refuted_before_is_answered_to_its_maker_alone() {
+fn refuted_accusation_is_answered_to_the_accuser_only() {
     let mut watcher = Watcher::of(3);
     watcher.hears(1, DetectorMessage::Accusation { target: ME, sign: sign(0) });
     watcher.sent();
@@ -73,7 +73,7 @@ fn refutation_ends_suspicion_and_reaches_the_other_accusers() {
 }
 
 #[test]
-fn suspicion_is_told_to_the_suspect_and_to_everyone() {
+fn suspicion_is_sent_to_the_suspect_and_broadcast() {
     let mut watcher = Watcher::of(4);
 
     watcher.hears_for(Duration::from_secs(3), &[2, 3, 4]);
@@ -86,7 +86,7 @@ fn suspicion_is_told_to_the_suspect_and_to_everyone() {
 }
 
 #[test]
-fn older_signs_change_nothing() {
+fn older_liveness_stamps_are_ignored() {
     let mut watcher = Watcher::of(3);
     watcher.heartbeat(1, sign(2));
     watcher.hears_for(Duration::from_secs(3), &[2, 3]);
@@ -126,7 +126,7 @@ fn later_incarnation_needs_two_heartbeats_and_voids_the_earlier() {
 }
 
 #[test]
-fn peer_that_another_hears_stays_alive() {
+fn peer_confirmed_by_another_member_stays_alive() {
     let mut watcher = Watcher::of(3);
 
     for _ in 0..40 {
@@ -147,7 +147,7 @@ fn peer_that_another_hears_stays_alive() {
 
 /// An old observation of another member is no sign of life.
 #[test]
-fn stale_word_of_another_keeps_nobody_alive() {
+fn stale_confirmation_does_not_keep_a_peer_alive() {
     let mut watcher = Watcher::of(3);
     watcher.hears_for(Duration::from_secs(3), &[2, 3]);
     let (target, incarnation) = (peer(1), Incarnation(5));
@@ -160,7 +160,7 @@ fn stale_word_of_another_keeps_nobody_alive() {
 
 /// The last heartbeats before a sleep arrive after the news of it.
 #[test]
-fn heartbeat_from_before_the_sleep_wakes_nobody() {
+fn heartbeat_from_before_a_sleep_does_not_revive_the_peer() {
     let mut watcher = Watcher::of(2);
     let incarnation = Incarnation(5);
 

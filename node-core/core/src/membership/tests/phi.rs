@@ -34,7 +34,7 @@ fn irregular_peer_is_given_more_time() {
 }
 
 #[test]
-fn time_that_our_own_timers_lost_is_no_silence() {
+fn local_timer_delay_does_not_count_as_silence() {
     let (mut phi, last) = regular(20);
     let stall = Duration::from_secs(10);
 

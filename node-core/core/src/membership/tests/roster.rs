@@ -15,7 +15,7 @@ use crate::{
 };
 
 #[test]
-fn list_set_twice_says_nothing_the_second_time() {
+fn setting_the_same_members_twice_has_no_effect() {
     let mut watcher = Watcher::connected(0);
     let roster = roster_of(3);
     watcher.node.on_roster(watcher.now, &roster, &mut watcher.out);

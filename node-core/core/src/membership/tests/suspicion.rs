@@ -24,7 +24,7 @@ fn timeout_shrinks_with_confirmations_to_its_minimum() {
 
 /// Without another member that could suspect the peer, no confirmation is awaited.
 #[test]
-fn timeout_asks_for_no_more_confirmations_than_there_can_be() {
+fn required_confirmations_are_capped_by_the_cluster_size() {
     assert_eq!(timeout(0, 0), SILENCE_TIMEOUT);
     assert_eq!(timeout(1, 1), SILENCE_TIMEOUT);
     assert_eq!(timeout(0, 1), SILENCE_UNCONFIRMED);

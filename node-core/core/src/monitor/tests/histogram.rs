@@ -42,7 +42,7 @@ fn merging_is_commutative_associative_and_loses_nothing() {
 }
 
 #[test]
-fn merged_parts_are_the_whole() {
+fn merged_parts_equal_the_whole() {
     let values = recorded(7);
     let (first, second) = values.split_at(values.len() / 3);
 
@@ -66,7 +66,7 @@ fn buckets_are_bounded_whatever_is_recorded() {
 }
 
 #[test]
-fn encoding_is_compact_and_comes_back() {
+fn encoding_is_compact_and_round_trips() {
     for seed in 0..100 {
         let histogram = of(&recorded(seed));
 
@@ -77,7 +77,7 @@ fn encoding_is_compact_and_comes_back() {
 }
 
 #[test]
-fn one_agents_minute_takes_few_bytes() {
+fn minute_of_one_agent_encodes_in_few_bytes() {
     // A call each second that takes some 2 ms, spread over a tenth of that.
     let values: Vec<u64> = (0..60).map(|second| 2_000_000 + second * 3_333).collect();
 
@@ -99,7 +99,7 @@ fn any_bytes_decode_or_are_refused() {
 }
 
 #[test]
-fn nothing_recorded_has_no_percentile() {
+fn empty_histogram_has_no_percentile() {
     assert_eq!(Histogram::default().quantile(5_000), None);
 }
 

@@ -15,28 +15,28 @@ use crate::{
 const ME: NodeId = NodeId([1; 32]);
 
 #[test]
-fn busy_processors_raise_and_clear() {
+fn high_cpu_raises_and_clears() {
     let (high, low) = (|| node(|v| v.cpu = Some(97.0)), || node(|v| v.cpu = Some(20.0)));
 
     assert_eq!(spans(AlertRule::Cpu, high, low), (30, 30));
 }
 
 #[test]
-fn taken_memory_raises_and_clears() {
+fn high_memory_use_raises_and_clears() {
     let (high, low) = (|| node(|v| v.memory = Some(95.0)), || node(|v| v.memory = Some(50.0)));
 
     assert_eq!(spans(AlertRule::Memory, high, low), (30, 30));
 }
 
 #[test]
-fn taken_disk_raises_and_clears() {
+fn high_disk_use_raises_and_clears() {
     let (high, low) = (|| node(|v| v.disk = Some(99.0)), || node(|v| v.disk = Some(10.0)));
 
     assert_eq!(spans(AlertRule::Disk, high, low), (30, 30));
 }
 
 #[test]
-fn clock_off_either_way_raises_and_clears() {
+fn clock_skew_in_either_direction_raises_and_clears() {
     for off in [5_000.0, -5_000.0] {
         let high = || node(|v| v.clock_offset = Some(off));
         let low = || node(|v| v.clock_offset = Some(3.0));
@@ -73,7 +73,7 @@ fn failing_calls_raise_and_clear() {
 }
 
 #[test]
-fn few_calls_raise_nothing_whatever_fails() {
+fn failure_rate_of_few_calls_raises_nothing() {
     let mut judge = AlertEvaluator::new(ME);
     for second in 0..300 {
         let calls = (second / 10, second / 10);
@@ -83,7 +83,7 @@ fn few_calls_raise_nothing_whatever_fails() {
 }
 
 #[test]
-fn ends_again_and_again_raise_and_clear() {
+fn repeated_exits_raise_and_clear() {
     let mut judge = AlertEvaluator::new(ME);
     let mut found = |second: u64, ended: u64| {
         let vitals = agent(|a| a.ended = ended);
@@ -114,7 +114,7 @@ fn agent_between_two_instances_still_flaps() {
 }
 
 #[test]
-fn what_moved_away_is_found_no_more() {
+fn breach_of_a_moved_agent_is_cleared() {
     let mut judge = AlertEvaluator::new(ME);
     let values = Values::default();
     for second in 0..60 {
@@ -128,7 +128,7 @@ fn what_moved_away_is_found_no_more() {
 }
 
 #[test]
-fn a_rule_that_is_switched_off_finds_nothing_more() {
+fn disabled_rule_reports_no_breach() {
     let mut judge = AlertEvaluator::new(ME);
     let mut values = Values::default();
     for second in 0..60 {

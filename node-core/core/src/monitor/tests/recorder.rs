@@ -9,7 +9,7 @@ const NODE: Subject = Subject::Node(NodeId([1; 32]));
 const START: u64 = 1_700_000_040;
 
 #[test]
-fn steps_show_least_mean_greatest_and_last_of_their_seconds() {
+fn steps_show_min_mean_max_and_last() {
     let mut recorder = Recorder::default();
     for second in 0..20_u16 {
         recorder.record(START + u64::from(second), vec![cpu(f32::from(second))]);
@@ -38,7 +38,7 @@ fn seconds_without_a_measurement_are_absent_and_not_zero() {
 }
 
 #[test]
-fn what_is_older_than_a_quarter_of_an_hour_is_forgotten() {
+fn samples_older_than_15_minutes_are_dropped() {
     let mut recorder = Recorder::default();
     recorder.record(START, vec![cpu(1.0)]);
     recorder.record(START + Recorder::LIVE_SECONDS - 1, Vec::new());
@@ -50,7 +50,7 @@ fn what_is_older_than_a_quarter_of_an_hour_is_forgotten() {
 }
 
 #[test]
-fn a_minute_is_given_once_it_is_over() {
+fn minute_is_emitted_when_complete() {
     let mut recorder = Recorder::default();
     let minutes: Vec<NodeMinute> = (0..130_u16)
         .filter_map(|second| {
@@ -67,7 +67,7 @@ fn a_minute_is_given_once_it_is_over() {
 }
 
 #[test]
-fn minutes_tell_what_the_seconds_did() {
+fn minutes_aggregate_their_seconds() {
     let mut recorder = Recorder::default();
     let minutes: Vec<NodeMinute> = (0..600_u16)
         .filter_map(|second| {
@@ -92,7 +92,7 @@ fn minutes_tell_what_the_seconds_did() {
 }
 
 #[test]
-fn a_clock_that_is_set_back_repeats_no_second() {
+fn clock_that_is_set_back_repeats_no_second() {
     let mut recorder = Recorder::default();
     recorder.record(START + 10, vec![cpu(1.0)]);
 
@@ -113,7 +113,7 @@ fn clock_that_is_set_back_far_restarts_the_recorder() {
 }
 
 #[test]
-fn a_still_minute_is_written_shorter() {
+fn constant_minute_has_a_shorter_encoding() {
     let minute = |moves: bool| {
         let mut recorder = Recorder::default();
         let value = |second: u16| if moves { f32::from(second) } else { 3.0 };

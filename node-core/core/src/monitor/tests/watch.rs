@@ -28,7 +28,7 @@ fn every_measured_rule_raises_and_clears_by_its_settings() {
 }
 
 #[test]
-fn a_value_between_the_edges_turns_nothing() {
+fn value_within_the_hysteresis_band_changes_nothing() {
     let mut watch = Watch::default();
     for second in 0..600 {
         assert!(!watch.judge(at(second), Some(80.0), &BAND));
@@ -40,7 +40,7 @@ fn a_value_between_the_edges_turns_nothing() {
 }
 
 #[test]
-fn one_value_below_the_threshold_restarts_the_span() {
+fn one_value_below_the_threshold_restarts_the_timer() {
     let mut watch = Watch::default();
     for second in 0..600 {
         let value = if second % 20 == 0 { 10.0 } else { 99.0 };
@@ -49,7 +49,7 @@ fn one_value_below_the_threshold_restarts_the_span() {
 }
 
 #[test]
-fn what_is_not_measured_raises_nothing_and_clears() {
+fn missing_metric_raises_nothing_and_clears() {
     let mut watch = Watch::default();
     for second in 0..600 {
         assert!(!watch.judge(at(second), None, &BAND));
@@ -62,7 +62,7 @@ fn what_is_not_measured_raises_nothing_and_clears() {
 }
 
 #[test]
-fn a_gap_counts_for_nothing() {
+fn gap_in_samples_is_ignored() {
     let mut watch = Watch::default();
     assert!(!watch.judge(at(0), Some(99.0), &BAND));
 
@@ -70,7 +70,7 @@ fn a_gap_counts_for_nothing() {
 }
 
 #[test]
-fn rules_that_are_switched_off_have_no_band() {
+fn disabled_rules_have_no_band() {
     let values = Values {
         alert_cpu: 0,
         alert_memory: 0,
@@ -88,7 +88,7 @@ fn rules_that_are_switched_off_have_no_band() {
 }
 
 #[test]
-fn names_of_rules_are_read_back() {
+fn rule_names_round_trip() {
     for rule in AlertRule::ALL {
         assert_eq!(rule.name().parse(), Ok(rule));
         assert!(rule.of().is_some());

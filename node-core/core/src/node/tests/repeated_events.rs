@@ -14,7 +14,7 @@ use crate::{
 };
 
 #[test]
-fn breaker_that_flaps_is_told_as_often_as_a_minute_allows() {
+fn events_of_a_flapping_breaker_are_limited_per_minute() {
     let mut node = Alone::start();
     let turn = EventKind::BreakerChanged { name: name("adder"), to: BreakerTransition::Opened };
 

@@ -42,7 +42,7 @@ fn secret_that_arrives_during_a_start_is_used_by_the_next() {
 }
 
 #[test]
-fn value_is_on_no_disk_in_clear_and_survives_a_restart() {
+fn value_is_encrypted_on_disk_and_survives_a_restart() {
     let mut node = Alone::start();
     node.command(Command::SetSecret { name: token(), value: value("correct horse") });
 

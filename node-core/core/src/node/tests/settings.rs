@@ -36,7 +36,7 @@ fn invite_lasts_no_longer_than_the_setting() {
 }
 
 #[test]
-fn load_is_told_as_often_as_the_setting_says() {
+fn load_is_published_at_the_configured_interval() {
     let told = |loads_per_s| {
         let mut node = Alone::start();
         node.set(Values { loads_per_s, ..Values::default() });
@@ -54,7 +54,7 @@ fn load_is_told_as_often_as_the_setting_says() {
 }
 
 #[test]
-fn share_of_agents_is_told_when_it_changes() {
+fn changed_agent_share_is_published() {
     let mut node = Alone::start();
     let weight_before = node.summary().weight;
 
@@ -83,7 +83,7 @@ fn ask_follows_the_setting_and_the_load() {
 }
 
 #[test]
-fn node_that_may_hold_no_agents_takes_them_once_it_may() {
+fn node_accepts_agents_once_its_limit_allows_them() {
     let mut node = Alone::start();
     node.set(Values { max_agents: 0, ..Values::default() });
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
@@ -96,7 +96,7 @@ fn node_that_may_hold_no_agents_takes_them_once_it_may() {
 }
 
 #[test]
-fn change_of_a_setting_is_an_event_before_it_is_answered() {
+fn setting_change_is_recorded_before_the_response() {
     let mut node = Alone::start();
     node.sync();
     let fact = EventKind::SettingChanged {

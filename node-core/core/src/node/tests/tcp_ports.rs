@@ -70,7 +70,7 @@ fn node_listens_for_containers_except_while_a_program_of_its_own_starts() {
 }
 
 #[test]
-fn node_serves_its_agents_to_the_lan_if_their_port_says_so() {
+fn node_serves_agents_to_the_lan_if_their_port_is_shared() {
     let mut node = Alone::start();
     let port = Port { reach: PortReach::Lan, ..Port::default() };
     let shared = AgentSpec { ports: vec![port], ..server("photos", None) };

@@ -28,7 +28,7 @@ fn members_of_one_cluster_meet() {
 }
 
 #[test]
-fn member_whose_hello_is_from_before_it_joined_is_not_nearby() {
+fn member_with_a_hello_from_before_its_join_is_not_listed_as_nearby() {
     let mut world = World::new(1, 2, &PairingSettings::default());
     world.all_find_all(SECOND);
     world.run(3 * SECOND);
@@ -46,7 +46,7 @@ fn member_whose_hello_is_from_before_it_joined_is_not_nearby() {
 }
 
 #[test]
-fn found_again_members_meet_at_most_every_five_seconds() {
+fn rediscovered_members_meet_at_most_every_five_seconds() {
     let mut world = pair(2);
     for _ in 0..100 {
         world.all_find_all(Duration::ZERO);
@@ -59,7 +59,7 @@ fn found_again_members_meet_at_most_every_five_seconds() {
 }
 
 #[test]
-fn certificate_of_someone_else_is_refused() {
+fn certificate_of_another_node_is_refused() {
     let mut world = pair(3);
     let certificate = world.nodes[1].standing.certificate.clone();
 
@@ -82,7 +82,7 @@ fn certificate_of_another_cluster_is_refused() {
 }
 
 #[test]
-fn revoked_member_and_whom_it_vouched_for_are_refused() {
+fn revoked_member_and_the_nodes_it_admitted_are_refused() {
     let mut world = pair(5);
     let issued = (9, Wall(1), None);
     let vouched = world.nodes[1].standing.certificate.issue(&key(1), (id(7), Role::Worker), issued);
@@ -119,7 +119,7 @@ fn revoked_node_cannot_be_admitted() {
 }
 
 #[test]
-fn only_an_admin_with_room_in_its_chain_admits() {
+fn only_an_admin_below_the_chain_limit_admits() {
     let mut world = World::new(7, 2, &PairingSettings::default());
     world.all_find_all(SECOND);
     world.run(2 * SECOND);

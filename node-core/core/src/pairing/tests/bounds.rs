@@ -33,7 +33,7 @@ fn ten_thousand_strangers_leave_sixteen_requests() {
 }
 
 #[test]
-fn places_are_free_again_when_requests_end() {
+fn request_slots_are_freed_when_requests_end() {
     let mut world = World::new(2, 1, &PairingSettings::default());
     for number in 0..100 {
         let (stranger, hello) = stranger(number);
@@ -51,7 +51,7 @@ fn places_are_free_again_when_requests_end() {
 }
 
 #[test]
-fn everything_is_forgotten_in_time() {
+fn all_pairing_state_expires() {
     let mut world = World::new(3, 1, &PairingSettings::default());
     for number in 0..1000 {
         let (stranger, hello) = stranger(number);
@@ -69,7 +69,7 @@ fn everything_is_forgotten_in_time() {
 
 /// `put` itself asserts that each request has one answer, in the same step.
 #[test]
-fn every_request_has_one_answer_in_every_state() {
+fn every_request_gets_one_response_in_every_state() {
     let mut world = World::new(4, 2, &PairingSettings::default());
     world.all_find_all(SECOND);
     world.run(2 * SECOND);

@@ -12,7 +12,7 @@ use crate::{
 const MALLORY: u8 = 60;
 
 #[test]
-fn words_are_unlike_each_other() {
+fn code_words_are_distinct() {
     let starts: BTreeSet<&str> = WORDS.iter().map(|word| &word[..3]).collect();
     assert_eq!(starts.len(), 256);
     for (number, word) in WORDS.iter().enumerate() {
@@ -72,7 +72,7 @@ fn both_screens_show_one_code() {
 /// Mallory, who has a key of his own, is a host to the joiner and a joiner to the host. He says
 /// that he is of the host's cluster, and passes the host's nonce on as his.
 #[test]
-fn codes_differ_with_someone_in_the_middle() {
+fn codes_differ_with_a_man_in_the_middle() {
     let mut world = World::new(2, 2, &PairingSettings::default());
     let host_nonce = open(&mut world, MALLORY, Nonce([8; 32])).unwrap();
     let cluster = world.nodes[0].standing.certificate.cluster;
@@ -131,7 +131,7 @@ fn committed_nonce_cannot_be_chosen_again() {
 
 /// To try nonces he must throw requests away; each still takes its place for a while.
 #[test]
-fn thousand_tries_at_a_code_come_to_sixteen() {
+fn thousand_attempts_at_a_code_are_limited_to_sixteen() {
     let mut world = World::new(4, 1, &PairingSettings::default());
 
     let tries = (0..1000)

@@ -26,7 +26,7 @@ fn accepted_stranger_is_a_member_within_a_second() {
 }
 
 #[test]
-fn host_reads_of_the_request_and_of_its_refusal() {
+fn host_is_notified_of_a_request_and_its_refusal() {
     let mut world = waiting(2);
     let digits = world.nodes[0].pairing.view().requests[0].digits.clone();
 
@@ -41,7 +41,7 @@ fn host_reads_of_the_request_and_of_its_refusal() {
 }
 
 #[test]
-fn refused_stranger_waits_twice_as_long_each_time() {
+fn refused_node_backs_off_exponentially() {
     let mut world = waiting(3);
     world.refuse(0, 1);
     world.run(SECOND);
@@ -102,7 +102,7 @@ fn silent_host_is_shown_as_unreachable() {
 }
 
 #[test]
-fn short_silence_of_the_host_is_outlasted() {
+fn request_survives_a_short_silence_of_the_host() {
     let mut world = waiting(7);
     world.nodes[0].reachable = false;
     world.run(5 * SECOND);
@@ -115,7 +115,7 @@ fn short_silence_of_the_host_is_outlasted() {
 }
 
 #[test]
-fn elder_hosts_when_two_ask_each_other() {
+fn older_node_hosts_when_two_ask_each_other() {
     for seed in 0..50 {
         let mut world = World::new(seed, 2, &PairingSettings::default());
         world.all_find_all(SECOND);
@@ -134,7 +134,7 @@ fn elder_hosts_when_two_ask_each_other() {
 }
 
 #[test]
-fn node_that_waits_alone_lets_nobody_in() {
+fn lone_node_with_a_pending_request_admits_no_node() {
     let mut world = World::new(8, 3, &PairingSettings::default());
     world.all_find_all(SECOND);
     world.run(2 * SECOND);

@@ -57,7 +57,7 @@ fn wrong_secret_admits_nobody() {
 }
 
 #[test]
-fn taken_back_invite_admits_nobody() {
+fn revoked_invite_admits_nobody() {
     let mut world = found(4, 2, &PairingSettings::default());
     let secret = world.invite(0, Role::Worker, HOUR);
     let id = world.nodes[0].pairing.view().invites[0].id.clone();
@@ -90,7 +90,7 @@ fn invites_are_bounded_in_number_and_time() {
 }
 
 #[test]
-fn lost_acceptance_is_given_again() {
+fn lost_acceptance_is_sent_again() {
     let mut world = found(6, 2, &PairingSettings::default());
     let secret = world.invite(0, Role::Worker, HOUR);
     world.latency = Duration::ZERO;
@@ -107,7 +107,7 @@ fn lost_acceptance_is_given_again() {
 
 /// With one admin its loss would leave a computer that can only leave the cluster.
 #[test]
-fn join_key_admits_with_the_role_that_a_person_would_give() {
+fn join_key_admits_with_the_default_role() {
     let mut world = found(7, 3, &with_key(KEY));
 
     world.run(20 * SECOND);
@@ -119,7 +119,7 @@ fn join_key_admits_with_the_role_that_a_person_would_give() {
 }
 
 #[test]
-fn other_join_key_is_left_alone() {
+fn node_with_another_join_key_is_ignored() {
     let mut world = World::new(8, 1, &with_key(KEY));
     world.add(1, &with_key("another long enough key"));
     world.all_find_all(SECOND);
@@ -133,7 +133,7 @@ fn other_join_key_is_left_alone() {
 /// The liar copies the hash of the key from a hello, lets everyone in, and for a proof sends back
 /// the one it was given.
 #[test]
-fn host_without_the_key_cannot_fake() {
+fn host_without_the_key_cannot_forge_its_proof() {
     let mut world = World::new(9, 2, &with_key(KEY));
     let secret = with_key(KEY).secret().unwrap().id();
     world.liar = Some(Liar::new(60, Some(secret)));
@@ -152,7 +152,7 @@ fn host_without_the_key_cannot_fake() {
 }
 
 #[test]
-fn invite_is_not_taken_from_a_host_without_it() {
+fn host_that_lacks_the_invite_is_refused() {
     let mut world = World::new(10, 1, &PairingSettings::default());
     world.liar = Some(Liar::new(60, None));
     world.find_liar();
@@ -166,7 +166,7 @@ fn invite_is_not_taken_from_a_host_without_it() {
 }
 
 #[test]
-fn proof_of_one_pairing_is_none_of_another() {
+fn proof_cannot_be_replayed_in_another_pairing() {
     let mut world = found(11, 1, &with_key(KEY));
     world.run(5 * SECOND);
     let nonce = Nonce([3; 32]);

@@ -46,7 +46,7 @@ fn registering_again_changes_nothing() {
 }
 
 #[test]
-fn name_that_is_given_up_is_free() {
+fn released_name_is_free() {
     for backend in BACKENDS {
         let mut world = kept(backend);
         world.register().unwrap();
@@ -59,7 +59,7 @@ fn name_that_is_given_up_is_free() {
 }
 
 #[test]
-fn metadata_is_compared_and_set() {
+fn metadata_supports_compare_and_set() {
     for backend in BACKENDS {
         let mut world = kept(backend);
         world.register().unwrap();
@@ -75,7 +75,7 @@ fn metadata_is_compared_and_set() {
 }
 
 #[test]
-fn names_go_with_their_agent() {
+fn names_are_released_with_their_agent() {
     for backend in BACKENDS {
         let mut world = kept(backend);
         let agent = named("printer");
@@ -137,7 +137,7 @@ fn wait_ends_when_the_name_is_registered() {
 }
 
 #[test]
-fn only_the_replicated_backend_tells_others() {
+fn only_the_replicated_backend_publishes_names() {
     for backend in BACKENDS {
         let mut world = kept(backend);
 
@@ -150,7 +150,7 @@ fn only_the_replicated_backend_tells_others() {
 
 /// Names of agents are replicated whatever the namespace says: all nodes agree on who runs one.
 #[test]
-fn name_of_an_agent_is_always_told() {
+fn agent_name_is_always_published() {
     let mut world = kept(NameBackend::Local);
 
     world.runs(&name(), 7);
@@ -174,7 +174,7 @@ fn names_stay_when_their_backend_changes() {
 }
 
 #[test]
-fn clean_up_takes_what_was_there_and_nothing_else() {
+fn cleanup_removes_only_existing_names() {
     for backend in BACKENDS {
         let mut world = World::new();
         world.share(SharedKey::Namespace("test".to_owned()), SharedValue::Namespace(backend));

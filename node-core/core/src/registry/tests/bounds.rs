@@ -31,7 +31,7 @@ fn thousand_instances_use_the_memory_of_one() {
 }
 
 #[test]
-fn what_was_given_up_costs_nothing() {
+fn released_names_use_no_memory() {
     let mut world = World::new();
     for n in 0..5_000 {
         let name = named(&format!("name-{n}"));
@@ -45,7 +45,7 @@ fn what_was_given_up_costs_nothing() {
 }
 
 #[test]
-fn full_node_takes_no_more_even_in_one_command() {
+fn full_node_refuses_more_names_even_in_a_batch() {
     let mut world = World::new();
     world.registry.own_count = Registry::CAPACITY - 2;
     let names = (0..3).map(|n| (named(&format!("name-{n}")), metadata(&[]))).collect();

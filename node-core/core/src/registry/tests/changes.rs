@@ -16,7 +16,7 @@ use crate::{
 
 /// A conflict has its own kind, before the change of owner that follows from it.
 #[test]
-fn conflict_is_told_once_and_before_its_consequence() {
+fn conflict_is_reported_once_and_before_its_consequence() {
     let mut world = World::new();
     world.claim(LARGE, 1, (0, 200));
 
@@ -55,7 +55,7 @@ fn conflict_names_its_reason() {
 }
 
 #[test]
-fn incumbent_that_wins_is_not_told_as_new() {
+fn winning_incumbent_is_not_reported_as_new() {
     let mut world = World::new();
     world.claim(SMALL, 1, (0, 100));
 
@@ -66,7 +66,7 @@ fn incumbent_that_wins_is_not_told_as_new() {
 }
 
 #[test]
-fn slow_watcher_is_told_what_it_missed() {
+fn slow_watcher_is_notified_of_missed_changes() {
     let mut world = World::new();
     let rounds = RecentChanges::CAPACITY / 2 + 10;
     for _ in 0..rounds {
@@ -84,7 +84,7 @@ fn slow_watcher_is_told_what_it_missed() {
 }
 
 #[test]
-fn place_of_another_life_is_a_gap() {
+fn position_from_another_incarnation_is_a_gap() {
     let mut world = World::new();
     world.register().unwrap();
 
@@ -96,7 +96,7 @@ fn place_of_another_life_is_a_gap() {
 }
 
 #[test]
-fn wait_ends_at_its_time_and_not_before() {
+fn wait_ends_exactly_at_its_deadline() {
     let mut world = World::new();
     world.wait(&name(), 1, Duration::from_millis(250));
     let end = Instant(world.now.at.0 + 250_000);
@@ -115,7 +115,7 @@ fn wait_ends_at_its_time_and_not_before() {
 }
 
 #[test]
-fn wait_for_a_name_that_is_there_ends_at_once() {
+fn wait_for_an_existing_name_ends_at_once() {
     let mut world = World::new();
     world.claim(SMALL, 1, (0, 100));
 

@@ -16,7 +16,7 @@ use crate::{
 
 /// Members of several nodes, gone with their node or agent.
 #[test]
-fn members_go_with_their_node_and_their_agent() {
+fn members_leave_with_their_node_and_their_agent() {
     let mut world = World::new();
     let agent = named("printer");
     world.runs(&agent, 7);
@@ -41,7 +41,7 @@ fn members_go_with_their_node_and_their_agent() {
 /// Who wants something of everyone under a key finds each holder with what it tells; a key that
 /// nobody holds has no holders, whether as a name or as a group, and there is nothing to do.
 #[test]
-fn holders_of_a_key_are_found_with_what_they_tell() {
+fn holders_of_a_key_are_found_with_their_metadata() {
     let mut world = World::new();
     let agent = named("printer");
     world.runs(&agent, 7);

@@ -39,7 +39,7 @@ fn holder_and_others_see_the_fencing_token() {
 }
 
 #[test]
-fn name_of_another_is_refused_and_granted_once_it_is_free() {
+fn taken_name_is_refused_and_granted_once_it_is_free() {
     let mut world = agreed();
     let token = world.another_claims(&name());
 
@@ -53,7 +53,7 @@ fn name_of_another_is_refused_and_granted_once_it_is_free() {
 
 /// Another node may have given it up, and this one not heard so.
 #[test]
-fn group_decides_and_not_what_this_node_last_heard() {
+fn raft_group_decides_instead_of_the_local_view() {
     let mut world = agreed();
     let token = world.another_claims(&name());
     world.group.silent = true;
@@ -67,7 +67,7 @@ fn group_decides_and_not_what_this_node_last_heard() {
 }
 
 #[test]
-fn node_lets_go_before_the_group_may_give_the_name_away() {
+fn node_releases_a_name_before_its_lease_can_expire() {
     let mut world = agreed();
     let asked = world.now.at;
     world.register().unwrap();
@@ -111,7 +111,7 @@ fn second_lease_holds_no_names_of_the_first() {
 }
 
 #[test]
-fn node_that_slept_lets_go_until_the_lease_is_renewed() {
+fn resumed_node_holds_no_names_until_its_lease_is_renewed() {
     let mut world = agreed();
     world.register().unwrap();
 
@@ -125,7 +125,7 @@ fn node_that_slept_lets_go_until_the_lease_is_renewed() {
 }
 
 #[test]
-fn without_a_majority_everything_is_refused_at_once_and_stays() {
+fn without_a_majority_requests_fail_at_once_and_change_nothing() {
     let mut world = agreed();
     world.register().unwrap();
     let (have, need) = (1, 2);
@@ -154,7 +154,7 @@ fn many_names_are_claimed_by_few_proposals() {
 
 /// The first in the log wins, whatever the claims say of themselves.
 #[test]
-fn of_claims_that_move_to_the_group_the_first_in_the_log_wins() {
+fn first_claim_in_the_log_wins_a_switch_to_consensus() {
     let mut world = World::new();
     world.claim(SMALL, 1, (0, 2_000));
     world.register_name(None, &named("mine"), metadata(&[])).unwrap();
@@ -174,7 +174,7 @@ fn of_claims_that_move_to_the_group_the_first_in_the_log_wins() {
 }
 
 #[test]
-fn loser_of_a_move_is_told_and_withdraws() {
+fn loser_of_a_backend_switch_is_notified_and_withdraws() {
     let mut world = World::new();
     world.register_with(&[("room", "3")]).unwrap();
     world.another_claims(&name());
@@ -195,7 +195,7 @@ fn loser_of_a_move_is_told_and_withdraws() {
 
 /// While the majority is away the names stay where they were, and are nobody's alone.
 #[test]
-fn move_waits_for_the_majority() {
+fn backend_switch_waits_for_the_majority() {
     let mut world = World::new();
     world.register().unwrap();
     world.hear(Input::Voters(Voters { have: 1, need: 2 }));
@@ -213,7 +213,7 @@ fn move_waits_for_the_majority() {
 }
 
 #[test]
-fn names_that_leave_the_group_are_told_to_all_and_free_there() {
+fn names_that_leave_consensus_are_gossiped_and_released_in_the_log() {
     let mut world = agreed();
     world.register().unwrap();
 
@@ -228,7 +228,7 @@ fn names_that_leave_the_group_are_told_to_all_and_free_there() {
 
 /// Once the group has heard so, another may be granted it before this node hears of that.
 #[test]
-fn name_is_held_no_more_from_when_the_group_is_told_that_it_is_free() {
+fn name_is_not_held_once_its_release_is_proposed() {
     let mut world = agreed();
     world.register().unwrap();
     let token = world.owner().unwrap().token;
@@ -247,7 +247,7 @@ fn name_is_held_no_more_from_when_the_group_is_told_that_it_is_free() {
 
 /// The agent ended while the group was asked.
 #[test]
-fn name_granted_for_an_agent_that_ended_is_given_up() {
+fn name_granted_to_an_exited_agent_is_released() {
     let mut world = agreed();
     let agent = named("printer");
     world.runs(&agent, 7);
@@ -267,7 +267,7 @@ fn name_granted_for_an_agent_that_ended_is_given_up() {
 }
 
 #[test]
-fn lease_that_holds_nothing_is_given_back() {
+fn empty_lease_is_released() {
     let mut world = agreed();
     world.register().unwrap();
     world.deregister().unwrap();

@@ -36,7 +36,7 @@ fn search_equals_the_model_under_random_changes() {
 
 /// By capability (all of), type, state, node, namespace and the items of a list.
 #[test]
-fn agent_is_found_by_all_it_tells() {
+fn agent_is_found_by_all_its_metadata() {
     let mut world = World::new();
     let mut agent = spec(&named("shop/till"));
     agent.capabilities = vec!["sell".to_owned(), "refund".to_owned()];
@@ -74,7 +74,7 @@ fn agent_is_found_by_all_it_tells() {
 
 /// Queries that cannot be answered are typed errors.
 #[test]
-fn unfit_query_is_refused() {
+fn invalid_query_is_refused() {
     let index = NameIndex::default();
     let between = |min, max| NameTerm::Between { field: "n".to_owned(), min, max };
     let refused = |term| index.search(&NameQuery::all(vec![term])).unwrap_err();
@@ -95,7 +95,7 @@ fn unfit_query_is_refused() {
 
 /// Only own names that fit are given up.
 #[test]
-fn matching_names_of_this_node_alone_are_given_up() {
+fn release_by_pattern_affects_only_local_names() {
     let mut world = World::new();
     for text in ["queue-1", "queue-2", "other"] {
         world.register_name(None, &named(text), metadata(&[])).unwrap();

@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn votes_bids_and_demands_by_how_busy_its_machine_is() {
+    fn votes_bids_and_demands_follow_the_machine_load() {
         let options = ["approve", "reject"].map(ToOwned::to_owned);
         let resources = || BTreeMap::from([("cpu".to_owned(), 8), ("gpu".to_owned(), 1)]);
 
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_questions_in_the_form_that_they_ask_for() {
+    fn answers_have_the_requested_form() {
         let params = r#"{"body":{"options":["a","b"],"resources":{"r":4},"answers":{"1":"a"}}}"#;
         let params = Bytes::from(params);
 

@@ -62,7 +62,7 @@ async fn missing_image_is_pulled_and_its_error_is_that_of_the_engine() {
 
 /// An earlier process of the node may have requested the removal before its end.
 #[tokio::test]
-async fn container_that_has_ended_and_cannot_be_removed_keeps_no_other_from_starting() {
+async fn unremovable_container_does_not_block_the_next_start() {
     let folder = tempfile::tempdir().unwrap();
     let (engine, requests) = engine(
         &folder,

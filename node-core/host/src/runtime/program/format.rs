@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn registered_formats_are_told_by_extension_or_magic() {
+    fn registered_formats_are_detected_by_extension_or_magic() {
         let qemu = "enabled\ninterpreter /usr/bin/qemu\nflags: OCF\noffset 0\nmagic 7f454c46020100\n\
                     mask ffffffffffff00\n";
         let path = Path::new("a.jar");

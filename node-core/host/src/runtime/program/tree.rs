@@ -276,7 +276,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn table_is_shared_by_all_that_asked_before_it_was_read() {
+    fn concurrent_readers_share_one_process_table() {
         let (table, asked) = (ProcessTable(Mutex::new(None)), Instant::now());
 
         let first = table.since(asked).unwrap();
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn processes_of_other_groups_stand_still_and_end_with_their_program() {
+    async fn processes_of_other_groups_pause_and_end_with_their_program() {
         let child = "setsid sh -c 'echo $$; exec sleep 1000' & exec sleep 1000".to_owned();
         let node = mark_of(std::process::id(), 0);
         let mark = format!("prlimit --pid $$ --locks=$(({node} + $$)):");

@@ -40,7 +40,7 @@ fn defaults_of_retention_are_those_of_the_node() {
 }
 
 #[test]
-fn settings_that_the_cluster_may_agree_on_are_stated_by_key() {
+fn cluster_settings_are_specified_by_key() {
     let dir = Scratch::new("stated");
     let text = "weight = 20\nevent_days = 7\nevent_mib = 64\n[settings]\n\"log.level\" = \"warn\"\nlogs.lines = 50\n\
                 locks.lease = \"90s\"\n";

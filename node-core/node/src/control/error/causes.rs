@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn opening_that_was_not_stored_is_reported_with_its_reason() {
+    fn unstored_opening_is_reported_with_its_reason() {
         let full = std::io::Error::from(std::io::ErrorKind::StorageFull);
         let full = ApiError::from(MarketError::from(full));
 
@@ -347,14 +347,14 @@ mod tests {
     }
 
     #[test]
-    fn length_of_a_key_is_named_where_a_call_has_none_that_fits() {
+    fn invalid_key_length_is_reported_with_the_limit() {
         let error = ApiError::from(AgentCallError::BadKey);
 
         assert_eq!(&*error.why, "Invalid arguments: a key has 1 to 64 bytes.");
     }
 
     #[test]
-    fn node_that_stops_does_not_deny_that_a_command_took_effect() {
+    fn stopping_node_reports_the_outcome_of_a_command_as_unknown() {
         let error = ApiError::from(AskError::Stopped);
 
         assert!(!error.to_string().contains("Nothing was done"), "{error}");

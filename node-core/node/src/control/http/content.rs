@@ -186,7 +186,7 @@ mod tests {
 
     /// The client is suspended after the first part.
     #[tokio::test(start_paused = true)]
-    async fn transfer_that_stands_still_ends() {
+    async fn stalled_transfer_times_out() {
         let first = stream::iter([Ok::<_, io::Error>(Bytes::from("first"))]);
         let mut parts = pin!(moving(first.chain(stream::pending())));
 

@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn client_without_the_right_to_change_gets_tools_that_read() {
+    fn read_only_client_gets_read_only_tools() {
         let (reads, all) = (McpOptions::default(), McpAccess::Change);
         let changes = McpOptions { access: all, ..McpOptions::default() };
         let only = McpOptions { agent: "files".parse().ok(), access: all, searches: false };

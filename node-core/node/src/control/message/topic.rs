@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn subscribers_hear_from_the_node_who_published() {
+    fn subscribers_get_the_publisher_from_the_node() {
         let (topic, me) = (Name::new("news").unwrap(), Name::new("me").unwrap());
 
         let params = message(&topic, &json!(1), Some(&me));

@@ -161,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_formats_say_their_version() {
+    fn both_formats_state_their_version() {
         let subject = Subject::Node(NodeId([1; 32]));
         let row = MetricsRow {
             at: Wall(5_000),

@@ -21,7 +21,7 @@ use crate::control::{
 };
 
 #[tokio::test]
-async fn role_below_the_least_is_refused_before_anything_is_done() {
+async fn insufficient_role_is_refused_before_any_effect() {
     let site = Site::new();
     let (host, observer) = (site.start("otter").await, site.start("heron").await);
     join(&observer, &host, "observer").await;
@@ -163,7 +163,7 @@ async fn values_out_of_bounds_are_refused_by_name() {
 }
 
 #[tokio::test]
-async fn kind_that_no_event_has_is_refused_with_those_that_are() {
+async fn unknown_event_kind_is_refused_with_the_known_kinds() {
     let (_site, control) = alone().await;
     let query = json!({ "kinds": ["agent_strated"] });
 
@@ -197,7 +197,7 @@ async fn names_for_an_agent_are_registered_for_it() {
 
 /// Giving up whatever fits takes a word about what fits.
 #[tokio::test]
-async fn nothing_is_given_up_without_a_term() {
+async fn release_by_pattern_requires_a_search_term() {
     let (_site, control) = alone().await;
     control.call("name.register", json!({ "names": [{ "name": "a" }] })).await.unwrap();
 
@@ -209,7 +209,7 @@ async fn nothing_is_given_up_without_a_term() {
 
 /// A counter may pass what a number of JavaScript holds, and a lease has a default.
 #[tokio::test]
-async fn what_is_agreed_on_is_told_in_words_that_fit() {
+async fn large_counter_is_a_string_and_lease_has_a_default() {
     let (_site, control) = alone().await;
     let ask = async |command, arguments| control.call(command, arguments).await.unwrap();
 
@@ -226,7 +226,7 @@ async fn what_is_agreed_on_is_told_in_words_that_fit() {
 
 /// A name is of one kind: it is used as what it is, and as nothing else.
 #[tokio::test]
-async fn scope_that_is_not_said_is_the_one_in_which_the_name_is() {
+async fn omitted_scope_defaults_to_that_of_the_existing_name() {
     let (_site, control) = alone().await;
     let ask = async |command, arguments| control.call(command, arguments).await.unwrap();
     let name = |text| Name::new(text).unwrap();
@@ -259,7 +259,7 @@ async fn scope_that_is_not_said_is_the_one_in_which_the_name_is() {
 
 /// What takes agreement is refused where there is none, and not ignored.
 #[tokio::test]
-async fn nothing_is_promised_that_only_a_majority_could_keep() {
+async fn guarantees_that_need_a_majority_are_refused_in_other_scopes() {
     let (_site, control) = alone().await;
     scopes(&control).await;
     let fence = json!({ "lock": door(), "token": 3 });
@@ -293,7 +293,7 @@ async fn nothing_is_promised_that_only_a_majority_could_keep() {
 }
 
 #[tokio::test]
-async fn refusals_of_the_group_keep_their_causes() {
+async fn raft_errors_keep_their_causes() {
     let (_site, control) = alone().await;
 
     let fenced = refused(&control, "lease.renew", json!({ "lock": door(), "token": 7 })).await;
@@ -341,7 +341,7 @@ async fn settings_are_changed_compared_and_rolled_back() {
 
 /// Who asks too often is refused before anything is done, and can still see and change the rule.
 #[tokio::test]
-async fn who_asks_too_often_is_refused_but_for_settings_and_guards() {
+async fn rate_limit_spares_only_settings_and_guard_commands() {
     let (_site, control) = alone().await;
     let rules = "lease.acquire 1/h; guard.get 1/h; setting.list 1/h";
     let rules = json!({ "changes": [{ "key": "rates.rules", "value": rules }] });
@@ -380,7 +380,7 @@ async fn agent_that_is_removed_leaves_its_credits_to_its_owner() {
 }
 
 #[tokio::test]
-async fn lists_are_the_views() {
+async fn list_commands_return_the_views() {
     let (_site, control) = alone().await;
     start(&control, "adder", "counter").await;
     let running = until(&control, |views| views.status.agents_running == 1).await;

@@ -31,7 +31,7 @@ const TOKEN: [u8; 32] = [0xab; 32];
 /// Those that only read are done if they take no arguments; all others are refused, each for the
 /// arguments that it takes.
 #[tokio::test]
-async fn every_command_answers_alike_at_both_doors() {
+async fn every_command_responds_alike_over_http_and_in_process() {
     let (_site, control, door) = opened().await;
     let local = Local::new(control.clone(), Handle::current());
     let mut done = 0;
@@ -60,7 +60,7 @@ async fn every_command_answers_alike_at_both_doors() {
 }
 
 #[tokio::test]
-async fn refusal_answers_alike_at_both_doors() {
+async fn errors_are_alike_over_http_and_in_process() {
     let (_site, control, door) = opened().await;
     let local = Local::new(control, Handle::current());
 
@@ -72,7 +72,7 @@ async fn refusal_answers_alike_at_both_doors() {
 }
 
 #[tokio::test]
-async fn frames_are_alike_at_both_doors() {
+async fn frames_are_alike_over_http_and_in_process() {
     let (_site, views, control, door) = published().await;
     let local = Local::new(control, Handle::current());
     let (sender, mut here) = mpsc::channel(8);
@@ -87,7 +87,7 @@ async fn frames_are_alike_at_both_doors() {
 }
 
 #[tokio::test]
-async fn rows_out_of_sight_wait_at_both_doors() {
+async fn hidden_rows_are_deferred_over_http_and_in_process() {
     let (_site, views, control, door) = published().await;
     views.change(|views| views.agents = (0..9).map(|i| agent(&format!("agent-{i}"))).collect());
     let local = Local::new(control, Handle::current());
@@ -165,7 +165,7 @@ async fn worker_exchanges_no_files() {
 }
 
 #[tokio::test]
-async fn measures_are_told_to_prometheus_for_the_token_alone() {
+async fn prometheus_metrics_require_the_token() {
     let (_site, _, door) = opened().await;
     let (host, token) = (door.address(), Token::new(TOKEN).reveal());
     let head = format!("GET /metrics HTTP/1.1\r\nHost: {host}\r\n");
@@ -272,7 +272,7 @@ async fn body_over_the_limit_is_refused() {
 }
 
 #[tokio::test]
-async fn panel_is_served_with_a_policy_that_keeps_it_here() {
+async fn panel_is_served_with_a_same_origin_content_policy() {
     let (_site, _, door) = opened().await;
     let head = format!("GET / HTTP/1.1\r\nHost: {}\r\n", door.address());
 
@@ -284,7 +284,7 @@ async fn panel_is_served_with_a_policy_that_keeps_it_here() {
 }
 
 #[tokio::test]
-async fn panel_opens_by_a_forwarded_port_and_tells_other_names_the_way() {
+async fn panel_opens_by_a_forwarded_port_and_guides_other_host_names() {
     let (_site, _, door) = opened().await;
 
     let (status, page) = exchange(&door, "GET / HTTP/1.1\r\nHost: localhost:8080\r\n", "").await;
@@ -297,7 +297,7 @@ async fn panel_opens_by_a_forwarded_port_and_tells_other_names_the_way() {
 }
 
 #[tokio::test]
-async fn door_proves_that_it_knows_the_token_without_showing_it() {
+async fn endpoint_proves_the_token_without_revealing_it() {
     let (_site, _, door) = opened().await;
     let (token, nonce, port) = (Token::new(TOKEN), [7; 32], door.address().port());
     let path = covey_types::ids::hex(&nonce);
@@ -340,7 +340,7 @@ async fn no_other_program_gets_the_port_at_the_other_address_of_loopback() {
 }
 
 #[tokio::test]
-async fn subscription_ends_when_told_and_errors_are_frames() {
+async fn subscription_ends_on_request_and_errors_are_frames() {
     let (_site, views, _, door) = published().await;
     let mut socket = socket(&door, "agents").await;
     frame(&mut socket).await;
@@ -355,7 +355,7 @@ async fn subscription_ends_when_told_and_errors_are_frames() {
 }
 
 #[tokio::test]
-async fn topics_that_change_together_are_told_in_one_message() {
+async fn topics_that_change_together_share_one_message() {
     let (_site, views, _, door) = published().await;
     let mut socket = socket(&door, "agents").await;
     frame(&mut socket).await;
@@ -373,7 +373,7 @@ async fn topics_that_change_together_are_told_in_one_message() {
 }
 
 #[tokio::test]
-async fn closed_door_ends_its_sockets() {
+async fn closed_endpoint_ends_its_sockets() {
     let (_site, _, door) = opened().await;
     let mut socket = socket(&door, "status").await;
     frame(&mut socket).await;
@@ -384,7 +384,7 @@ async fn closed_door_ends_its_sockets() {
 }
 
 #[tokio::test]
-async fn door_opens_on_loopback_only() {
+async fn endpoint_listens_on_loopback_only() {
     let address = "0.0.0.0:0".parse().unwrap();
     let (_site, control) = alone().await;
 
@@ -426,7 +426,7 @@ async fn panel_keeps_its_port_and_token_over_a_restart() {
 }
 
 #[tokio::test]
-async fn request_to_stop_is_answered_and_told() {
+async fn stop_request_is_answered_and_signalled() {
     let (_site, control, door) = opened().await;
 
     let (status, _) = post(&door, "node.stop", &json!({})).await;

@@ -21,7 +21,7 @@ struct Maker<'a> {
 }
 
 #[test]
-fn refusals_read_back_as_they_were_written() {
+fn errors_round_trip() {
     let types = types();
     let mut codes = BTreeSet::new();
 

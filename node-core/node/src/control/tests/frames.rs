@@ -99,7 +99,7 @@ async fn patch_after_a_pause_goes_at_once_and_the_next_waits() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn slow_reader_gets_one_patch_of_what_a_thousand_changes_came_to() {
+async fn slow_reader_gets_one_coalesced_patch_for_a_thousand_changes() {
     let views = Published::new();
     let (mut subscription, _) = started(&views, "agents").await;
 
@@ -116,7 +116,7 @@ async fn slow_reader_gets_one_patch_of_what_a_thousand_changes_came_to() {
 
 /// A thousand agents that change each second cost a reader what changed of them, and no more.
 #[tokio::test(start_paused = true)]
-async fn changed_row_comes_with_what_changed_and_whole_if_a_field_went() {
+async fn changed_row_is_a_delta_unless_a_field_was_removed() {
     let views = Published::new();
     let (mut subscription, _) = started(&views, "agents").await;
     views.change(|views| views.agents[0].restarts = 7);
@@ -135,7 +135,7 @@ async fn changed_row_comes_with_what_changed_and_whole_if_a_field_went() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn number_that_changed_out_of_sight_is_told_within_five_seconds_and_a_word_at_once() {
+async fn hidden_rows_send_numbers_within_five_seconds_and_texts_at_once() {
     let views = Published::new();
     views.change(|views| views.agents = (0..100).map(|i| agent(&format!("agent-{i}"))).collect());
     let (mut subscription, viewport) = started(&views, "agents").await;
@@ -169,7 +169,7 @@ async fn number_that_changed_out_of_sight_is_told_within_five_seconds_and_a_word
 }
 
 #[tokio::test(start_paused = true)]
-async fn change_of_another_topic_is_not_said() {
+async fn change_of_another_topic_is_not_sent() {
     let views = Published::new();
     let (mut subscription, _) = started(&views, "nodes").await;
 
@@ -180,7 +180,7 @@ async fn change_of_another_topic_is_not_said() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn silence_is_broken_by_an_empty_patch() {
+async fn idle_subscription_gets_an_empty_patch() {
     let views = Published::new();
     let (mut subscription, _) = started(&views, "nodes").await;
     let start = Instant::now();
@@ -192,7 +192,7 @@ async fn silence_is_broken_by_an_empty_patch() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn events_are_added_and_never_taken_away() {
+async fn events_are_append_only() {
     let views = Published::new();
     let (mut subscription, _) = started(&views, "events").await;
 
@@ -205,7 +205,7 @@ async fn events_are_added_and_never_taken_away() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn events_that_may_have_been_missed_make_a_snapshot() {
+async fn possibly_missed_events_cause_a_snapshot() {
     let views = Published::new();
     let (mut subscription, _) = started(&views, "events").await;
 
@@ -215,7 +215,7 @@ async fn events_that_may_have_been_missed_make_a_snapshot() {
 }
 
 #[test]
-fn log_goes_on_after_its_last_line() {
+fn log_resumes_after_its_last_line() {
     let mut tail = LogTail::default();
     let first = tail.advance(&[line(1), line(2)]);
     assert_eq!((first.rows.len(), first.is_snapshot), (2, true));
@@ -226,7 +226,7 @@ fn log_goes_on_after_its_last_line() {
 }
 
 #[test]
-fn last_line_of_a_log_comes_again_when_it_changed() {
+fn changed_last_line_of_a_log_is_sent_again() {
     let mut tail = LogTail::default();
     tail.advance(&[line(1), line(2)]);
     let again = LogLine { times: 2, ..line(2) };
@@ -238,7 +238,7 @@ fn last_line_of_a_log_comes_again_when_it_changed() {
 }
 
 #[test]
-fn log_goes_on_with_the_lines_of_another_node() {
+fn log_continues_with_the_lines_of_another_node() {
     let mut tail = LogTail::default();
     tail.advance(&[line(1), line(2)]);
     let elsewhere = LogLine { node: Some(NodeId([9; 32])), ..line(1) };
@@ -252,7 +252,7 @@ fn log_goes_on_with_the_lines_of_another_node() {
 }
 
 #[tokio::test]
-async fn log_is_that_of_the_agent_and_its_trouble_is_told() {
+async fn log_subscription_follows_its_agent_and_reports_errors() {
     let (_site, control) = alone().await;
     start(&control, "adder", "counter").await;
 
@@ -266,7 +266,7 @@ async fn log_is_that_of_the_agent_and_its_trouble_is_told() {
 
 /// Who watches names is told from the moment of the snapshot on.
 #[tokio::test]
-async fn watcher_of_names_is_told_of_each_that_fits() {
+async fn name_watcher_gets_every_matching_change() {
     let (_site, control) = alone().await;
     let register = async |name: &str| {
         let names = json!({ "names": [{ "name": name }] });
@@ -288,7 +288,7 @@ async fn watcher_of_names_is_told_of_each_that_fits() {
 
 /// And of a gap by a snapshot.
 #[test]
-fn watcher_of_names_is_told_of_a_gap() {
+fn name_watcher_is_notified_of_a_gap() {
     let gap = ChangeView { seq: 8, name: None, change: ChangeKind::Gap { missed: 5 } };
 
     let told = name_rows(&[gap]);
@@ -338,7 +338,7 @@ async fn subscription_ends_with_its_node() {
 }
 
 #[test]
-fn topic_that_is_not_there_is_refused() {
+fn unknown_topic_is_refused() {
     for (topic, params) in [
         ("weather", json!({})),
         ("nodes", json!({ "name": "x" })),

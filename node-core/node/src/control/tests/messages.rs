@@ -36,7 +36,7 @@ async fn task_runs_no_command() {
 }
 
 #[tokio::test]
-async fn no_parameters_are_no_text() {
+async fn absent_parameters_are_sent_as_empty() {
     let (_site, control) = alone().await;
 
     let params = [json!({}), json!({ "params": null }), json!({ "params": {} })].map(|asked| {
@@ -68,7 +68,7 @@ async fn each_of_many_agents_has_an_outcome_of_its_own() {
 }
 
 #[tokio::test]
-async fn agents_are_named_or_said_by_what_they_can_do() {
+async fn recipients_are_selected_by_name_or_capability() {
     let (_site, control) = alone().await;
 
     for extra in [json!({}), json!({ "names": ["a"], "capabilities": ["b"] })] {
@@ -80,7 +80,7 @@ async fn agents_are_named_or_said_by_what_they_can_do() {
 }
 
 #[tokio::test]
-async fn more_agents_than_one_message_goes_to_are_refused() {
+async fn too_many_recipients_are_refused() {
     let (_site, control) = alone().await;
     let names: Vec<_> = (0..=10_000).map(|number| format!("a{number}")).collect();
 
@@ -92,7 +92,7 @@ async fn more_agents_than_one_message_goes_to_are_refused() {
 
 /// An open breaker keeps what was published from `late`; the node itself hears no messages.
 #[tokio::test]
-async fn who_has_not_what_was_published_is_told() {
+async fn failed_deliveries_of_a_publication_are_reported() {
     let (_site, control) = alone().await;
     let ask = async |command, arguments| control.call(command, arguments).await.unwrap();
     for name in ["adder", "late"] {
@@ -124,7 +124,7 @@ async fn topic_with_a_namespace_is_refused() {
 }
 
 #[tokio::test]
-async fn answer_is_asked_for_later() {
+async fn response_can_be_fetched_later() {
     let (_site, control) = alone().await;
     start(&control, "parrot", "echo").await;
     let submit = async |method: &str, params: Value| {

@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn leaders_that_do_not_last_are_a_problem_until_one_does() {
+    fn unstable_leadership_is_a_problem_until_a_leader_lasts() {
         let open = seconds_open(|second| GroupView { term: second.min(60) / 2, ..led() });
 
         assert_eq!(open, (30..70).collect::<Vec<_>>());

@@ -81,14 +81,14 @@ fn assert_usable(advice: &str) {
 }
 
 #[test]
-fn healthy_pair_is_well() {
+fn healthy_pair_has_no_findings() {
     for check in healthy().examine().checks {
         assert_eq!((check.verdict, &check.fix), (Verdict::Ok, &None), "{check:#?}");
     }
 }
 
 #[test]
-fn lone_node_knows_what_it_cannot_know() {
+fn lone_node_reports_which_checks_need_a_peer() {
     let mut case = healthy();
     case.evidence.peers.clear();
     case.views.nodes.truncate(1);
@@ -135,7 +135,7 @@ fn blocked_multicast_is_named_with_its_interface() {
 }
 
 #[test]
-fn program_that_keeps_multicast_to_itself_is_named_and_no_firewall_blamed() {
+fn program_that_monopolizes_multicast_is_blamed_instead_of_a_firewall() {
     let mut case = healthy();
     let deaf = MulticastCheck {
         received: false,
@@ -153,7 +153,7 @@ fn program_that_keeps_multicast_to_itself_is_named_and_no_firewall_blamed() {
 }
 
 #[test]
-fn interface_on_which_one_address_family_passes_is_well() {
+fn interface_with_one_working_address_family_is_healthy() {
     let mut case = healthy();
     let v6 = MulticastCheck { ip: "fe80::1".parse().unwrap(), received: false, ..multicast() };
     case.evidence.multicast.as_mut().unwrap().push(v6);
@@ -162,7 +162,7 @@ fn interface_on_which_one_address_family_passes_is_well() {
 }
 
 #[test]
-fn multicast_that_comes_from_nobody_is_named() {
+fn missing_incoming_multicast_is_reported() {
     let mut case = healthy();
     case.peer().announced = None;
 
@@ -172,7 +172,7 @@ fn multicast_that_comes_from_nobody_is_named() {
 }
 
 #[test]
-fn multicast_that_is_off_is_wrong_only_where_nothing_else_looks() {
+fn disabled_multicast_is_a_fault_only_without_other_discovery() {
     let mut case = healthy();
     case.evidence.multicast = None;
     case.only(CheckKind::Multicast, Verdict::Warn);
@@ -197,7 +197,7 @@ fn taken_port_is_named_with_its_holder() {
 }
 
 #[test]
-fn firewall_of_this_machine_is_named_with_the_order_that_opens_it() {
+fn local_firewall_is_reported_with_the_command_that_opens_it() {
     let mut case = healthy();
     case.answer().reached = Some((ProbeResult::Open, ProbeResult::Silent));
     case.machine.firewall = Some(Firewall::Ufw);
@@ -230,7 +230,7 @@ fn one_way_path_is_named() {
 
 /// All other computers lost power: what they announced before says nothing of a firewall.
 #[test]
-fn member_that_fell_silent_is_gone_and_not_behind_a_firewall() {
+fn silent_member_is_reported_as_gone_and_not_as_firewalled() {
     for failure in [CheckFailure::Unreachable, CheckFailure::Silent] {
         let mut case = healthy();
         case.views.nodes[1].state = NodeState::Down;
@@ -259,7 +259,7 @@ fn member_that_announces_itself_and_is_not_reached_is_behind_a_firewall() {
 
 /// A machine with many bridges is heard at its LAN address, and was tried at those of the bridges.
 #[test]
-fn node_that_was_tried_only_where_it_was_not_heard_is_behind_no_firewall() {
+fn node_dialled_only_at_other_addresses_is_not_reported_as_firewalled() {
     for failure in [CheckFailure::Unreachable, CheckFailure::Silent] {
         let mut case = healthy();
         case.views.nodes[1].state = NodeState::Down;
@@ -322,7 +322,7 @@ fn network_left_out_of_listen_is_named_and_neither_firewall_nor_access_point_bla
 
 /// `--listen ::` on a machine that has only IPv4.
 #[test]
-fn node_that_listens_on_no_network_of_its_machine_is_told_of_the_setting() {
+fn node_that_listens_on_no_local_network_is_pointed_to_the_setting() {
     let mut case = healthy();
     case.asked.listen = vec![Ipv6Addr::UNSPECIFIED.into()];
     case.evidence.peers.clear();
@@ -381,7 +381,7 @@ fn node_with_another_key_is_asked_from_the_side_that_can_join() {
 }
 
 #[test]
-fn lone_node_beside_a_cluster_is_told_to_ask() {
+fn lone_node_beside_a_cluster_is_advised_to_join() {
     let mut case = healthy();
     case.views.nodes.truncate(1);
     case.views.pairing.nearby.push(nearby(KeyMatch::None));
@@ -394,7 +394,7 @@ fn lone_node_beside_a_cluster_is_told_to_ask() {
 }
 
 #[test]
-fn versions_that_differ_and_those_too_far_apart_are_told_apart() {
+fn different_and_incompatible_versions_are_distinguished() {
     let mut case = healthy();
     case.answer().version = "0.9.0".to_owned();
     case.views.nodes[1].version = "0.9.0".to_owned();
@@ -406,7 +406,7 @@ fn versions_that_differ_and_those_too_far_apart_are_told_apart() {
 }
 
 #[test]
-fn clock_that_is_off_is_named_and_our_own_if_all_others_agree() {
+fn clock_skew_blames_the_local_clock_if_all_peers_agree() {
     let mut case = healthy();
     case.answer().clock_ms = -8_000;
     let check = case.only(CheckKind::Clock, Verdict::Warn);
@@ -442,7 +442,7 @@ fn second_machine_with_our_identity_is_named() {
 }
 
 #[test]
-fn setting_that_was_left_out_is_named() {
+fn ignored_setting_is_reported() {
     let mut case = healthy();
     let (key, reason) = ("peers".to_owned(), "it is no list".to_owned());
     case.asked.unusable.push(UnusableSetting { key, reason });
@@ -452,7 +452,7 @@ fn setting_that_was_left_out_is_named() {
 
 /// A seed that leads nowhere is told of.
 #[test]
-fn seed_that_leads_nowhere_is_named() {
+fn unreachable_seed_is_reported() {
     let mut case = healthy();
     let mut seed = source(SourceKind::Address, "nowhere.lan", SourceState::Failing);
     seed.error = Some("the name is not known".to_owned());
@@ -476,7 +476,7 @@ fn folder_of_this_machine_that_cannot_be_used_is_named() {
 }
 
 #[test]
-fn node_that_looks_for_nobody_is_told() {
+fn node_without_discovery_is_reported() {
     let mut case = healthy();
     case.evidence.sources[0].state = SourceState::Off;
 
@@ -484,7 +484,7 @@ fn node_that_looks_for_nobody_is_told() {
 }
 
 #[test]
-fn join_key_is_told_of_among_the_sources() {
+fn join_key_is_listed_among_the_sources() {
     let mut case = healthy();
     case.asked.join_key = true;
     case.views.pairing.nearby.push(nearby(KeyMatch::Same));

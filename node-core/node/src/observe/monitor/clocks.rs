@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn one_wrong_clock_of_three_others_is_not_ours() {
+    fn one_wrong_clock_among_three_peers_is_not_blamed_locally() {
         assert_eq!(median(&mut [1, 90_000, -2]), Some(1));
         assert_eq!(median(&mut [90_000, 3]), Some(3));
         assert_eq!(median(&mut []), None);

@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn large_state_has_a_size_alone() {
+    fn large_state_shows_only_its_size() {
         let state = vec![b' '; AgentStateText::MAX_STATE + 1];
         let shown = AgentStateText::new(&state.into());
 

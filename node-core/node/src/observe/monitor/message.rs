@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn message_says_what_is_wrong_and_when_it_is_over() {
+    fn alert_message_describes_the_problem_and_its_resolution() {
         let alert = AlertView {
             rule: AlertRule::Own("late".parse().unwrap()),
             subject: Subject::Agent("worker".parse().unwrap()),

@@ -192,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_question_that_was_written_is_read() {
+    fn every_stored_request_encoding_is_read() {
         check(
             "question",
             |from| MetricQuestion::deserialize(from),
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn every_answer_that_was_written_is_read() {
+    fn every_stored_response_encoding_is_read() {
         check("measures", |from| MetricAnswer::deserialize(from), |it| encode(it).unwrap(), decode);
     }
 }

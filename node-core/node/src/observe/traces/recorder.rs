@@ -191,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn oldest_traces_make_room_as_a_whole() {
+    fn oldest_traces_are_evicted_whole() {
         let traces = Traces::new();
         let ids: Vec<TraceId> = (0..=10).map(|number| TraceId([number; 16])).collect();
         for trace in &ids {

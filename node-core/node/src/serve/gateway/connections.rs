@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn connection_serves_its_instance_for_a_moment() {
+    async fn idle_connection_is_reused_briefly_for_its_instance() {
         let (client, mut server) = tokio::io::duplex(64);
         let (mut sender, connection) = http1::handshake(TokioIo::new(client)).await.unwrap();
         drop(tokio::spawn(connection.without_shutdown()));

@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn client_states_no_other_address_than_its_own() {
+    fn client_cannot_spoof_its_address() {
         let mut request = Request::new(Body::empty());
         for name in ["forwarded", "x-real-ip", "x-forwarded-for", "x-forwarded-host"] {
             request.headers_mut().insert(name, HeaderValue::from_static("for=10.0.0.1"));
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn page_of_another_site_is_refused_but_for_links() {
+    fn cross_site_request_is_refused_except_for_navigation() {
         let is_refused = |method: Method, named: &[(&'static str, &'static str)]| {
             let pairs = named.iter().map(|(name, value)| {
                 (HeaderName::from_static(name), HeaderValue::from_static(value))

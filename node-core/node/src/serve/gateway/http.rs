@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn answer_to_head_states_no_length_that_the_agent_left_out() {
+    async fn head_response_adds_no_content_length() {
         let (client, mut server) = duplex(1_024);
         let (mut sender, connection) = http1::handshake(TokioIo::new(client)).await.unwrap();
         drop(tokio::spawn(connection));

@@ -358,7 +358,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn request_without_a_stated_length_takes_the_room_of_its_bytes() {
+    async fn request_without_a_content_length_reserves_its_actual_size() {
         let mut requests = Vec::new();
         for _ in 0..100 {
             let parts = stream::iter([Ok::<_, io::Error>("{"), Ok("}")]);

@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn conversation_is_known_by_its_first_messages() {
+    fn conversation_is_identified_by_its_first_messages() {
         let read = |body: Value| ModelQuery::read(body.to_string().as_bytes()).unwrap();
         let of = |messages: Value| read(json!({ "model": "m", "messages": messages })).conversation;
         let [system, question, answer, other] =

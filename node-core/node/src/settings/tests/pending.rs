@@ -17,7 +17,7 @@ use crate::{
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_agreed_is_there_after_a_restart_and_what_is_set_here_is_gone() {
+async fn cluster_setting_survives_a_restart_and_local_override_does_not() {
     let node = Alone::start().await;
     node.set("locks.lease", "1m").await;
     let here = json!({ "changes": [{ "key": "locks.lease", "value": "5s" }] });
@@ -34,7 +34,7 @@ async fn what_is_agreed_is_there_after_a_restart_and_what_is_set_here_is_gone() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn file_is_below_the_cluster() {
+async fn cluster_layer_overrides_the_file() {
     let stated = |options: &mut crate::StartOptions| {
         options.settings.insert("logs.lines".parse().unwrap(), "50".to_owned());
         options.weight = std::num::NonZeroU8::new(20).unwrap();
@@ -96,7 +96,7 @@ async fn each_change_is_one_event() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn wrong_change_is_refused_with_its_reason_and_changes_nothing() {
+async fn invalid_change_is_refused_with_its_reason_and_changes_nothing() {
     let node = Alone::start().await;
     let version = node.set("locks.lease", "1m").await["version"].clone();
     let refused = async |changes: Value| {
@@ -121,7 +121,7 @@ async fn wrong_change_is_refused_with_its_reason_and_changes_nothing() {
 
 /// Changes that wait are on disk in their order, and one that is too many is refused.
 #[tokio::test]
-async fn what_waits_survives_the_node_in_order() {
+async fn pending_changes_survive_a_restart_in_order() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("settings");
     let open = || {
@@ -197,7 +197,7 @@ async fn unreadable_file_is_quarantined() {
 
 /// What another cluster agreed on does not count, and what waited for it is told to be dropped.
 #[tokio::test]
-async fn node_that_joins_another_cluster_goes_on_with_its_settings() {
+async fn node_that_joins_another_cluster_adopts_its_settings() {
     let me = NodeId([1; 32]);
     let folder = tempfile::tempdir().unwrap();
     let opened = SettingsFile::open(folder.path().join("settings")).unwrap();
@@ -217,7 +217,7 @@ async fn node_that_joins_another_cluster_goes_on_with_its_settings() {
 
 /// The log of a reopened group proves nothing without a majority.
 #[tokio::test]
-async fn what_was_agreed_counts_until_the_log_is_as_far() {
+async fn cached_settings_apply_until_the_log_catches_up() {
     let folder = tempfile::tempdir().unwrap();
     let opened = SettingsFile::open(folder.path().join("settings")).unwrap();
     let settings = NodeSettings::new(NodeId([1; 32]), Default::default(), opened);

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn answer_that_does_not_fit_is_none() {
+    async fn response_that_violates_the_schema_is_no_result() {
         let done = |value: &str| AttemptEnd::Done {
             value: TaskValue::Response(value.to_owned()),
             took_us: 1,
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_an_agent_may_have_done_counts_as_an_attempt() {
+    fn only_a_possibly_executed_delivery_counts_as_an_attempt() {
         let (name, node) = (Name::new("a").unwrap(), NodeId([1; 32]));
         let untaken = |error| matches!(end(Err(error)), Some(AttemptEnd::Untaken { .. }));
         let lost = |error| matches!(end(Err(error)), Some(AttemptEnd::Lost { .. }));

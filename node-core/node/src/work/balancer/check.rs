@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answer_fits_or_it_is_said_why_not() {
+    fn schema_check_passes_or_reports_the_reason() {
         let check = Check::new(&json!({ "properties": { "page": { "const": 7 } } })).unwrap();
 
         assert_eq!(check.fits(r#"{"page": 7}"#), Ok(()));
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_schema_is_refused() {
+    fn invalid_schema_is_refused() {
         for schema in [
             json!({ "type": "nothing" }),
             json!({ "pattern": "(" }),

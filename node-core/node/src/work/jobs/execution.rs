@@ -561,7 +561,7 @@ mod tests {
     }
 
     #[test]
-    fn job_has_begun_until_its_end_is_reported() {
+    fn job_counts_as_started_until_its_end_is_reported() {
         let root = tempfile::tempdir().unwrap();
         fs::create_dir_all(root.path().join("17/work")).unwrap();
 

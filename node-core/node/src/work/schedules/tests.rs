@@ -150,7 +150,7 @@ fn changes() -> Vec<Change> {
 }
 
 #[test]
-fn schedule_follows_a_clock_that_is_set_right() {
+fn schedule_follows_a_corrected_clock() {
     let calendar = Calendar::new("0 2 * * *", "UTC").unwrap();
     let night = |day: u64| Wall(YEAR + day * DAY + 2 * HOUR);
     let mut log = Log::new((0..9).map(night).collect(), MissedRule::Run);

@@ -14,14 +14,14 @@ use crate::balancer::{
 const MS: u64 = 1_000_000;
 
 #[test]
-fn lowest_ask_wins_and_is_paid_the_next() {
+fn lowest_ask_wins_and_is_paid_the_second_price() {
     let mut pool = pool(&[(1, 2_000, 3), (2, 1_000, 4), (3, 4_000, 9)]);
 
     assert_eq!(pool.award(credits(50)), Ok((agent(1), credits(6))), "4 is asked, and 6 is next");
 }
 
 #[test]
-fn next_is_what_another_node_asks() {
+fn second_price_comes_from_another_node() {
     let mut pool = pool(&[(1, 1_000, 3), (1, 1_000, 4), (2, 1_000, 9)]);
 
     assert_eq!(pool.award(credits(50)), Ok((agent(0), credits(9))));
@@ -37,7 +37,7 @@ fn nobody_is_paid_more_than_the_task_pays() {
 }
 
 #[test]
-fn ask_above_what_is_paid_does_not_win() {
+fn ask_above_the_payment_does_not_win() {
     let mut pool = pool(&[(1, 1_000, 3), (2, 1_000, 9)]);
 
     let dear = NoCandidate::TooDear { least: credits(3), most: credits(2) };
@@ -48,7 +48,7 @@ fn ask_above_what_is_paid_does_not_win() {
 }
 
 #[test]
-fn of_equal_asks_who_had_one_longest_ago_wins() {
+fn equal_asks_go_to_the_least_recently_assigned_agent() {
     let mut pool = pool(&[(1, 1_000, 1), (2, 1_000, 1), (3, 1_000, 1)]);
 
     let winners: Vec<_> = (0..6)
@@ -63,7 +63,7 @@ fn of_equal_asks_who_had_one_longest_ago_wins() {
 }
 
 #[test]
-fn node_that_asks_for_nothing_wins_nothing() {
+fn node_without_an_ask_wins_nothing() {
     let mut pool = Pool::new(StrategyKind::Auction, LoadLimits::default());
     pool.set(&agent(1), AgentWorker { pace_us: Some(1), ..AgentWorker::default() });
 
@@ -81,7 +81,7 @@ fn newcomer_is_tried_with_one_task_at_the_price_of_the_others() {
 }
 
 #[test]
-fn task_that_pays_too_little_waits_and_keeps_no_other() {
+fn underpaid_task_waits_and_blocks_no_other() {
     let mut tasks = Tasks::default();
     let by_auction = TaskCommand::Choose { queue: None, strategy: Some(StrategyKind::Auction) };
     apply(&mut tasks, mark(0), by_auction).unwrap();
@@ -105,7 +105,7 @@ fn task_that_pays_too_little_waits_and_keeps_no_other() {
 }
 
 #[test]
-fn pace_is_the_time_between_ends_and_not_the_wait_before() {
+fn pace_is_measured_between_completions_without_queueing() {
     let mut pace = CompletionInterval::default();
     assert_eq!(pace.value(0), None);
     // Ten that it had at once, each of which took ten milliseconds, told by two entries.

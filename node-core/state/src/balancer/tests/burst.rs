@@ -24,7 +24,7 @@ const AGENTS: usize = 6;
 const BURST: usize = 100;
 
 #[test]
-fn burst_is_done_once_but_for_tasks_that_end_their_agents_for_every_seed() {
+fn burst_completes_once_except_for_tasks_that_crash_agents_for_every_seed() {
     for seed in 1..=40 {
         let mut world = World::new(seed);
         let urgent_at = (1 + world.chance.draw() % 20_000) * MS;

@@ -23,7 +23,7 @@ const WORKER: NodeId = NodeId([2; 32]);
 const FUNDS: u64 = 100;
 
 #[test]
-fn pay_is_held_and_the_price_is_paid_once() {
+fn payment_is_held_and_the_price_is_paid_once() {
     let mut log = Log::new();
     let task = log.submit(paying(10));
     assert_eq!(log.balances(), [90, 10, 0]);
@@ -39,7 +39,7 @@ fn pay_is_held_and_the_price_is_paid_once() {
 }
 
 #[test]
-fn pay_goes_back_however_else_a_task_ends() {
+fn payment_is_refunded_on_any_other_outcome() {
     let ends: [fn(&mut Log, u64); 4] = [
         |log, task| log.end(task, 1, AttemptEnd::Failed { reason: "no".to_owned() }),
         |log, task| log.end(task, 1, AttemptEnd::Lost { reason: "gone".to_owned() }),
@@ -71,7 +71,7 @@ fn pay_goes_back_however_else_a_task_ends() {
 
 /// Two agents did it; the first that was heard is paid what was agreed on with it.
 #[test]
-fn price_is_that_of_the_attempt_that_was_done() {
+fn price_is_that_of_the_successful_attempt() {
     let mut log = Log::new();
     let task = log.submit(paying(10));
     log.assign(task, 1, 3);
@@ -86,7 +86,7 @@ fn price_is_that_of_the_attempt_that_was_done() {
 }
 
 #[test]
-fn price_beyond_the_pay_and_none_begin_nothing() {
+fn excessive_or_missing_price_starts_no_attempt() {
     let mut log = Log::new();
     let paid = log.submit(paying(10));
     let unpaid = log.submit(new_task("a"));
@@ -112,7 +112,7 @@ fn submission_that_cannot_be_paid_is_refused_whole() {
 }
 
 #[test]
-fn nothing_is_refused_for_pay_that_is_held_already() {
+fn resubmission_needs_no_second_hold() {
     let mut log = Log::new();
     let first = log.submit(keyed(paying(60)));
 
@@ -122,7 +122,7 @@ fn nothing_is_refused_for_pay_that_is_held_already() {
 }
 
 #[test]
-fn two_of_one_key_in_a_submission_are_paid_for_once() {
+fn duplicate_keys_in_a_submission_are_paid_once() {
     let mut log = Log::new();
 
     log.ok(TaskCommand::Submit(vec![keyed(paying(60)), keyed(paying(60))]));
@@ -131,7 +131,7 @@ fn two_of_one_key_in_a_submission_are_paid_for_once() {
 }
 
 #[test]
-fn task_pays_by_auction_alone() {
+fn paid_task_requires_the_auction_strategy() {
     let mut log = Log::new();
     log.ok(choose(Some("b"), Some(StrategyKind::RoundRobin)));
 
@@ -144,7 +144,7 @@ fn task_pays_by_auction_alone() {
 }
 
 #[test]
-fn task_that_is_there_under_its_key_is_the_same_by_whichever_strategy() {
+fn resubmitted_task_is_the_same_under_any_strategy() {
     let mut log = Log::new();
     let task = log.submit(keyed(paying(10)));
     log.assign(task, 1, 7);
@@ -179,7 +179,7 @@ fn queue_that_pays_keeps_its_strategy_until_its_tasks_are_over() {
 }
 
 #[test]
-fn hold_of_a_task_is_taken_by_nobody() {
+fn hold_of_a_task_cannot_be_captured_manually() {
     let mut log = Log::new();
     let task = log.submit(paying(10));
     let (hold, _) = log.value.economics().ledger().holds().next().unwrap();

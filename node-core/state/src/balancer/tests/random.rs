@@ -15,7 +15,7 @@ use crate::{
 };
 
 #[test]
-fn tasks_hold_together_after_any_acts_for_every_seed() {
+fn task_invariants_hold_after_random_commands_for_every_seed() {
     for seed in 1..=300 {
         let mut chance = RandomSource::new(seed);
         let mut agreed = ClusterState::default();

@@ -29,7 +29,7 @@ const FUNDS: u64 = 1_000;
 const MOST: u64 = 5;
 
 #[test]
-fn every_task_ends_once_whatever_dies_for_every_seed() {
+fn every_task_ends_once_despite_crashes_for_every_seed() {
     let mut doubled = 0;
     for seed in 1..=500 {
         let mut world = World::new(seed);

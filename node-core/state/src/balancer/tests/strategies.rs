@@ -29,7 +29,7 @@ fn equal_tasks_are_spread_within_a_tenth_for_every_seed() {
 }
 
 #[test]
-fn round_robin_is_even_while_others_come_and_go() {
+fn round_robin_is_even_under_churn() {
     for seed in 1..=40 {
         let mut chance = RandomSource::new(seed);
         let mut pool = Pool::new(StrategyKind::RoundRobin, OPEN);
@@ -59,7 +59,7 @@ fn round_robin_is_even_while_others_come_and_go() {
 }
 
 #[test]
-fn burst_is_in_flight_before_any_of_it_began() {
+fn assigned_tasks_count_as_in_flight_before_they_start() {
     let mut pool = pool(StrategyKind::LeastLoaded, 4, bidder());
     let mut chance = RandomSource::new(1);
 
@@ -128,7 +128,7 @@ fn newcomer_is_tried_once_and_not_taken_for_the_fastest() {
 }
 
 #[test]
-fn slow_agent_is_avoided_by_the_better_of_two() {
+fn power_of_two_choices_avoids_a_slow_agent() {
     for seed in 1..=20 {
         let mut pool =
             pool(StrategyKind::PowerOfTwo, 9, AgentWorker { latency_us: Some(10_000), ..bidder() });
@@ -148,7 +148,7 @@ fn slow_agent_is_avoided_by_the_better_of_two() {
 }
 
 #[test]
-fn overloaded_is_told_from_unable() {
+fn overloaded_is_distinguished_from_incapable() {
     for kind in StrategyKind::ALL {
         let limits = LoadLimits { in_flight: 1, cpu_percent: 90, memory_percent: 95 };
         let mut pool = Pool::new(*kind, limits);
@@ -170,7 +170,7 @@ fn overloaded_is_told_from_unable() {
 }
 
 #[test]
-fn who_left_is_chosen_no_more_by_any_strategy() {
+fn no_strategy_chooses_a_departed_agent() {
     for kind in StrategyKind::ALL {
         for seed in 1..=20 {
             let mut pool = pool(*kind, 20, bidder());
@@ -188,7 +188,7 @@ fn who_left_is_chosen_no_more_by_any_strategy() {
 }
 
 #[test]
-fn latency_follows_a_peak_at_once_and_forgives_with_time() {
+fn latency_estimate_follows_a_peak_at_once_and_decays() {
     let mut latency = PeakEwma::new(0, 10_000);
 
     latency.observe(SECOND, 100_000);

@@ -77,7 +77,7 @@ fn lost_attempts_are_repeated_after_pauses_and_then_fail() {
 }
 
 #[test]
-fn untaken_attempts_count_for_nothing() {
+fn unaccepted_attempts_are_not_counted() {
     let mut tasks = Tasks::default();
     let id = accept(&mut tasks, vec![NewTask { attempts: 1, ..new_task("a") }])[0];
 
@@ -115,7 +115,7 @@ fn first_answer_of_two_attempts_is_the_result() {
 }
 
 #[test]
-fn most_urgent_waits_first() {
+fn most_urgent_task_is_first_in_the_queue() {
     let mut tasks = Tasks::default();
     let with = |priority, ttl_ms| NewTask { priority, ttl_ms, ..new_task("a") };
     let ids = accept(
@@ -198,7 +198,7 @@ fn submission_is_accepted_whole_or_not_at_all() {
 }
 
 #[test]
-fn tasks_that_are_over_are_kept_for_a_while() {
+fn finished_tasks_are_retained_for_a_while() {
     let mut tasks = Tasks::default();
     let mut ids = Vec::new();
     for _ in 0..=Tasks::KEPT / Tasks::MAX_SUBMISSION {
@@ -315,7 +315,7 @@ fn results(tasks: &Tasks, ids: &[u64]) -> usize {
 }
 
 #[test]
-fn misfit_is_asked_for_again_under_another_key_and_of_another_agent() {
+fn invalid_result_is_retried_under_a_new_key_on_another_agent() {
     let (mut tasks, id) = one();
     let first = tasks.get(id).unwrap().call_key(id);
     assert!(assign(&mut tasks, SECOND, id, 1));
@@ -359,7 +359,7 @@ fn asked_next(tasks: &Tasks, running: &[usize]) -> Option<Name> {
 }
 
 #[test]
-fn node_cancels_what_it_submitted_and_no_more() {
+fn node_cancels_only_its_own_tasks() {
     let (mut tasks, id) = one();
     let other = ApplyContext { by: NodeId([9; 32]), ..mark(0) };
     let withdraw = |session: Option<&Name>| TaskCommand::Withdraw {
@@ -374,7 +374,7 @@ fn node_cancels_what_it_submitted_and_no_more() {
 }
 
 #[test]
-fn strategy_is_of_a_queue_or_of_all() {
+fn strategy_is_set_per_queue_or_as_the_default() {
     let mut tasks = Tasks::default();
     let mut choose =
         |queue, strategy| apply(&mut tasks, mark(0), TaskCommand::Choose { queue, strategy });

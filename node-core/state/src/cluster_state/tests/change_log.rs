@@ -23,7 +23,7 @@ const OTHER: NodeId = NodeId([2; 32]);
 const SECOND: u64 = 1_000_000_000;
 
 #[test]
-fn lock_tells_who_got_it_and_how_each_came_to_hold_it_no_more() {
+fn lock_events_report_acquisition_and_each_kind_of_release() {
     let mut log = Log::default();
     for who in ["a", "b", "c"] {
         log.act(acquire(who)).unwrap();
@@ -52,7 +52,7 @@ fn lock_tells_who_got_it_and_how_each_came_to_hold_it_no_more() {
 }
 
 #[test]
-fn variable_tells_what_it_was_and_is_within_bounds() {
+fn variable_events_report_bounded_old_and_new_values() {
     let mut log = Log::default();
     let write = |value: &str, expected| {
         let variable = name("mode");
@@ -79,7 +79,7 @@ fn variable_tells_what_it_was_and_is_within_bounds() {
 }
 
 #[test]
-fn counters_questions_and_barriers_tell_when_they_begin_and_end() {
+fn counters_questions_and_barriers_report_their_start_and_end() {
     let mut log = Log::default();
     let add = || CoordinationCommand::Add { counter: name("hits"), by: 2 };
     log.act(add()).unwrap();
@@ -173,7 +173,7 @@ fn flood_of_many_names_is_cut_and_counted() {
 }
 
 #[test]
-fn changes_go_on_where_a_reader_was_and_their_stamps_rise() {
+fn changes_resume_at_the_reader_position_with_rising_stamps() {
     let mut log = Log::default();
     for number in 0..5 {
         log.write("mode", number);

@@ -21,7 +21,7 @@ const SURVIVOR: NodeId = NodeId([2; 32]);
 const FIRST: u64 = 100_001;
 
 #[test]
-fn work_is_entered_once_wherever_the_entering_is_interrupted() {
+fn overlay_is_merged_once_wherever_the_merge_is_interrupted() {
     let log = log_with(AloneRule::Run);
     let mut overlay = Overlay::new(SURVIVOR, log.clone());
     overlay.submit(SURVIVOR, 1);
@@ -136,7 +136,7 @@ fn run_that_the_survivor_could_not_begin_is_not_repeated() {
 }
 
 #[test]
-fn all_that_must_not_happen_twice_waits_for_the_majority() {
+fn work_that_must_not_repeat_waits_for_the_majority() {
     let mut log = log_with(AloneRule::Wait);
     log.decide(20);
     let mut overlay = Overlay::new(SURVIVOR, log);
@@ -164,7 +164,7 @@ fn schedules_are_added_and_removed_without_a_majority() {
 }
 
 #[test]
-fn number_that_both_sides_gave_loses_no_record() {
+fn number_assigned_on_both_sides_loses_no_record() {
     let mut log = log_with(AloneRule::Run);
     let mut overlay = Overlay::new(SURVIVOR, log.clone());
     overlay.submit(SURVIVOR, 1);
@@ -180,7 +180,7 @@ fn number_that_both_sides_gave_loses_no_record() {
 }
 
 #[test]
-fn no_job_is_entered_in_the_name_of_another_node() {
+fn no_job_is_merged_in_the_name_of_another_node() {
     let (mut forged, mut log) = (ClusterState::default(), ClusterState::default());
     forged.submit(VOTER, 1);
     let tasks = [(FIRST, forged.tasks().get(1).unwrap().clone())].into();

@@ -15,7 +15,7 @@ use crate::{
 
 /// Keys were once forgotten with their tasks: ten thousand tasks later one was done again.
 #[test]
-fn key_of_a_task_is_kept_for_ten_minutes_whatever_else_is_submitted() {
+fn task_key_is_kept_for_ten_minutes_regardless_of_other_submissions() {
     let mut log = Log::default();
     let first = log.submit_keyed("invoice").unwrap();
     log.tasks(TaskCommand::Cancel(vec![first])).unwrap();
@@ -68,7 +68,7 @@ fn key_of_another_task_or_caller_is_refused() {
 }
 
 #[test]
-fn submission_accepts_what_is_new_and_names_all() {
+fn submission_accepts_new_tasks_and_returns_all_ids() {
     let mut log = Log::default();
     let there = log.submit_keyed("k").unwrap();
 

@@ -18,7 +18,7 @@ use crate::{
 
 /// A worker once spent the credits of an agent that it did not run, in a later instance of its own.
 #[test]
-fn request_for_an_agent_takes_the_agent_to_run_on_the_node_that_asks() {
+fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
     let (agent, amount, epoch) = (name("planner"), credits(5), Epoch(9));
     let party = || Party::Agent { name: agent.clone(), epoch };
     let bid = auction::AuctionOffer::Bid(amount);

@@ -6,7 +6,7 @@ use super::{Log, NODE, arrive, holder, name};
 use crate::coordination::{Barrier, CoordinationCommand, CoordinationError, CoordinationResponse};
 
 #[test]
-fn barrier_opens_when_all_are_there_and_serves_again() {
+fn barrier_opens_when_all_parties_arrive_and_is_reusable() {
     let mut log = Log::default();
     let first = log.generation(arrive("a", 3));
     assert_eq!(log.generation(arrive("a", 3)), first, "who comes twice is there once");
@@ -28,7 +28,7 @@ fn barrier_opens_when_all_are_there_and_serves_again() {
 }
 
 #[test]
-fn barrier_breaks_for_all_with_who_left() {
+fn barrier_breaks_for_all_and_names_the_party_that_left() {
     let mut log = Log::default();
     let generation = log.generation(arrive("a", 3));
     log.act(arrive("b", 3)).unwrap();
@@ -54,7 +54,7 @@ fn barrier_breaks_for_all_with_who_left() {
 }
 
 #[test]
-fn ends_of_the_last_generations_are_remembered() {
+fn outcomes_of_recent_generations_are_remembered() {
     let mut log = Log::default();
     let generations: Vec<_> =
         (0..=Barrier::REMEMBERED).map(|_| log.generation(arrive("a", 1))).collect();

@@ -13,7 +13,7 @@ use crate::coordination::{
 };
 
 #[test]
-fn lock_passes_in_the_order_of_asking_under_growing_tokens() {
+fn lock_is_granted_in_fifo_order_with_growing_tokens() {
     let mut log = Log::default();
     let first = log.token(acquire("a", true));
     let lines = ["b", "c", "d"].map(|who| log.act(acquire(who, true)));
@@ -42,7 +42,7 @@ fn lock_passes_in_the_order_of_asking_under_growing_tokens() {
 }
 
 #[test]
-fn token_of_a_holding_that_is_over_is_refused() {
+fn token_of_an_expired_lease_is_refused() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
     log.act(acquire("b", true)).unwrap();
@@ -56,7 +56,7 @@ fn token_of_a_holding_that_is_over_is_refused() {
 }
 
 #[test]
-fn what_is_taken_away_is_fenced_and_passes_to_the_next() {
+fn revoked_holder_is_fenced_and_the_next_waiter_is_granted() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
     log.act(acquire("b", true)).unwrap();
@@ -79,7 +79,7 @@ fn what_is_taken_away_is_fenced_and_passes_to_the_next() {
 }
 
 #[test]
-fn no_member_takes_an_exclusive_agent_away() {
+fn no_member_revokes_the_lease_of_an_exclusive_agent() {
     let key = LockKey::agent(name("greeter"));
     let revoke = |lock| CoordinationCommand::Revoke { lock, token: 1 };
     let (agent, other, member) = (revoke(key.clone()), revoke(lock()), NodeId([2; 32]));
@@ -91,7 +91,7 @@ fn no_member_takes_an_exclusive_agent_away() {
 }
 
 #[test]
-fn renewal_that_came_first_outlives_the_end_of_the_lease() {
+fn renewal_before_the_expiry_keeps_the_lease() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
     let renewed = log.hold().renewed;
@@ -103,7 +103,7 @@ fn renewal_that_came_first_outlives_the_end_of_the_lease() {
 }
 
 #[test]
-fn who_asks_twice_neither_waits_twice_nor_loses_the_token() {
+fn repeated_acquire_neither_queues_twice_nor_loses_the_token() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
     log.act(acquire("b", true)).unwrap();
@@ -116,7 +116,7 @@ fn who_asks_twice_neither_waits_twice_nor_loses_the_token() {
 }
 
 #[test]
-fn who_steps_back_is_passed_over() {
+fn cancelled_waiter_is_skipped() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
     log.act(acquire("b", true)).unwrap();
@@ -131,7 +131,7 @@ fn who_steps_back_is_passed_over() {
 }
 
 #[test]
-fn one_of_two_waits_of_a_holder_ends_alone() {
+fn cancelling_one_of_two_waits_keeps_the_other() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
     log.act(acquire("b", true)).unwrap();
@@ -152,7 +152,7 @@ fn one_of_two_waits_of_a_holder_ends_alone() {
 
 /// A waiting client may be gone at its turn: the lock once stayed idle for the whole lease.
 #[test]
-fn what_came_of_a_wait_is_given_up_with_it_while_nobody_knows() {
+fn cancelled_wait_releases_its_unobserved_grant() {
     let waits = |log: &mut Log| {
         let token = log.token(acquire("a", true));
         log.act(acquire("b", true)).unwrap();
@@ -173,7 +173,7 @@ fn what_came_of_a_wait_is_given_up_with_it_while_nobody_knows() {
 
 /// A number that every member is shown proves nothing: an agent once freed the lock of another.
 #[test]
-fn nobody_but_its_holder_renews_a_lease_or_gives_it_up() {
+fn only_the_holder_renews_or_releases_a_lease() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
     let renew = || CoordinationCommand::Renew { lock: lock(), token };
@@ -274,7 +274,7 @@ fn semaphore_has_as_many_holders_as_permits() {
 }
 
 #[test]
-fn leader_that_resigns_is_followed_under_a_later_term() {
+fn resigned_leader_is_succeeded_under_a_later_term() {
     let mut log = Log::default();
     let election = || LockKey::election(name("lead"));
     let term = log.token(take(election(), "a", 1, true));
@@ -288,7 +288,7 @@ fn leader_that_resigns_is_followed_under_a_later_term() {
 }
 
 #[test]
-fn who_waits_on_a_node_that_is_gone_waits_no_more() {
+fn waiters_of_a_lost_node_are_removed() {
     let mut log = Log::default();
     log.act(acquire("a", true)).unwrap();
     log.act(acquire("b", true)).unwrap();
@@ -303,7 +303,7 @@ fn who_waits_on_a_node_that_is_gone_waits_no_more() {
 }
 
 #[test]
-fn fenced_act_is_done_only_while_the_lease_runs() {
+fn fenced_command_applies_only_during_the_lease() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
     let fenced = |act| CoordinationCommand::Fenced { lock: lock(), token, act: Box::new(act) };

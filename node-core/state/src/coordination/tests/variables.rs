@@ -33,7 +33,7 @@ fn variable_keeps_its_rule_and_its_writers() {
 }
 
 #[test]
-fn rules_allow_what_they_say() {
+fn write_rules_admit_only_permitted_values() {
     let one_of = ValueRule::OneOf { values: ["red".to_owned(), "green".to_owned()].into() };
     let allowed =
         [(ValueRule::Boolean, "true"), (one_of.clone(), "red"), (ValueRule::Json, "{\"a\":[1]}")];
@@ -44,7 +44,7 @@ fn rules_allow_what_they_say() {
 }
 
 #[test]
-fn watcher_is_told_every_write_or_that_some_are_missing() {
+fn watcher_gets_every_write_or_a_gap() {
     let mut log = Log::default();
     let made = log.version(write("0", None));
     let versions: Vec<_> = (1..=Variable::HISTORY)
@@ -151,7 +151,7 @@ fn variable_is_written_only_at_the_version_expected() {
 }
 
 #[test]
-fn variable_remembers_what_it_was() {
+fn variable_keeps_its_history() {
     let mut log = Log::default();
     for number in 0..=Variable::HISTORY + 1 {
         log.act(write(&number.to_string(), None)).unwrap();
@@ -166,7 +166,7 @@ fn variable_remembers_what_it_was() {
 }
 
 #[test]
-fn state_survives_its_encoding() {
+fn state_round_trips() {
     let mut log = Log::default();
     log.act(acquire("a", true)).unwrap();
     log.act(acquire("b", true)).unwrap();

@@ -13,7 +13,7 @@ use crate::economics::{
 };
 
 #[test]
-fn highest_bid_wins_and_who_is_outbid_has_the_credits_at_once() {
+fn highest_bid_wins_and_outbid_credits_are_released_at_once() {
     let mut log = Log::funded();
     let it = log.open("english", &[("reserve", 50), ("increment", 10)]);
 
@@ -90,7 +90,7 @@ fn bid_near_the_end_moves_the_end() {
 }
 
 #[test]
-fn buying_now_ends_it_at_that_price() {
+fn buy_now_ends_the_auction_at_that_price() {
     let mut log = Log::funded();
     let it = log.open("english", &[("buy_now", 100)]);
     log.bid(CAL, it, 20).unwrap();
@@ -102,7 +102,7 @@ fn buying_now_ends_it_at_that_price() {
 }
 
 #[test]
-fn price_falls_with_the_clock_and_the_first_takes_it() {
+fn dutch_price_falls_with_time_and_the_first_bid_wins() {
     let mut log = Log::funded();
     let it = log.open("dutch", &[("start", 100), ("floor", 30), ("step", 20), ("interval", 1_000)]);
     let accept = |max| AuctionOffer::Accept(credits(max));
@@ -120,7 +120,7 @@ fn price_falls_with_the_clock_and_the_first_takes_it() {
 }
 
 #[test]
-fn price_stops_at_the_floor_and_nobody_need_take_it() {
+fn dutch_price_stops_at_the_floor_and_may_stay_unsold() {
     let mut log = Log::funded();
     let it = log.open("dutch", &[("start", 100), ("floor", 30), ("step", 20)]);
 
@@ -134,7 +134,7 @@ fn price_stops_at_the_floor_and_nobody_need_take_it() {
 }
 
 #[test]
-fn terms_that_do_not_hold_are_refused() {
+fn invalid_terms_are_refused() {
     let mut log = Log::funded();
     let mut create = |kind, options: &[_], duration| {
         let duration = Duration::from_millis(duration);
@@ -157,7 +157,7 @@ fn terms_that_do_not_hold_are_refused() {
 }
 
 #[test]
-fn every_kind_takes_only_what_it_says_it_takes() {
+fn every_kind_accepts_only_its_declared_offers() {
     let offers = [
         AuctionOffer::Bid(credits(9)),
         AuctionOffer::Accept(credits(9)),
@@ -178,7 +178,7 @@ fn every_kind_takes_only_what_it_says_it_takes() {
 }
 
 #[test]
-fn oldest_of_those_that_are_over_are_forgotten() {
+fn oldest_finished_auctions_are_evicted() {
     let mut log = Log::funded();
     for _ in 0..=Auctions::KEPT {
         let it = log.open("english", &[]);
@@ -197,7 +197,7 @@ fn oldest_of_those_that_are_over_are_forgotten() {
 }
 
 #[test]
-fn value_survives_its_encoding() {
+fn value_round_trips() {
     let mut log = Log::funded();
     for (kind, options) in [("english", vec![]), ("dutch", vec![("start", 9), ("step", 1)])] {
         log.open(kind, &options);

@@ -9,7 +9,7 @@ use crate::economics::{
 const MINUTE: Duration = Duration::from_mins(1);
 
 #[test]
-fn what_is_issued_is_what_all_accounts_hold() {
+fn issued_credits_equal_the_sum_of_balances() {
     let mut log = Log::funded();
 
     log.books(ADA, transfer(Account::Owner(BEN), 300)).unwrap();
@@ -20,7 +20,7 @@ fn what_is_issued_is_what_all_accounts_hold() {
 }
 
 #[test]
-fn amounts_that_are_none_too_many_or_not_there_are_refused() {
+fn zero_excessive_and_uncovered_amounts_are_refused() {
     let mut log = Log::funded();
     let issue = |amount| LedgerCommand::Issue { to: Account::Owner(ADA), amount: credits(amount) };
 
@@ -37,7 +37,7 @@ fn amounts_that_are_none_too_many_or_not_there_are_refused() {
 }
 
 #[test]
-fn nobody_pays_into_escrow_the_issue_or_oneself() {
+fn transfer_to_escrow_issuer_or_self_is_refused() {
     let mut log = Log::funded();
 
     for account in [Account::Escrow, Account::Issue] {
@@ -52,7 +52,7 @@ fn nobody_pays_into_escrow_the_issue_or_oneself() {
 }
 
 #[test]
-fn part_of_a_hold_is_captured_and_the_rest_goes_back() {
+fn partial_capture_releases_the_rest_of_the_hold() {
     let mut log = Log::funded();
     let hold = log.hold(100);
 
@@ -67,7 +67,7 @@ fn part_of_a_hold_is_captured_and_the_rest_goes_back() {
 }
 
 #[test]
-fn hold_that_is_released_or_whose_time_is_over_goes_back_whole() {
+fn released_or_expired_hold_is_refunded_in_full() {
     let mut log = Log::funded();
     let (one, two) = (log.hold(100), log.hold(50));
 
@@ -130,7 +130,7 @@ fn costs_name_the_payer_of_a_hold_and_omit_released_credits() {
 }
 
 #[test]
-fn old_postings_are_brought_forward_and_the_books_stay_right() {
+fn old_postings_are_carried_forward_and_the_ledger_balances() {
     let mut log = Log::funded();
     let (mut from, mut to) = (ADA, BEN);
     for _ in 0..Ledger::POSTINGS + 11 {

@@ -40,7 +40,7 @@ fn bid_as_another_agent_is_refused() {
 }
 
 #[test]
-fn seller_does_not_bid_and_nobody_else_closes_or_cancels() {
+fn seller_cannot_bid_and_only_the_seller_closes_or_cancels() {
     let mut log = Log::funded();
     let it = log.open("english", &[]);
 
@@ -55,7 +55,7 @@ fn seller_does_not_bid_and_nobody_else_closes_or_cancels() {
 }
 
 #[test]
-fn only_those_that_are_named_may_bid() {
+fn only_invited_bidders_may_bid() {
     let mut log = Log::funded();
     let mut of = terms("english", &[]);
     of.qualification.bidders = vec![Account::Agent(Name::new("crow").unwrap())];
@@ -70,7 +70,7 @@ fn only_those_that_are_named_may_bid() {
 }
 
 #[test]
-fn cancelling_gives_everything_back_once() {
+fn cancelling_refunds_everything_once() {
     let mut log = Log::funded();
     let it = log.open("english", &[]);
     log.bid(BEN, it, 500).unwrap();

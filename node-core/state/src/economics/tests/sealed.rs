@@ -45,7 +45,7 @@ fn only_bidder_pays_the_reserve_under_vickrey() {
 }
 
 #[test]
-fn of_equal_bids_the_first_commitment_wins_in_whatever_order_they_are_opened() {
+fn first_commitment_wins_a_tie_in_any_reveal_order() {
     for order in [[BEN, CAL], [CAL, BEN]] {
         let mut log = Log::funded();
         let it = log.open("first_price", &[]);
@@ -62,7 +62,7 @@ fn of_equal_bids_the_first_commitment_wins_in_whatever_order_they_are_opened() {
 }
 
 #[test]
-fn bid_that_is_not_opened_costs_a_tenth_of_the_highest() {
+fn unrevealed_bid_forfeits_a_tenth_of_the_highest() {
     let mut log = Log::funded();
     let it = log.open("first_price", &[]);
     log.commit(BEN, it, 300).unwrap();
@@ -80,7 +80,7 @@ fn bid_that_is_not_opened_costs_a_tenth_of_the_highest() {
 }
 
 #[test]
-fn reveal_that_is_early_late_false_again_or_of_a_stranger_is_refused_with_its_own_error() {
+fn each_kind_of_invalid_reveal_has_its_own_error() {
     let mut log = Log::funded();
     let it = log.open("vickrey", &[("reveal", 1_000)]);
     log.commit(BEN, it, 300).unwrap();
@@ -103,7 +103,7 @@ fn reveal_that_is_early_late_false_again_or_of_a_stranger_is_refused_with_its_ow
 }
 
 #[test]
-fn bid_that_is_opened_twice_or_cannot_be_paid_is_refused() {
+fn repeated_or_uncovered_reveal_is_refused() {
     let mut log = Log::funded();
     let it = log.open("first_price", &[]);
     log.commit(BEN, it, 2_000).unwrap();
@@ -119,7 +119,7 @@ fn bid_that_is_opened_twice_or_cannot_be_paid_is_refused() {
 }
 
 #[test]
-fn bid_below_the_reserve_counts_for_nothing_and_costs_nothing() {
+fn bid_below_the_reserve_is_ignored_at_no_cost() {
     let mut log = Log::funded();
     let it = log.open("first_price", &[("reserve", 100)]);
     log.commit(BEN, it, 99).unwrap();
@@ -131,7 +131,7 @@ fn bid_below_the_reserve_counts_for_nothing_and_costs_nothing() {
 }
 
 #[test]
-fn commitment_says_nothing_of_the_amount_and_binds_all_of_it() {
+fn commitment_is_hiding_and_binding() {
     let of = |auction, node, amount, nonce| {
         commitment(auction, &Account::Owner(node), credits(amount), &[nonce; 32])
     };
@@ -201,7 +201,7 @@ fn bid_beyond_what_the_deposit_covers_is_refused() {
 }
 
 #[test]
-fn cancelled_before_bids_are_open_gives_deposits_back() {
+fn cancelling_before_the_reveal_refunds_deposits() {
     let mut log = Log::funded();
     let (one, two) = (log.open("vickrey", &[]), log.open("vickrey", &[]));
     log.commit(BEN, one, 300).unwrap();

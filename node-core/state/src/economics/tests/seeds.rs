@@ -44,7 +44,7 @@ fn credits_are_conserved_and_every_hold_ends_for_every_seed() {
 
 /// A bidder of sealed bids cannot gain by the order in which bids are opened.
 #[test]
-fn outcome_of_sealed_bids_is_the_same_in_whatever_order_they_are_opened() {
+fn outcome_of_sealed_bids_is_independent_of_the_reveal_order() {
     for seed in 0..SEEDS {
         let mut dice = ChaCha8Rng::seed_from_u64(seed);
         let kind = if seed % 2 == 0 { "vickrey" } else { "first_price" };

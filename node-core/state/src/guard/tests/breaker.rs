@@ -22,7 +22,7 @@ const RULE: BreakerRule = BreakerRule {
 };
 
 #[test]
-fn third_failure_in_the_window_opens_it() {
+fn third_failure_in_the_window_opens_the_breaker() {
     let mut breaker = Breaker::new(ME);
 
     let turns = [0, 1, 2].map(|ms| run(&mut breaker, ms, CallResult::Failed));
@@ -47,7 +47,7 @@ fn failures_out_of_the_window_are_forgotten() {
 
 /// An agent that serves thousands and fails a few is well.
 #[test]
-fn few_failures_of_many_calls_do_not_open_it() {
+fn low_failure_rate_keeps_the_breaker_closed() {
     let mut breaker = Breaker::new(ME);
     for _ in 0..10 {
         run(&mut breaker, 0, CallResult::Well);
@@ -60,7 +60,7 @@ fn few_failures_of_many_calls_do_not_open_it() {
 }
 
 #[test]
-fn so_many_probes_pass_at_a_time_and_close_it_together() {
+fn half_open_breaker_admits_limited_probes_and_closes_when_all_pass() {
     let mut breaker = opened();
 
     let (first, turn) = breaker.admit(at(6_000), &RULE).unwrap();
@@ -78,7 +78,7 @@ fn so_many_probes_pass_at_a_time_and_close_it_together() {
 }
 
 #[test]
-fn failed_probe_opens_it_for_as_long_again() {
+fn failed_probe_reopens_the_breaker() {
     let mut breaker = opened();
 
     let turn = run(&mut breaker, 6_000, CallResult::Failed);
@@ -89,7 +89,7 @@ fn failed_probe_opens_it_for_as_long_again() {
 }
 
 #[test]
-fn probe_that_nobody_waits_for_leaves_its_place() {
+fn abandoned_probe_frees_its_slot() {
     let mut breaker = opened();
     let (first, _) = breaker.admit(at(6_000), &RULE).unwrap();
     let (_, _) = breaker.admit(at(6_000), &RULE).unwrap();
@@ -101,7 +101,7 @@ fn probe_that_nobody_waits_for_leaves_its_place() {
 }
 
 #[test]
-fn results_of_before_say_nothing_to_a_later_trial() {
+fn stale_results_do_not_affect_a_later_trial() {
     let mut breaker = opened();
     let (early, _) = breaker.admit(at(6_000), &RULE).unwrap();
     run(&mut breaker, 6_000, CallResult::Failed);
@@ -115,7 +115,7 @@ fn results_of_before_say_nothing_to_a_later_trial() {
 }
 
 #[test]
-fn calls_that_waited_meanwhile_do_not_pass_an_open_one() {
+fn queued_calls_do_not_pass_an_open_breaker() {
     let mut breaker = Breaker::new(ME);
     let (pass, _) = breaker.admit(at(0), &RULE).unwrap();
     assert_eq!(breaker.recheck(pass), Ok(()));
@@ -128,7 +128,7 @@ fn calls_that_waited_meanwhile_do_not_pass_an_open_one() {
 /// The node that opened the breaker probes first; the others wait half as long again, or for its
 /// report.
 #[test]
-fn one_that_was_told_waits_for_the_other_to_try() {
+fn remotely_opened_breaker_waits_for_the_remote_probe() {
     let mut breaker = Breaker::new(ME);
     let told = |turn| RemoteBreakerChange { from: OTHER, turn };
 
@@ -143,7 +143,7 @@ fn one_that_was_told_waits_for_the_other_to_try() {
 }
 
 #[test]
-fn one_that_hears_nothing_more_tries_by_itself() {
+fn remotely_opened_breaker_probes_itself_without_updates() {
     let mut breaker = Breaker::new(ME);
     breaker.apply_remote_change(
         at(0),
@@ -158,7 +158,7 @@ fn one_that_hears_nothing_more_tries_by_itself() {
 }
 
 #[test]
-fn one_that_is_switched_off_lets_everything_through() {
+fn disabled_breaker_admits_every_call() {
     let off = BreakerRule { failures: 0, ..RULE };
     let mut breaker = opened();
 
@@ -178,7 +178,7 @@ fn one_that_is_switched_off_lets_everything_through() {
 /// Q3 by a model: whatever comes in whichever order, nothing passes before its time, and no more
 /// probes than the rule says go on.
 #[test]
-fn nothing_passes_before_its_time_for_every_seed() {
+fn open_breaker_admits_no_call_early_for_every_seed() {
     for seed in 1..=200 {
         let mut dice = Dice(seed);
         let mut breaker = Breaker::new(ME);

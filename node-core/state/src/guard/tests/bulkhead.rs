@@ -19,7 +19,7 @@ fn calls_beyond_slots_and_queue_are_refused() {
 }
 
 #[test]
-fn who_waits_longest_goes_first() {
+fn queue_is_first_in_first_out() {
     let mut bulkhead = filled();
 
     bulkhead.leave();
@@ -60,7 +60,7 @@ fn wider_bulkhead_admits_queued_calls_first() {
 
 /// Q4 by a model, whatever comes in whichever order.
 #[test]
-fn no_more_go_on_than_there_are_places_for_every_seed() {
+fn bulkhead_never_exceeds_its_limit_for_every_seed() {
     for seed in 1..=200 {
         let mut dice = Dice(seed);
         let mut bulkhead = Bulkhead::default();

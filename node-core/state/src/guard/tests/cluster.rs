@@ -35,7 +35,7 @@ fn all_nodes_together_keep_the_rate_for_every_seed() {
 
 /// A node that cannot reach a majority lets its equal part through beside the others.
 #[test]
-fn nodes_without_a_majority_add_their_part_at_most() {
+fn nodes_without_a_majority_add_at_most_their_share() {
     for seed in 1..=40 {
         let mut cluster = Cluster::new(seed, NoMajorityPolicy::Open);
         cluster.apart = Some(0);

@@ -11,7 +11,7 @@ use crate::guard::{
 };
 
 #[test]
-fn rules_read_back_as_they_are_written() {
+fn rules_round_trip() {
     let written = [
         "agent.call:* 100/s",
         "agent.call:shop:* 100/s burst 200 cluster together",
@@ -27,7 +27,7 @@ fn rules_read_back_as_they_are_written() {
 }
 
 #[test]
-fn what_is_no_rule_is_refused() {
+fn invalid_rule_is_refused() {
     let wrong = [
         "a",
         "a 5",
@@ -48,7 +48,7 @@ fn what_is_no_rule_is_refused() {
 }
 
 #[test]
-fn rule_is_for_what_it_names_or_what_begins_so() {
+fn rule_matches_a_name_or_a_prefix() {
     let rules: RateRules =
         "agent.call:shop:* 5/s; agent.call:* 6/s; variable.set 7/s".parse().unwrap();
     let fits = |operation: &str| -> Vec<u32> {
@@ -74,7 +74,7 @@ fn burst_passes_at_once_and_then_one_each_interval() {
 }
 
 #[test]
-fn who_is_refused_is_told_when_to_come_again() {
+fn refused_caller_gets_a_retry_time() {
     let mut limiter = Limiter::default();
     let rule = here(quota(10, 1));
     limiter.take(at(0), (&rule, None), 1);
@@ -86,7 +86,7 @@ fn who_is_refused_is_told_when_to_come_again() {
 }
 
 #[test]
-fn each_who_asks_has_a_rate_of_its_own() {
+fn each_caller_has_its_own_rate() {
     let mut limiter = Limiter::default();
     let rule = here(quota(1, 1));
     let [a, b] = ["a", "b"].map(|name| Name::new(name).unwrap());
@@ -99,7 +99,7 @@ fn each_who_asks_has_a_rate_of_its_own() {
 }
 
 #[test]
-fn what_was_not_used_is_given_back() {
+fn unused_tokens_are_returned() {
     let mut limiter = Limiter::default();
     let rule = here(quota(1, 1));
     limiter.take(at(0), (&rule, None), 1);
@@ -110,7 +110,7 @@ fn what_was_not_used_is_given_back() {
 }
 
 #[test]
-fn who_rests_is_forgotten_when_too_many_ask() {
+fn idle_callers_are_evicted_above_the_limit() {
     let mut limiter = Limiter::default();
     let rule = here(quota(1, 1));
     let name = |number: usize| Name::new(&format!("a{number}")).unwrap();
@@ -132,7 +132,7 @@ fn who_rests_is_forgotten_when_too_many_ask() {
 /// Q1 of one node, whatever it is asked and however rates are: no span has more than its burst and
 /// its rate.
 #[test]
-fn no_span_has_more_than_burst_and_rate_for_every_seed() {
+fn no_interval_exceeds_burst_plus_rate_for_every_seed() {
     for seed in 1..=100 {
         let mut dice = Dice(seed);
         let count = u32::try_from(1 + dice.below(2_000)).unwrap();
@@ -154,7 +154,7 @@ fn no_span_has_more_than_burst_and_rate_for_every_seed() {
 }
 
 #[test]
-fn parts_of_a_rate_are_together_no_more_than_it() {
+fn shares_sum_to_at_most_the_rate() {
     let quota = Quota { count: 100, per: Duration::from_secs(1), burst: 10 };
 
     let part = quota.share(3);
@@ -173,7 +173,7 @@ fn here(quota: Quota) -> RateRule {
 }
 
 #[test]
-fn without_a_majority_a_rule_goes_on_alone_or_not_at_all() {
+fn without_a_majority_a_rule_fails_open_or_closed() {
     let rule = |without| RateRule { scope: RateScope::Cluster(without), ..here(quota(10, 4)) };
     let (open, closed) = (rule(NoMajorityPolicy::Open), rule(NoMajorityPolicy::Closed));
     let ask = |rule: &RateRule| {

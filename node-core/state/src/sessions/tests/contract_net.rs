@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{Log, plan};
 
 #[test]
-fn cheapest_bid_is_awarded_and_equal_ones_to_who_is_listed_first() {
+fn cheapest_bid_wins_and_ties_go_to_the_first_listed() {
     let mut log = Log::default();
     let deal = log.start(plan("contract_net", 3, &[]));
     log.hear(deal, &[("c", bid(7)), ("b", bid(7)), ("a", bid(9))]).unwrap();
@@ -31,7 +31,7 @@ fn next_best_is_asked_after_a_refusal_and_after_silence() {
 }
 
 #[test]
-fn no_deal_has_its_reason() {
+fn failed_negotiation_reports_its_reason() {
     let decline = || json!({ "decline": "no time" });
     let mut log = Log::default();
     let nobody = log.start(plan("contract_net", 2, &[]));

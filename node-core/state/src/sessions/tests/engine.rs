@@ -12,7 +12,7 @@ use super::{
 use crate::sessions::{FailurePolicy, JournalEvent, PROTOCOLS, ParticipantState, Sessions};
 
 #[test]
-fn lost_participant_is_left_out_replaced_or_the_end() {
+fn lost_participant_is_skipped_or_replaced_or_ends_the_session() {
     let with = |on_failure, spares: &[&str]| {
         let spares = spares.iter().map(|spare| name(spare)).collect();
         SessionPlan { on_failure, spares, ..plan("vote", 3, &[]) }
@@ -69,7 +69,7 @@ fn too_few_answers_are_no_result() {
 }
 
 #[test]
-fn budget_of_messages_is_a_hard_stop_with_an_end_of_its_own() {
+fn message_budget_is_a_hard_stop_with_its_own_outcome() {
     let mut log = Log::default();
     let vote = log.start(SessionPlan { messages: Some(4), ..plan("vote", 3, &[("early", "no")]) });
     log.hear(vote, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
@@ -80,7 +80,7 @@ fn budget_of_messages_is_a_hard_stop_with_an_end_of_its_own() {
 }
 
 #[test]
-fn session_that_would_ask_on_past_its_deadline_expires() {
+fn session_expires_instead_of_asking_past_its_deadline() {
     let mut log = Log::default();
     let deal = log.start(SessionPlan { timeout_ms: 10_000, ..plan("contract_net", 2, &[]) });
     log.hear(deal, &[("a", json!({ "price": 1 }))]).unwrap();
@@ -92,7 +92,7 @@ fn session_that_would_ask_on_past_its_deadline_expires() {
 }
 
 #[test]
-fn start_and_end_are_told_once() {
+fn start_and_end_are_published_once() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 2, &[]));
     log.apply(OTHER, SessionCommand::Cancel { session: vote, reason: "enough".to_owned() })
@@ -112,7 +112,7 @@ fn start_and_end_are_told_once() {
 }
 
 #[test]
-fn last_sessions_that_are_over_are_kept() {
+fn latest_finished_sessions_are_retained() {
     let mut log = Log::default();
     let first = log.start(plan("vote", 1, &[]));
     log.hear(first, &[("a", ballot("approve"))]).unwrap();
@@ -127,7 +127,7 @@ fn last_sessions_that_are_over_are_kept() {
 }
 
 #[test]
-fn sessions_survive_their_encoding() {
+fn sessions_round_trip() {
     let mut log = Log::default();
     for described in PROTOCOLS {
         let resources = [("resources", "cpu=8")];
@@ -143,7 +143,7 @@ fn sessions_survive_their_encoding() {
 
 /// What a form needs is said by each protocol itself.
 #[test]
-fn every_option_of_every_protocol_has_a_sentence_and_a_value_that_it_takes() {
+fn every_protocol_option_has_a_description_and_a_valid_value() {
     for described in PROTOCOLS {
         assert!(described.doc.ends_with('.'), "{}", described.name);
         for field in described.options {

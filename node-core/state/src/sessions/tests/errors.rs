@@ -25,7 +25,7 @@ fn second_ballot_is_refused_and_the_first_counts() {
 }
 
 #[test]
-fn stranger_is_refused() {
+fn non_participant_is_refused() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 3, &[]));
 
@@ -60,7 +60,7 @@ fn ballot_of_an_older_instance_is_refused() {
 }
 
 #[test]
-fn late_ballot_is_refused_whether_or_not_the_steward_said_so() {
+fn late_ballot_is_refused_before_and_after_the_steward_closes_the_round() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 3, &[("early", "no")]));
     log.hear(vote, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
@@ -77,7 +77,7 @@ fn late_ballot_is_refused_whether_or_not_the_steward_said_so() {
 }
 
 #[test]
-fn word_of_another_round_and_of_who_is_not_asked_is_refused() {
+fn response_for_another_round_or_from_an_unasked_agent_is_refused() {
     let mut log = Log::default();
     let deal = log.start(plan("contract_net", 2, &[]));
     log.hear(deal, &[("a", json!({ "price": 1 })), ("b", json!({ "price": 2 }))]).unwrap();
@@ -135,7 +135,7 @@ fn participants_and_times_have_bounds() {
 }
 
 #[test]
-fn sessions_that_run_have_a_bound_by_priority() {
+fn running_sessions_are_limited_by_priority() {
     let mut log = Log::default();
     for priority in [SessionPriority::Low, SessionPriority::Normal, SessionPriority::High] {
         while log.value.iter_running().count() < priority.capacity() {
@@ -149,7 +149,7 @@ fn sessions_that_run_have_a_bound_by_priority() {
 }
 
 #[test]
-fn word_that_the_protocol_cannot_take_is_refused_or_a_failure() {
+fn invalid_response_is_refused_or_counts_as_a_failure() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 2, &[]));
 
@@ -167,7 +167,7 @@ fn word_that_the_protocol_cannot_take_is_refused_or_a_failure() {
 }
 
 #[test]
-fn assessment_is_for_who_took_part_in_what_is_over_and_once() {
+fn only_participants_of_a_finished_session_are_assessed_and_once() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 1, &[]));
     let assess = |agent: &str, accuracy| {
@@ -187,7 +187,7 @@ fn assessment_is_for_who_took_part_in_what_is_over_and_once() {
 }
 
 #[test]
-fn failure_of_one_that_is_not_awaited_changes_nothing() {
+fn failure_of_a_participant_that_is_not_awaited_changes_nothing() {
     let mut log = Log::default();
     let abort = SessionPlan { on_failure: FailurePolicy::Abort, ..plan("vote", 3, &[]) };
     let vote = log.start(abort);

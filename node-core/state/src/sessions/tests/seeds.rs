@@ -17,7 +17,7 @@ const SEEDS: u64 = 1_000;
 /// K1, K2: whatever stewards hand in, and however often, each word counts once in its round, and the
 /// session ends.
 #[test]
-fn every_session_ends_once_with_each_word_counted_once_for_every_seed() {
+fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
     let mut settled = 0;
     for seed in 0..SEEDS {
         let mut dice = ChaCha8Rng::seed_from_u64(seed);
@@ -76,7 +76,7 @@ fn every_session_ends_once_with_each_word_counted_once_for_every_seed() {
 
 /// In whatever order words come, if all are waited for.
 #[test]
-fn outcome_does_not_depend_on_the_order_of_words_for_every_seed() {
+fn outcome_is_independent_of_the_response_order_for_every_seed() {
     let plans: [(&str, &[(&str, &str)]); 5] = [
         ("vote", &[("early", "no")]),
         ("weighted", &[("early", "no")]),

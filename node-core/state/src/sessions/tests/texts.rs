@@ -42,7 +42,7 @@ fn review_without_agreement_keeps_its_dissent() {
 }
 
 #[test]
-fn best_answer_by_the_others_wins_and_judges_that_prefer_another_are_named() {
+fn best_peer_rated_answer_wins_and_dissenting_judges_are_named() {
     let mut log = Log::default();
     let panel = log.start(plan("panel", 3, &[]));
     let answers = ["a", "b", "c"].map(|agent| (agent, json!({ "answer": agent })));
@@ -106,7 +106,7 @@ fn no_round_starts_once_the_tokens_are_used_up() {
 
 /// A participant that fails may have used its whole part, which no later round gets.
 #[test]
-fn part_of_a_lost_participant_stays_reserved() {
+fn budget_share_of_a_lost_participant_stays_reserved() {
     let mut log = Log::default();
     let options = [("credits", "10"), ("prices", "a=1, b=2, c=3"), ("rounds", "2")];
     let review = log.start(plan("review", 3, &options));

@@ -34,7 +34,7 @@ fn super_majority_takes_two_thirds() {
 }
 
 #[test]
-fn any_dissent_or_absence_blocks_what_must_be_unanimous_and_is_reported() {
+fn dissent_or_absence_blocks_a_unanimous_vote_and_is_reported() {
     let mut log = Log::default();
     let dissent = log.start(plan("vote", 3, &[("rule", "unanimous")]));
     log.hear(dissent, &[("a", ballot("approve")), ("b", ballot("reject"))]).unwrap();
@@ -50,7 +50,7 @@ fn any_dissent_or_absence_blocks_what_must_be_unanimous_and_is_reported() {
 }
 
 #[test]
-fn tie_goes_to_nobody_or_to_the_option_listed_first() {
+fn tie_has_no_winner_or_goes_to_the_first_option() {
     for (ties, winner) in [("none", json!(null)), ("first", json!("red"))] {
         let mut log = Log::default();
         let options = [("options", "red, blue"), ("rule", "plurality"), ("ties", ties)];
@@ -64,7 +64,7 @@ fn tie_goes_to_nobody_or_to_the_option_listed_first() {
 
 /// K4, by trying everything that those who have not answered may still say.
 #[test]
-fn vote_ends_early_only_when_nothing_that_may_come_changes_the_winner() {
+fn vote_ends_early_only_when_the_winner_is_certain() {
     let words = [ballot("x"), ballot("y"), json!({ "abstain": true })];
     let (mut early, rules) = (0, ["majority", "super_majority", "unanimous", "plurality"]);
     for (rule, ties) in rules.iter().flat_map(|rule| [(rule, "first"), (rule, "none")]) {

@@ -6,7 +6,7 @@ use super::{Log, plan};
 use crate::sessions::{SessionCommand, SessionFeedback};
 
 #[test]
-fn weights_follow_from_what_the_log_has_of_earlier_sessions_and_nobody_has_more_than_half() {
+fn weights_follow_earlier_sessions_and_none_exceeds_half() {
     let mut log = Log::default();
     assess(&mut log, "a", 100);
     assess(&mut log, "b", 0);
@@ -41,7 +41,7 @@ fn expertise_is_made_of_accuracy_consistency_domain_and_performance() {
 }
 
 #[test]
-fn weights_stay_as_they_were_when_it_began() {
+fn weights_are_fixed_at_the_start_of_a_session() {
     let mut log = Log::default();
     let first = log.start(plan("vote", 2, &[]));
     let words = ["a", "b"].map(|agent| (agent, super::ballot("approve")));
@@ -61,7 +61,7 @@ fn weights_stay_as_they_were_when_it_began() {
 }
 
 #[test]
-fn support_is_weight_times_confidence_times_vote_of_all_weight() {
+fn support_is_weight_times_confidence_times_vote_over_total_weight() {
     let mut log = Log::default();
     let vote = log.start(plan("weighted", 4, &[("weights", "equal"), ("early", "no")]));
     log.hear(vote, &[("a", word("approve", 80)), ("b", word("neutral", 100))]).unwrap();
@@ -78,7 +78,7 @@ fn support_is_weight_times_confidence_times_vote_of_all_weight() {
 
 /// K4, by trying everything that those who have not answered may still say, in coarse steps.
 #[test]
-fn weighted_vote_ends_early_only_when_nothing_that_may_come_changes_what_it_is_called() {
+fn weighted_vote_ends_early_only_when_the_verdict_is_certain() {
     let words = [("approve", 100), ("approve", 50), ("neutral", 100), ("reject", 100)];
     let mut early = 0;
     for said in 0..4_usize.pow(5) {

@@ -13,7 +13,7 @@ use crate::settings::{
 };
 
 #[test]
-fn rules_are_read_by_line_and_written_in_one() {
+fn rules_are_parsed_by_line_and_formatted_as_one_line() {
     let text = "\n late: agent shop/* queue  > 1_000 for 30s\nhot: node kitchen cpu > 80.5 for 5m;";
 
     let rules: MetricRules = text.parse().unwrap();

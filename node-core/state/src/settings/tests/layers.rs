@@ -11,7 +11,7 @@ use crate::settings::{
 };
 
 #[test]
-fn later_layer_counts_and_says_who_set_it() {
+fn higher_layer_wins_and_names_its_author() {
     let mut log = Log::default();
     let mut file = BTreeMap::new();
     let mut runtime = BTreeMap::new();
@@ -59,7 +59,7 @@ fn later_layer_counts_and_says_who_set_it() {
 }
 
 #[test]
-fn what_is_set_for_another_node_does_not_count_and_is_shown() {
+fn override_for_another_node_is_shown_and_not_applied() {
     let mut log = Log::default();
     log.add(changes(vec![change(SettingTarget::Node(B), "logs.lines", Some("50"))])).unwrap();
     let (file, runtime) = Default::default();
@@ -73,7 +73,7 @@ fn what_is_set_for_another_node_does_not_count_and_is_shown() {
 }
 
 #[test]
-fn layers_below_the_cluster_do_not_count_for_what_concerns_all() {
+fn local_layers_do_not_override_cluster_wide_settings() {
     let log = Log::default();
     let file = BTreeMap::from([(key("voters.absence"), "2m".to_owned())]);
     let runtime = BTreeMap::new();

@@ -20,7 +20,7 @@ fn keys_are_unique_sorted_and_explained() {
 }
 
 #[test]
-fn default_of_each_setting_is_a_value_that_it_takes() {
+fn default_of_each_setting_is_valid() {
     for setting in SCHEMA {
         let default = setting.kind.default();
 
@@ -50,7 +50,7 @@ fn values_are_read_by_kind_and_bounds() {
 }
 
 #[test]
-fn names_are_whole_or_beginnings() {
+fn name_patterns_are_exact_or_prefixes() {
     let names: Names = " ticker,shop/*, worker.* ".parse().unwrap();
 
     assert_eq!(names.to_string(), "ticker, shop/*, worker.*");
@@ -91,7 +91,7 @@ fn server_is_an_address_without_tls() {
 }
 
 #[test]
-fn spans_are_written_in_the_greatest_unit_that_fits() {
+fn durations_are_formatted_in_the_largest_exact_unit() {
     let spans = [("0ms", 0), ("1500ms", 1_500), ("90s", 90_000), ("2h", 7_200_000)];
 
     for (text, ms) in spans {

@@ -9,7 +9,7 @@ use crate::settings::{
 };
 
 #[test]
-fn value_is_kept_as_the_schema_writes_it_with_who_set_it() {
+fn value_is_stored_normalized_with_its_author() {
     let mut log = Log::default();
 
     let done = log.set("locks.lease", " 120s").unwrap();
@@ -20,7 +20,7 @@ fn value_is_kept_as_the_schema_writes_it_with_who_set_it() {
 }
 
 #[test]
-fn one_bad_change_of_several_leaves_everything_as_it_was() {
+fn one_invalid_change_rejects_the_whole_batch() {
     let mut log = Log::default();
     log.set("locks.lease", "1m").unwrap();
     let before = log.settings.clone();
@@ -36,7 +36,7 @@ fn one_bad_change_of_several_leaves_everything_as_it_was() {
 }
 
 #[test]
-fn what_concerns_all_is_not_set_for_one() {
+fn cluster_wide_setting_cannot_be_set_for_one_node() {
     let change = change(SettingTarget::Node(B), "voters.absence", Some("2m"));
 
     let refused = Log::default().add(changes(vec![change]));
@@ -45,7 +45,7 @@ fn what_concerns_all_is_not_set_for_one() {
 }
 
 #[test]
-fn key_is_changed_once_in_an_act_and_something_is_changed() {
+fn command_with_a_duplicate_key_or_without_changes_is_refused() {
     let lease = || change(SettingTarget::Cluster, "locks.lease", Some("2m"));
     let mut log = Log::default();
 
@@ -60,7 +60,7 @@ fn key_is_changed_once_in_an_act_and_something_is_changed() {
 
 /// A newer node set it: this one keeps it, and knows nothing of its kind.
 #[test]
-fn unknown_key_is_refused_where_it_is_made_and_kept_where_it_comes_in() {
+fn unknown_key_is_refused_when_proposed_and_kept_when_applied() {
     let unknown = change(SettingTarget::Node(B), "market.fee", Some("3 %"));
     let mut log = Log::default();
 
@@ -98,7 +98,7 @@ fn change_that_changes_nothing_makes_no_version() {
 }
 
 #[test]
-fn roll_back_is_one_step_and_can_be_taken_back() {
+fn rollback_is_one_version_and_can_be_undone() {
     let mut log = Log::default();
     log.set("locks.lease", "1m").unwrap();
     log.set("locks.lease", "2m").unwrap();
@@ -131,7 +131,7 @@ fn reset_is_one_version_and_rolls_back_to_before_the_first() {
 }
 
 #[test]
-fn diff_of_two_versions_is_what_lies_between() {
+fn diff_lists_the_changes_between_two_versions() {
     let mut log = Log::default();
     log.set("locks.lease", "1m").unwrap();
     log.set("locks.lease", "2m").unwrap();
@@ -149,7 +149,7 @@ fn diff_of_two_versions_is_what_lies_between() {
 }
 
 #[test]
-fn history_is_bounded_and_what_it_forgot_cannot_be_returned_to() {
+fn history_is_bounded_and_pruned_versions_cannot_be_restored() {
     let mut log = Log::default();
     let versions = u64::try_from(Settings::HISTORY).unwrap() + 5;
     for number in 1..=versions {
@@ -166,7 +166,7 @@ fn history_is_bounded_and_what_it_forgot_cannot_be_returned_to() {
 }
 
 #[test]
-fn values_are_bounded_and_large_versions_leave_few_of_them() {
+fn values_are_bounded_and_large_versions_shorten_the_history() {
     let mut log = Log::default();
     let batch = |from: usize, value: &str| {
         let keys = (from..from + Settings::CHANGES).map(|number| format!("new.k{number}"));
@@ -189,7 +189,7 @@ fn values_are_bounded_and_large_versions_leave_few_of_them() {
 }
 
 #[test]
-fn settings_and_acts_survive_their_encoding() {
+fn settings_and_commands_round_trip() {
     let mut log = Log::default();
     log.add(changes(vec![change(SettingTarget::Node(B), "log.level", Some("warn"))])).unwrap();
     log.set("locks.lease", "1m").unwrap();

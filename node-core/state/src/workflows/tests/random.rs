@@ -16,7 +16,7 @@ use crate::{
 };
 
 #[test]
-fn effects_are_there_once_or_undone_in_reverse_for_every_seed() {
+fn effects_happen_once_or_are_undone_in_reverse_for_every_seed() {
     let mut ends = BTreeMap::<&str, u32>::new();
     for seed in 1..=1_000 {
         let mut world = World::new(seed);

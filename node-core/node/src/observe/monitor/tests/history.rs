@@ -13,7 +13,7 @@ use crate::observe::monitor::history::MetricHistory;
 const HOUR: u64 = 472_000;
 
 #[test]
-fn minutes_come_back_in_order_and_within_their_span() {
+fn minutes_are_read_in_order_and_within_the_range() {
     let folder = tempfile::tempdir().unwrap();
     let history = MetricHistory::new(folder.path().to_owned());
     for at in HOUR * 60 - 3..HOUR * 60 + 3 {
@@ -28,7 +28,7 @@ fn minutes_come_back_in_order_and_within_their_span() {
 }
 
 #[test]
-fn only_what_is_asked_for_is_kept_in_memory() {
+fn only_requested_series_are_loaded() {
     let folder = tempfile::tempdir().unwrap();
     let history = MetricHistory::new(folder.path().to_owned());
     history.append(&minute(HOUR * 60, 20)).unwrap();
@@ -39,7 +39,7 @@ fn only_what_is_asked_for_is_kept_in_memory() {
 }
 
 #[test]
-fn what_a_crash_cut_off_hides_nothing_before_it() {
+fn torn_tail_hides_no_earlier_minute() {
     let folder = tempfile::tempdir().unwrap();
     let history = MetricHistory::new(folder.path().to_owned());
     history.append(&minute(HOUR * 60, 3)).unwrap();
@@ -79,7 +79,7 @@ fn another_format_is_not_read() {
 }
 
 #[test]
-fn hours_go_after_a_day_and_when_they_are_too_much() {
+fn hours_are_deleted_after_a_day_or_above_the_size_limit() {
     let folder = tempfile::tempdir().unwrap();
     let history = MetricHistory::new(folder.path().to_owned());
     for hour in HOUR..HOUR + 30 {
@@ -98,7 +98,7 @@ fn hours_go_after_a_day_and_when_they_are_too_much() {
 /// A day of 50 nodes and 1,000 agents, that is 20 agents a node, with everything moving every
 /// minute, as it is on the disk: each node keeps its own.
 #[test]
-fn a_day_of_50_nodes_and_1_000_busy_agents_stays_within_550_mb() {
+fn day_of_50_nodes_and_1_000_busy_agents_stays_within_550_mb() {
     let folder = tempfile::tempdir().unwrap();
     let history = MetricHistory::new(folder.path().to_owned());
 

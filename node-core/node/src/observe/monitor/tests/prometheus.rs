@@ -12,7 +12,7 @@ use crate::{
 };
 
 #[test]
-fn text_is_of_the_grammar_and_every_metric_is_said_once() {
+fn text_follows_the_grammar_and_declares_every_metric_once() {
     let page = parse(&page());
 
     assert_eq!(page.kinds["covey_node_cpu_ratio"], "gauge");
@@ -45,7 +45,7 @@ fn buckets_grow_and_end_with_the_count() {
 }
 
 #[test]
-fn what_was_not_measured_is_not_said() {
+fn unmeasured_metric_is_omitted() {
     let page = parse(&page());
 
     assert!(!page.kinds.contains_key("covey_node_disk_read_bytes_per_second"));

@@ -10,7 +10,7 @@ const ME: NodeId = NodeId([1; 32]);
 const START: u64 = 1_700_000_040;
 
 #[tokio::test]
-async fn the_whole_last_quarter_of_an_hour_is_read_by_the_second() {
+async fn last_15_minutes_are_read_by_the_second() {
     let (monitor, _folder) = measured(1_200);
 
     let steps = known(&monitor, SeriesSubjects::Node, read(START + 300, 5, 180)).await;
@@ -45,7 +45,7 @@ async fn agents_that_are_gone_are_found_in_the_minutes() {
 }
 
 #[tokio::test]
-async fn more_than_a_frame_holds_is_refused() {
+async fn response_larger_than_a_frame_is_refused() {
     let (monitor, _folder) = measured(2);
     let asked = MetricQuestion::Series(SeriesSubjects::Node, read(START, 1, 60_000));
 
