@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 use covey_cluster::{Cluster, Node, eventually, rounds};
 use serde_json::{Value, json};
 
-/// A learner votes after half a minute.
+/// A learner becomes a voter after 30 seconds.
 const PROBATION: Duration = Duration::from_secs(60);
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Three seconds, and as much again for unoptimised code on a machine that does other things.
+/// Three seconds, doubled for unoptimised code on a busy machine.
 const FAILOVER_BOUND: Duration = Duration::from_secs(6);
 
-/// The leader of five is killed; writes go on, and none that was acknowledged is lost.
+/// The leader of five is killed. Writes continue, and no acknowledged write is lost.
 #[test]
 fn writes_continue_after_the_leader_is_killed() {
     let Some(mut cluster) = Cluster::new(5, 0) else { return };
@@ -33,7 +33,7 @@ fn writes_continue_after_the_leader_is_killed() {
             eventually("a write is acknowledged", FAILOVER_BOUND, || add(&cluster.nodes[other]));
 
         println!("round {round}: a write {} ms after the kill", begun.elapsed().as_millis());
-        // One that was not acknowledged may have been made all the same.
+        // An unacknowledged write may have been applied nevertheless.
         assert!(value > acknowledged, "round {round}: {value} after {acknowledged}");
         acknowledged = value;
         cluster.nodes[lost].start();
@@ -44,7 +44,7 @@ fn writes_continue_after_the_leader_is_killed() {
     }
 }
 
-/// Without a majority the answer comes at once, and what needs none goes on.
+/// Without a majority, consensus requests fail at once, and all other requests keep working.
 #[test]
 fn requests_without_a_majority_fail_at_once() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
@@ -70,7 +70,7 @@ fn requests_without_a_majority_fail_at_once() {
     assert!(value >= 2, "{value}");
 }
 
-/// Of two nodes one votes; the other may go, and comes back to everything.
+/// Of two nodes, only one votes. The learner may be lost, and catches up when it returns.
 #[test]
 fn two_nodes_survive_the_loss_of_the_learner() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
@@ -89,8 +89,8 @@ fn two_nodes_survive_the_loss_of_the_learner() {
     assert_eq!(value, 2);
 }
 
-/// Of two nodes the one that votes is lost; the other has all that was acknowledged, and goes on
-/// once an admin says so. The voter comes back, and follows.
+/// The voter of two nodes is lost. The learner has all acknowledged writes, and continues once an
+/// admin forces a recovery. The old voter returns as a follower.
 #[test]
 fn two_nodes_recover_from_the_loss_of_the_voter() {
     let Some(mut cluster) = Cluster::of_admins(2) else { return };
@@ -124,7 +124,7 @@ fn two_nodes_recover_from_the_loss_of_the_voter() {
     assert_eq!(group(&cluster.nodes[0])["role"], "learner");
 }
 
-/// A token of a holding that is over is refused.
+/// The token of an expired lease is refused.
 #[test]
 fn lock_passes_on_when_its_holder_is_killed() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
@@ -168,7 +168,8 @@ fn value(answer: &Value) -> Result<u64, String> {
     text.parse().ok().ok_or_else(|| answer.to_string())
 }
 
-/// Waits until the Raft group of a node reaches `count` voters, of which it learns later than the status.
+/// Waits until the Raft group of a node reaches `count` voters. The group learns this later than
+/// the node's status does.
 pub(crate) fn await_reachable_voters(node: &Node, count: u64) {
     eventually("the group learns whom it reaches", PATIENCE, || {
         let seen = group(node)["voters_reachable"].clone();

@@ -1,5 +1,6 @@
-//! The loss of a node raises one alert on every remaining node, and leaves a gap in its metrics.
-//! An agent's metric raises the alert of a user's rule, and a webhook hears of both ends.
+//! The loss of a node raises one alert on every remaining node, and leaves a gap in its metrics. An
+//! agent's metric raises the alert of a user's rule, and a webhook is notified when it is raised
+//! and cleared.
 
 use std::{
     collections::BTreeSet,
@@ -14,10 +15,9 @@ use std::{
 use covey_cluster::{Cluster, Lan, Node, eventually, messenger};
 use serde_json::{Value, json};
 
-/// Down within seconds, ten more until that is an alert, and as much for a machine that does other
-/// things.
+/// A few seconds until the node is down, ten more until the alert, and a margin for a busy machine.
 const RAISED_BOUND: Duration = Duration::from_secs(30);
-/// Half a minute up, and what it takes to come back.
+/// The node must be up for 30 seconds, plus the time of its restart.
 const CLEARED_BOUND: Duration = Duration::from_secs(90);
 
 #[test]
@@ -66,7 +66,7 @@ fn killed_node_is_one_alert_on_every_other_until_it_is_back() {
     assert_eq!(received.try_iter().filter(is_late).count(), 0, "each end is reported once");
 }
 
-/// Has a queue of an agent be long for a while. Returns further notifications.
+/// Keeps the queue of an agent long for a while. Returns further notifications.
 fn late_agent_is_told_of(cluster: &Cluster) -> Receiver<Value> {
     let node = &cluster.nodes[0];
     cluster.run(&messenger("worker"), Some(node));
@@ -98,8 +98,9 @@ fn is_late(told: &Value) -> bool {
     told["rule"] == "late"
 }
 
-/// Opens an address that takes notifications, and returns what it is sent. A notification comes twice,
-/// under one id, if its node is killed before it has recorded the first.
+/// Starts a webhook server, and returns its address and the notifications that it receives. A
+/// notification arrives twice, under one id, if its node is killed before it has recorded the
+/// first.
 fn webhook(lan: &Lan) -> (String, Receiver<Value>) {
     const PORT: u16 = 5_001;
     let listener = lan.inside(1, || TcpListener::bind((Lan::address(1), PORT)).unwrap());
@@ -137,7 +138,7 @@ fn lost(node: &Node, state: &str) -> Result<(), String> {
     if held { Ok(()) } else { Err(alerts.to_string()) }
 }
 
-/// Episodes of the loss of a node that were told of.
+/// Returns the number of reported episodes of a node's loss.
 fn told(node: &Node, kind: &str) -> usize {
     let page = node.get("event.query", &json!({ "kinds": [kind], "limit": 1_000 }));
     let events = page["events"].as_array().unwrap();

@@ -40,14 +40,14 @@ fn guide_brings_back_a_file_the_next_day_and_a_cluster_from_an_export() {
     await_newest(attic, "notes", |newest| newest["files"] == 1);
     set_clock(home, "+26h");
     for node in &nodes {
-        // To a node, the step of its clock is a sleep.
+        // A node treats a jump of its clock as a sleep.
         eventually("both computers are awake", PATIENCE, || {
             let members = node.get("node.list", &json!({}));
             let is_awake = members.as_array().unwrap().iter().all(|it| it["state"] == "alive");
             is_awake.then_some(()).ok_or_else(|| members.to_string())
         });
     }
-    // In no snapshot yet, most likely: the restore has to take one.
+    // This change is probably in no snapshot yet, so the restore has to take one.
     fs::write(folder.join("diary.txt"), "Monday, Tuesday").unwrap();
 
     let said = follow(attic, home, "covey data ls notes\n");

@@ -16,7 +16,7 @@ use crate::{agreement::seat_voters, tasks::wait_for_all};
 
 const AGENTS: u32 = 15;
 const TASKS: u64 = 100;
-/// One of so many tasks is bad.
+/// One in this many tasks is bad.
 const BAD: u64 = 10;
 /// Shortest and longest task, in milliseconds.
 const LENGTHS: (u64, u64) = (100, 8_000);
@@ -65,7 +65,8 @@ fn burst_completes_once_except_for_tasks_that_crash_agents() {
         let (there, elsewhere): (Vec<_>, Vec<_>) = times.partition(|begin| begin.node == lost);
         assert!(there.len() <= 1 && elsewhere.len() <= 1, "{number}: {there:?}, {elsewhere:?}");
     }
-    // An agent that became free twice before the urgent task was begun was given another instead.
+    // If an agent became free twice before the urgent task began, it was wrongly given another
+    // task.
     let urgent = begun.iter().position(|begin| begin.number == TASKS).unwrap();
     let before = begun[..urgent].iter().skip(known);
     let agents: Vec<&str> = before.map(|begin| begin.agent.as_str()).collect();
@@ -115,7 +116,7 @@ fn read(begun: &Path) -> Vec<Begin> {
         let mut word = || words.next().unwrap();
         Begin { number: word().parse().unwrap(), agent: word(), node: word() }
     };
-    // Who reads while a line is being written may see a part of it.
+    // A concurrent reader may see a partial last line.
     let whole = text.rfind('\n').map_or("", |end| &text[..end]);
     whole.lines().map(begin).collect()
 }

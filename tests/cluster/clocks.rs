@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 const PATIENCE: Duration = Duration::from_secs(90);
 
-/// Of two computers, neither can tell that its clock is the wrong one. Each in turn is an hour
+/// With two computers, neither can detect that its own clock is wrong. Each in turn is an hour
 /// ahead, since either may be the steward of the schedules.
 #[test]
 fn clock_that_was_an_hour_ahead_has_no_lasting_effect() {

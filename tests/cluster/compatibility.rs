@@ -28,7 +28,7 @@ fn data_folder_of_an_earlier_version_opens_with_everything_in_it() {
     }
 }
 
-/// What the node that is kept does; beside that, it starts agents and deals with the other.
+/// Commands that fill the archived node. It also starts agents and interacts with its peer.
 const LINES: [&str; 14] = [
     r#"agent call tally add {"by":7}"#,
     r#"task submit --cap count add {"by":2} --wait"#,
@@ -46,19 +46,19 @@ const LINES: [&str; 14] = [
     "ledger issue owner/BEN 50",
 ];
 
-/// Fills the data folder of a node with something of everything, and cuts its power. The other member of
-/// its cluster left before.
+/// Fills the data folder of a node with every kind of data, and cuts its power. The other member of
+/// its cluster has left before.
 pub(crate) fn filled() -> Option<Node> {
     let lan = Lan::new(2)?;
     let settings = "event_days = 30000\nlabels = { room = \"attic\" }";
     let [mut ben, mut ada] = [Node::new(&lan, 1, "ben", settings), Node::new(&lan, 2, "ada", "")];
     ben.start();
     ada.start();
-    // Archived when it enters the cluster of the other.
+    // This is archived when the node joins its peer's cluster.
     eventually("it agrees with itself", PATIENCE, || add(&ben));
     pair(&ben, &ada);
     run(&ada, "node role ben admin");
-    // At its end it keeps the addresses of the other.
+    // The node stores its peer's addresses when it stops.
     run(&ben, "node stop");
     ben.ended(PATIENCE);
     ben.start();
@@ -85,7 +85,7 @@ pub(crate) fn filled() -> Option<Node> {
     run(&ben, &format!("ledger hold owner/{} 10 --for 30d", ada.id()));
     run(&ada, "auction create english chair --for 30d");
     run(&ben, "auction bid 1 5");
-    // Over soon after the next start: then the bid is opened.
+    // The phase ends soon after the next start, and the bid is then revealed.
     run(&ada, "auction create first_price table --for 10s");
     run(&ben, "auction seal 2 7");
 
@@ -96,7 +96,7 @@ pub(crate) fn filled() -> Option<Node> {
     Some(ben)
 }
 
-/// Looks for all that [`filled`] put into a data folder.
+/// Checks all data that [`filled`] put into a data folder.
 pub(crate) fn check(node: &Node) {
     let (tally, _) = eventually("its agent goes on", PATIENCE, || {
         node.call("tally", "get", Duration::from_secs(1)).map_err(|error| error.text)
@@ -151,7 +151,7 @@ pub(crate) fn check(node: &Node) {
     assert_eq!(fault, None);
 }
 
-/// Keeps the data folder of a node that does not run, without what belongs to its process.
+/// Archives the data folder of a stopped node, without the files of its process.
 pub(crate) fn keep(node: &Node, file: &Path) {
     let left_out =
         ["covey.db-shm", "control.json", "lock"].map(|name| format!("--exclude=./{name}"));
@@ -166,7 +166,7 @@ fn tar(node: &Node, arguments: &[&str]) {
     assert!(status.unwrap().success(), "tar {arguments:?}");
 }
 
-/// Runs a line of which no argument has a space.
+/// Runs a command line whose arguments contain no spaces.
 #[track_caller]
 fn run(node: &Node, line: &str) -> Value {
     node.does(&line.split(' ').collect::<Vec<_>>())

@@ -18,7 +18,7 @@ const PATIENCE: Duration = Duration::from_secs(90);
 #[test]
 fn container_is_reachable_on_every_node_and_ends_with_its_host_node() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    // A start on the other node, which has no engine, is followed by one here.
+    // A start on the other node, which has no engine, is retried here.
     let podman = Podman::beside(&cluster.nodes[0]);
     let command = ["/busybox", "httpd", "-f", "-p", "${PORT}", "-h", "/www"];
     let spec = json!({

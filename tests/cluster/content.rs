@@ -14,7 +14,7 @@ use tar::{Archive, Builder, Header};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const SIZE: usize = 64 << 20;
-/// Folders of the store that show that some chunks have arrived, out of 256.
+/// Number of the store's 256 folders that shows that some chunks have arrived.
 const SOME: usize = 8;
 /// Bytes that are compared at once.
 const PART: usize = 1 << 20;
@@ -66,8 +66,8 @@ impl StoredFile {
         Ok(Self { bytes, address: format!("tree/{}", stored["id"].as_str().unwrap()) })
     }
 
-    /// Fetches the file to the node of `caller`. The answer, an archive, begins once all of the file is
-    /// there.
+    /// Fetches the file to the node of `caller`. The response is an archive, and begins once the
+    /// whole file has arrived.
     pub(crate) fn fetch(&self, caller: &Caller, limit: Duration) -> io::Result<TcpStream> {
         caller.content(("GET", &self.address), &[], limit)
     }

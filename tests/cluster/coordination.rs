@@ -6,15 +6,15 @@ use covey_cluster::{Cluster, Node, Refused, eventually};
 use serde_json::{Value, json};
 
 const PATIENCE: Duration = Duration::from_secs(90);
-/// How long a command may wait that waits for others.
+/// Timeout of a command that waits for other parties.
 const LONG: Duration = Duration::from_millis(LONG_MS);
 const LONG_MS: u64 = 240_000;
 const PARTIES: usize = 1_000;
 const WAITERS: usize = 100;
-/// Every fifth of those who wait in line dies when it has the lock.
+/// Every fifth waiter dies while it holds the lock.
 const MORTAL: usize = 5;
 
-/// A thousand wait on five machines, and a barrier opens once for all of them.
+/// A thousand parties wait on five machines, and the barrier opens once for all of them.
 #[test]
 fn barrier_of_a_thousand_opens_once() {
     let Some(cluster) = Cluster::new(5, 0) else { return };
@@ -29,8 +29,8 @@ fn barrier_of_a_thousand_opens_once() {
     assert!(answers.iter().all(|answer| answer["outcome"] == "opened"));
 }
 
-/// When the machine of one party is gone, everyone who waits is told whose it was, that one
-/// too when it is back.
+/// When the machine of one party is gone, every waiter learns which party it was. So does that
+/// party when it returns.
 #[test]
 fn death_of_a_party_is_reported_to_all() {
     let Some(cluster) = Cluster::new(5, 0) else { return };
@@ -62,8 +62,8 @@ fn death_of_a_party_is_reported_to_all() {
     }
 }
 
-/// A hundred stand in line on five machines. They get the lock in the order of asking, one at a
-/// time, though every fifth dies with it and says nothing.
+/// A hundred waiters on five machines get the lock in request order, one at a time. Every fifth
+/// dies without releasing it.
 #[test]
 fn queue_of_a_hundred_advances_though_holders_die() {
     let Some(cluster) = Cluster::new(5, 0) else { return };
@@ -96,7 +96,7 @@ fn queue_of_a_hundred_advances_though_holders_die() {
     assert!(tokens[0] > first);
 }
 
-/// A process that ends as soon as it has the lock, and never gives it up.
+/// Starts a process that exits as soon as it has the lock, without releasing it.
 fn dies_with_the_lock(node: &Node, number: usize) -> u64 {
     let session = format!("mortal-{number}");
     let wait = ["--lease", "1s", "--wait", "4m", "--session", &session];
@@ -125,7 +125,7 @@ fn door() -> Value {
     json!({ "kind": "lock", "name": "door" })
 }
 
-/// So many come to the barrier at once, spread over the nodes; what each was told.
+/// Lets `count` parties arrive at once, spread over the nodes, and returns their responses.
 fn all_arrive(nodes: &[Node], count: usize, parties: usize) -> Vec<Result<Value, Refused>> {
     thread::scope(|scope| {
         let come = |number: usize| {
@@ -144,7 +144,7 @@ fn arrive(node: &Node, session: &str, parties: usize) -> Result<Value, Refused> 
     node.ask_within("barrier.wait", &asked, LONG + PATIENCE)
 }
 
-/// Waits until every node was let into the group and knows who leads.
+/// Waits until every node has joined the Raft group and knows the leader.
 fn await_group(nodes: &[Node]) {
     for node in nodes {
         eventually("it is in the group", PATIENCE, || {

@@ -1,4 +1,4 @@
-//! Failure detection under full processor load: a slow node does not count as down.
+//! Failure detection under full CPU load: a slow node does not count as down.
 
 use std::{
     hint::spin_loop,
@@ -10,11 +10,11 @@ use std::{
 use covey_cluster::{Cluster, bystander, hold};
 use serde_json::{Value, json};
 
-/// Long enough for three deaths by silence; `COVEY_BUSY_MINUTES` makes it longer.
+/// Long enough for three failure detector timeouts; `COVEY_BUSY_MINUTES` extends it.
 const BUSY: Duration = Duration::from_secs(20);
 const AGENTS: usize = 12;
 
-/// Twice as many threads as there are cores do nothing but work.
+/// Two busy threads per CPU.
 #[test]
 fn cpu_load_causes_no_failover_and_no_false_death() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
@@ -49,13 +49,13 @@ fn cpu_load_causes_no_failover_and_no_false_death() {
     }
 }
 
-/// Where each agent runs and how often it was restarted, as the first node says.
+/// Returns the node and the restart count of each agent, as the first node reports them.
 fn holders(cluster: &Cluster) -> Vec<[Value; 3]> {
     let agents = (0..AGENTS).map(|number| cluster.nodes[0].agent(&format!("agent-{number}")));
     agents.map(|agent| ["id", "node", "restarts"].map(|field| agent[field].clone())).collect()
 }
 
-/// How long the cores are busy.
+/// Returns the duration of the CPU load.
 fn span() -> Duration {
     let Some(value) = std::env::var_os("COVEY_BUSY_MINUTES") else { return BUSY };
     let minutes = value.to_str().and_then(|text| text.parse().ok()).filter(|minutes| *minutes > 0);

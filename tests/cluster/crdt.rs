@@ -9,15 +9,15 @@ use crate::agreement::await_reachable_voters;
 
 const PATIENCE: Duration = Duration::from_secs(40);
 
-/// One that is alone goes on, what it agrees on is refused, and after healing nothing that
-/// was acknowledged is lost or doubled, though it was killed meanwhile.
+/// An isolated node keeps counting, while its consensus requests are refused. After healing, no
+/// acknowledged change is lost or duplicated, although the node was killed meanwhile.
 #[test]
 fn minority_keeps_counting_and_all_nodes_converge() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let note = "variable register note [] --scope global --strategy union";
     cluster.nodes[0].does(&note.split(' ').collect::<Vec<_>>());
     eventually("all have the variable", PATIENCE, || all_read(&cluster, "note", &json!("[]")));
-    // The first alone votes yet: the one that is cut off is another.
+    // Only the first node votes so far, so the test cuts off another one.
     cluster.lan.split(&[&[1, 2], &[3]]);
     eventually("the last holds the others to be down", PATIENCE, || {
         let alive = cluster.nodes[2].get("status.get", &json!({}))["nodes_alive"].clone();

@@ -1,4 +1,4 @@
-//! Data folders: the next node has all entries that the program reported before the last copy.
+//! Data folders: the next node has all entries that the program reported before the last snapshot.
 
 use std::{
     fs,
@@ -18,7 +18,8 @@ const ENTRIES: u32 = 100;
 const MORE_ENTRIES: u32 = 13;
 /// Rounds after which the number of entries is the same again.
 const CYCLE: u32 = 8;
-/// Precision of the age of a copy, in milliseconds: people see seconds, and a busy disk delays entries.
+/// Precision of the age of a snapshot, in milliseconds: people see seconds, and a busy disk delays
+/// entries.
 const PRECISION: u64 = 3_000;
 
 #[test]
@@ -26,7 +27,7 @@ fn data_follows_a_program_that_moves_or_loses_its_node() {
     follow_data("sqlite", rounds_or(ROUNDS));
 }
 
-/// Kills the node of a program with a database so many times, and moves the program now and then.
+/// Repeatedly kills the node of a program with a database, and sometimes moves the program.
 pub(crate) fn follow_data(database: &str, rounds: u32) {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let scratch = tempfile::tempdir().unwrap();
@@ -111,7 +112,7 @@ pub(crate) fn check(found: &Value, last: u64) {
     }
 }
 
-/// Checks the age of the copy that an event reports: it is that of the last entry in the copy.
+/// Checks the snapshot age that an event reports. It must match the last entry in the snapshot.
 fn check_age(event: &Value, found: &Value, earlier: &[Value]) {
     let is_in_copy = |report: &&Value| {
         report["entry"].is_u64() && report["entry"].as_u64() <= found["file"].as_u64()

@@ -1,4 +1,4 @@
-//! Data folders in a split of the network: the files of both sides are kept.
+//! Data folders in a network partition: the files of both sides are kept.
 
 use std::{collections::BTreeSet, time::Duration};
 

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 const PATIENCE: Duration = Duration::from_secs(40);
 const KEY: &str = "join_key = \"3f9a1c77e0b24d58\"";
 
-/// Started at the same instant with one key, three to seven nodes become one cluster, and
-/// none waits for ever.
+/// Three to seven nodes start at the same instant with one key. They form one cluster, and none
+/// waits forever.
 #[test]
 fn nodes_started_at_the_same_instant_become_one_cluster() {
     for size in [3_u8, 5, 7] {
@@ -25,8 +25,8 @@ fn nodes_started_at_the_same_instant_become_one_cluster() {
     }
 }
 
-/// A node of another cluster with another key is seen, is not connected, changes nothing,
-/// and the reason is told on both sides.
+/// A node with another cluster and another key is discovered but not connected. Both sides report
+/// the reason.
 #[test]
 fn node_of_another_cluster_is_reported_and_changes_nothing() {
     let Some(lan) = Lan::new(3) else { return };
@@ -56,7 +56,7 @@ fn node_of_another_cluster_is_reported_and_changes_nothing() {
     assert_ne!(status(stranger)["cluster"], status(a)["cluster"]);
 }
 
-/// Found again and again, in two ways, a member is connected once and told of once.
+/// A member that two sources discover repeatedly is connected once and reported once.
 #[test]
 fn rediscovered_member_is_reported_once() {
     let Some(lan) = Lan::new(2) else { return };
@@ -83,7 +83,7 @@ fn rediscovered_member_is_reported_once() {
     }
 }
 
-/// With nothing left that could find it, a lost member is dialled until it is there again.
+/// Without any discovery source, a lost member is dialled until it returns.
 #[test]
 fn lost_member_is_dialled_again_without_discovery() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
@@ -102,7 +102,7 @@ fn lost_member_is_dialled_again_without_discovery() {
     cluster.await_all();
 }
 
-/// With multicast blocked, an address given by hand is enough for everything.
+/// With multicast blocked, one configured address is enough.
 #[test]
 fn joining_by_address_works_where_multicast_is_blocked() {
     let Some(lan) = Lan::new(2) else { return };
@@ -125,7 +125,7 @@ fn joining_by_address_works_where_multicast_is_blocked() {
     });
 }
 
-/// Seeds that cannot be resolved and settings that cannot be read are told of; the node runs.
+/// Unresolvable seeds and unreadable settings are reported, and the node keeps running.
 #[test]
 fn node_with_bad_seeds_runs_alone_and_reports_them() {
     let Some(lan) = Lan::new(1) else { return };
@@ -135,7 +135,7 @@ fn node_with_bad_seeds_runs_alone_and_reports_them() {
         Lan::address(9)
     );
     let mut node = Node::new(&lan, 1, "a", "");
-    // The harness states where instances of one machine meet; this one states it wrongly.
+    // The harness sets the folder for local discovery. This node gets an invalid one.
     let file = node.data().join("covey.toml");
     let stated = fs::read_to_string(&file).unwrap().replace("same_machine = false", &settings);
     fs::write(&file, stated).unwrap();
@@ -190,8 +190,8 @@ fn address_of_a_worker_is_enough_to_join() {
     }
 }
 
-/// A returning member that has lost its address book needs the address of one other; the rest it
-/// learns from that one.
+/// A returning member without its address book needs the address of one member, and learns the rest
+/// from that member.
 #[test]
 fn one_address_is_enough_to_reach_every_member() {
     let Some(lan) = Lan::new(4) else { return };
@@ -214,15 +214,15 @@ fn one_address_is_enough_to_reach_every_member() {
     assert_eq!((&routing["state"], &routing["found"]), (&json!("found"), &json!(3)), "{routing}");
 }
 
-/// A copied data folder makes a second node with one identity; the later one is refused, says
-/// why, and does no harm; the first one says where it was.
+/// A copied data folder creates a second node with the same identity. The later node is refused and
+/// reports why. The first one is unaffected, and reports the duplicate's address.
 #[test]
 fn second_machine_with_the_same_identity_is_refused() {
     let Some(lan) = Lan::new(2) else { return };
     let mut first = Node::new(&lan, 1, "first", "");
     let mut copy = Node::new(&lan, 2, "copy", "");
     first.start();
-    // Further apart than what counts as a tie.
+    // Starts later than the margin for a tie.
     covey_cluster::hold(Duration::from_secs(8));
     fs::copy(first.data().join("identity"), copy.data().join("identity")).unwrap();
 
@@ -244,7 +244,7 @@ fn second_machine_with_the_same_identity_is_refused() {
     assert_eq!(identity["verdict"], "fail", "{identity}");
 }
 
-/// A member that gets another address is reached there, as the node that it was.
+/// A member with a new address is reached there under its old identity.
 #[test]
 fn member_with_a_new_address_is_reached_there() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
@@ -266,7 +266,7 @@ fn member_with_a_new_address_is_reached_there() {
                 return Err(row.to_string());
             }
         }
-        // It is connected again, and not by the connection that leads nowhere any more.
+        // The member is reached by a new connection, not by the dead one.
         a.call("echo", "echo", Duration::from_secs(1)).map_err(|error| error.text)
     });
     println!("recovered after {} ms", took.as_millis());
@@ -278,7 +278,7 @@ fn status(node: &Node) -> Value {
     node.get("status.get", &json!({}))
 }
 
-/// Whether every node holds all to be alive and of one cluster.
+/// Checks that all nodes see each other as alive members of one cluster.
 fn whole(nodes: &[Node]) -> Result<(), String> {
     let all: Vec<Value> = nodes.iter().map(status).collect();
     let one = |status: &Value| {

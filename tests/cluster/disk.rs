@@ -8,15 +8,15 @@ use serde_json::{Value, json};
 use crate::agreement::{add, await_voters, group, read, seat_voters};
 
 const PATIENCE: Duration = Duration::from_secs(30);
-/// A member proves itself for half a minute before it votes.
+/// The probation before a member votes lasts 30 seconds.
 const PROBATION: Duration = Duration::from_secs(90);
-/// Room for a node, in mebibytes.
+/// Size of a node's volume, in MiB.
 const ROOM: u32 = 64;
-/// The same for one that is not filled up.
+/// Size of a volume that the test does not fill, in MiB.
 const LARGE: u32 = 256;
 
-/// Of three voters one has no room left. It says so and keeps running, nobody is told that
-/// something is kept that is not, and when there is room it resumes without a restart.
+/// The disk of one of three voters is full. The node reports it and keeps running, and acknowledges
+/// no write that it did not store. Once there is space, it resumes without a restart.
 #[test]
 fn full_disk_is_reported_and_recovers_when_space_is_freed() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
@@ -68,8 +68,8 @@ fn full_disk_is_reported_and_recovers_when_space_is_freed() {
     no_panic(full);
 }
 
-/// A bit is flipped in what one of three holds of the group. It is set aside unasked, the others
-/// fill an empty one, and the node votes again under another number.
+/// A bit is flipped in the Raft store of one of three voters. The store is quarantined
+/// automatically and refilled by peers. The node votes again under a new Raft id.
 #[test]
 fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
@@ -110,8 +110,8 @@ fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
     no_panic(mended);
 }
 
-/// What the cluster agrees on is damaged on a node that has no others. It says so and changes
-/// nothing; one word begins another group, which lasts.
+/// The Raft store of a lone node is damaged. The node reports it and changes nothing. One command
+/// starts a new, durable group.
 #[test]
 fn damaged_raft_store_of_a_lone_node_is_quarantined_by_one_command() {
     let Some(mut cluster) = Cluster::new(1, 0) else { return };
@@ -141,8 +141,7 @@ fn damaged_raft_store_of_a_lone_node_is_quarantined_by_one_command() {
     no_panic(last);
 }
 
-/// A disk that can only be read is the reason for which a node does not start, and the others go
-/// on.
+/// A node with a read-only disk fails to start and names the reason. The others continue.
 #[test]
 fn read_only_disk_stops_the_start_with_its_reason() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
@@ -158,8 +157,8 @@ fn read_only_disk_stops_the_start_with_its_reason() {
     assert_eq!(add(&cluster.nodes[0]), Ok(1));
 }
 
-/// The file system finds an error under a running node, and can only be read from then on. The
-/// node says so, the others go on, and nothing that was acknowledged is lost.
+/// The file system of a running node becomes read-only after an error. The node reports it, the
+/// others continue, and no acknowledged write is lost.
 #[test]
 fn disk_that_becomes_read_only_is_reported_and_recovers() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
@@ -189,7 +188,7 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
     assert_eq!(add(first), Ok(21));
     no_panic(broken);
 
-    // Linux mounts it to be written only once nobody uses it.
+    // Linux remounts the volume as writable only when no process uses it.
     cluster.nodes[2].kill();
     volume.remount();
     cluster.nodes[2].start();
@@ -205,14 +204,15 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
     });
 }
 
-/// Whether `node` sees the disk of `other` so, and says so if that is a problem.
+/// Checks that `node` sees the disk of `other` in this state, and reports a problem if it is
+/// faulty.
 fn disk_of(node: &Node, other: &Node, disk: &str) -> Result<(), String> {
     let row = node.member(other.id());
     let told = has(node, "node_disk").is_ok();
     if row["disk"] == disk && told == (disk != "healthy") { Ok(()) } else { Err(row.to_string()) }
 }
 
-/// Whether a node has a problem of this kind.
+/// Checks that a node has a problem of this kind.
 fn has(node: &Node, kind: &str) -> Result<(), String> {
     let status = node.get("status.get", &json!({}));
     let problems = status["problems"].as_array().cloned().unwrap_or_default();

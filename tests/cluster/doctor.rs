@@ -10,7 +10,7 @@ use covey_cluster::{Cluster, Lan, Node, eventually};
 use serde_json::{Value, json};
 
 const PATIENCE: Duration = Duration::from_secs(40);
-/// Time in which nodes that hear each other connect.
+/// Time for nodes that discover each other to connect.
 const CONNECTED: Duration = Duration::from_secs(10);
 /// The ports of a node's two networks, as `nft` names them.
 const PORTS: &str = "tcp dport 4100-4101";
@@ -59,8 +59,8 @@ fn blocked_multicast_is_named() {
     named(&node, "multicast", "ok");
 }
 
-/// Two machines without IPv4 on the LAN, with the same addresses on the bridges of many containers, and
-/// a program that has the port of multicast for itself. Their LAN addresses come after the start.
+/// Two machines have no IPv4 on the LAN, equal addresses on many container bridges, and a program
+/// that monopolizes the multicast port. Their LAN addresses appear after the start.
 #[test]
 fn many_interfaces_and_a_taken_port_are_reported_and_block_no_peer() {
     let Some(lan) = Lan::new(2) else { return };
@@ -170,7 +170,7 @@ fn member_whose_fabric_port_is_shut_is_named() {
     assert!(check["evidence"][0].as_str().unwrap().contains("responds in the lobby"), "{check}");
 }
 
-/// Waits until a check has this in what it saw.
+/// Waits until the findings of a check contain `words`.
 fn seen(node: &Node, kind: &str, words: &str) {
     eventually(&format!("{kind}: {words}"), PATIENCE, || {
         let report = node.does(&["doctor"]);
@@ -180,7 +180,7 @@ fn seen(node: &Node, kind: &str, words: &str) {
     });
 }
 
-/// The check, once it has the verdict.
+/// Waits until a check has the verdict, and returns the check.
 fn named(node: &Node, kind: &str, verdict: &str) -> Value {
     let (check, _) = eventually(&format!("{kind} is {verdict}"), PATIENCE, || {
         let report = node.does(&["doctor"]);

@@ -5,7 +5,7 @@ use std::{fs, os::unix::fs::symlink, path::Path};
 use covey_cluster::{Lan, Node, Podman};
 use serde_json::{Value, json};
 
-/// What a reader puts in the place of what is shown, and why.
+/// Substitutions that a reader makes in the documented commands, each with its reason.
 const INSTEAD: &[(&str, &str, &str)] = &[
     ("cargo xtask", ": cargo xtask", "it builds and tests Covey itself"),
     ("covey node  ", ": covey node  ", "both nodes run by it already"),
@@ -57,7 +57,7 @@ const ENDLESS: &str = "it goes on until it is stopped";
 const BY_LOAD: &str = "delegates reject on a busy machine";
 const PRINTED: &str = "a number that was printed before";
 
-/// How lines begin that are for the second computer, and why.
+/// Prefixes of the lines that run on the second computer, each with its reason.
 const SECOND: &[(&str, &str)] = &[
     ("covey join", "it asks the first"),
     ("covey auction bid", "a seller does not bid"),
@@ -95,7 +95,7 @@ set -x
 #[test]
 fn command_lines_of_the_documents_run() {
     let Some(lan) = Lan::new(2) else { return };
-    // So that there is an alert to acknowledge.
+    // Provokes an alert to acknowledge.
     let settings = "programs = \"cluster\"\n[settings]\nalerts.memory = 1\nalerts.after = \"1s\"";
     let mut nodes =
         [(1, "kitchen"), (2, "attic")].map(|(host, name)| Node::new(&lan, host, name, settings));
@@ -107,7 +107,7 @@ fn command_lines_of_the_documents_run() {
     let folder = reader(&root);
     let address = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
 
-    // What a node has when it joins another cluster is archived.
+    // The state of a node is archived when it joins another cluster.
     attic.does(&["variable", "set", "left", "behind"]);
     for page in pages(&root) {
         let text = fs::read_to_string(root.join(&page)).unwrap();
@@ -130,7 +130,7 @@ fn command_lines_of_the_documents_run() {
     assert!(earned["lines"].as_array().unwrap().iter().any(paid), "work is paid: {earned}");
 }
 
-/// The folder that a reader is in: the examples, and the programs of the front page.
+/// Creates the working folder of a reader, with the examples and the programs of the README.
 fn reader(root: &Path) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     symlink(root.join("examples").canonicalize().unwrap(), folder.path().join("examples")).unwrap();
@@ -142,7 +142,7 @@ fn reader(root: &Path) -> tempfile::TempDir {
     folder
 }
 
-/// The front page first, as it has two computers join.
+/// Returns the pages, with the README first, because it pairs the two computers.
 fn pages(root: &Path) -> Vec<String> {
     let pages = fs::read_dir(root.join("docs")).unwrap();
     let names = pages.map(|page| page.unwrap().file_name().into_string().unwrap());
@@ -153,8 +153,8 @@ fn pages(root: &Path) -> Vec<String> {
     pages
 }
 
-/// What is typed into a shell, without what it prints: the lines of a block that follow one another
-/// on one computer, with the number of the first, and whether it is the second computer.
+/// Extracts the shell input of a document, without the output. Each block has consecutive lines for
+/// one computer: its first line number, whether it runs on the second computer, and its text.
 fn blocks(text: &str) -> Vec<(usize, bool, String)> {
     let mut blocks: Vec<(usize, bool, String)> = Vec::new();
     let mut fence = "";

@@ -79,7 +79,7 @@ fn command_line_reports_errors_with_an_exit_code() {
     assert_eq!(node.ended(Duration::from_secs(10)), Some(0));
 }
 
-/// `joiner` asks, both compare, `host` accepts by the code.
+/// Pairs two nodes: `joiner` sends a request, both compare the code, and `host` accepts it.
 fn accept(joiner: &Node, host: &Node) {
     eventually("the joiner sees the host", PATIENCE, || {
         let nearby = joiner.does(&["node", "nearby"]);
@@ -103,7 +103,7 @@ fn accept(joiner: &Node, host: &Node) {
     }
 }
 
-/// Each hears all others, and from them that they run programs of the cluster.
+/// Waits until every node knows that all others accept programs of the cluster.
 fn allowed_everywhere(nodes: &[Node]) {
     for node in nodes {
         eventually("all allow programs", PATIENCE, || {

@@ -16,13 +16,13 @@ use serde_json::{Value, json};
 use crate::agreement::{await_reachable_voters, seat_voters};
 
 const PATIENCE: Duration = Duration::from_secs(60);
-/// The lease, which is nine seconds with a grace of two, and as much again for a busy machine.
+/// The lease of nine seconds (with a stop timeout of two), doubled for a busy machine.
 const TAKEN_OVER: Duration = Duration::from_secs(25);
 /// Number of splits, and of each other fault.
 const SPLITS: u32 = 5;
 const FAULTS: u32 = 3;
 
-/// Three nodes are split in one and two, so that the agent is on the side of the one.
+/// Partitions three nodes into one and two, with the agent in the minority.
 #[test]
 fn old_instance_stops_before_the_new_one_starts() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
@@ -58,8 +58,8 @@ fn old_instance_stops_before_the_new_one_starts() {
     assert!(scene.lives().len() > rounds as usize, "{:?}", scene.lives());
 }
 
-/// The node of the agent stands still past its lease, but not the agent, which is killed meanwhile;
-/// what it would write under its token is refused.
+/// The node is frozen past its lease while its agent keeps running. The agent is killed meanwhile,
+/// and writes under its token are refused.
 #[test]
 fn node_frozen_past_its_lease_stops_the_agent() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
@@ -117,8 +117,8 @@ fn agent_of_a_killed_node_runs_elsewhere_once() {
     }
 }
 
-/// Of two nodes one votes. The other has to give the agent up, and is refused another at
-/// once; a start that waits for the voter is taken when that is back.
+/// Of two nodes, only one votes. Without it, the other stops the agent and refuses a new one at
+/// once. A start that waits for the voter succeeds when it returns.
 #[test]
 fn voter_of_two_nodes_runs_the_agent() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
@@ -156,20 +156,20 @@ fn voter_of_two_nodes_runs_the_agent() {
     scene.assert_single_instance();
 }
 
-/// From the command line: without a word it is refused at once, with `--wait-for-quorum` it is
-/// taken when the voter is back.
+/// On the command line, the start fails at once by default. With `--wait-for-quorum` it succeeds
+/// when the voter returns.
 #[test]
 fn start_waits_for_a_majority_until_its_timeout() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [_, other] = &cluster.nodes[..] else { panic!("two nodes") };
-    // Without knowing the voter, the node could not tell that it is missing.
+    // The node must know the voter in order to miss it.
     eventually("it knows the voter", PATIENCE, || {
         let group = other.get("coordination.get", &json!({}))["group"].clone();
         if group["role"] == "learner" { Ok(()) } else { Err(group.to_string()) }
     });
     cluster.lan.split(&[&[1], &[2]]);
     await_reachable_voters(other, 0);
-    // The node hears of it a moment later.
+    // The node learns of it a moment later.
     hold(Duration::from_secs(1));
     let start = |more: &[&str]| {
         let plain = ["start", "alone", "--builtin", "echo", "--class", "exclusive"];
@@ -217,7 +217,7 @@ struct Beat {
     at: Duration,
 }
 
-/// From the first beat of a process to its last.
+/// Lifetime of a process, from its first heartbeat to its last.
 #[derive(Clone, Copy, Debug)]
 struct Life {
     pid: u32,
@@ -234,7 +234,7 @@ impl Scene {
         Self { cluster, ledger }
     }
 
-    /// The place of the node that runs it, once all agree.
+    /// Returns the index of the agent's node, once all nodes agree on it.
     fn holder(&self) -> usize {
         let (node, _) = eventually("all know who runs it", PATIENCE, || {
             let seen: Vec<Value> = self
@@ -249,7 +249,7 @@ impl Scene {
         self.cluster.place_of(node.as_str().unwrap())
     }
 
-    /// What was written in full: who reads while a line is being appended may see a part of it.
+    /// Returns the complete lines. A concurrent reader may see a partial last line.
     fn beats(&self) -> Vec<Beat> {
         let text = fs::read_to_string(&self.ledger).unwrap();
         let whole = text.rfind('\n').map_or("", |end| &text[..end]);

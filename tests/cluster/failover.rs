@@ -8,18 +8,18 @@ use std::{
 use covey_cluster::{Cluster, Node, eventually, hold, processes_of, pupil, rounds};
 use serde_json::Value;
 
-/// A release build has a second; the rest is for unoptimised code on a machine that does other
-/// things. The figure itself is `cargo xtask bench`'s.
+/// A release build takes one second, as `cargo xtask bench` measures. The rest is a margin for
+/// unoptimised code on a busy machine.
 const KILL_BOUND: Duration = Duration::from_secs(5);
-/// Nine seconds of silence are a death where nobody else suspects it, and three times as many to a
-/// node whose own timers run late, as on a machine that nine of them share; and two for the start.
-/// That a quiet machine takes less than eight is `cargo xtask bench`'s to say, too.
+/// A silent node is declared dead after nine seconds without confirmations. Late timers triple
+/// that, as on a machine shared by nine nodes, and the start takes two more seconds. `cargo xtask
+/// bench` measures the case of a quiet machine: under eight seconds.
 const CABLE_BOUND: Duration = Duration::from_secs(29);
-/// Networks that share the rounds of a fault that is mostly waited for.
+/// Number of networks that run the rounds in parallel, since a round mostly waits.
 const NETWORKS: u32 = 3;
-/// How long the rest may take that has no bound of its own.
+/// Timeout of steps without a specific bound.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// One call among those that wait for an answer.
+/// Timeout of one call while the test polls for a response.
 const CALL: Duration = Duration::from_millis(500);
 
 #[test]
@@ -116,7 +116,7 @@ fn blip_moves_nothing(blip: Duration, rounds: u32) {
     }
 }
 
-/// Shares the rounds among networks that have nothing in common and run side by side.
+/// Distributes the rounds over independent networks that run in parallel.
 fn on_several_networks(rounds_on_one: impl Fn(u32) + Sync) {
     let share = |network| (rounds() + network) / NETWORKS;
     assert_eq!((0..NETWORKS).map(share).sum::<u32>(), rounds(), "each round is on one network");
@@ -128,13 +128,14 @@ fn on_several_networks(rounds_on_one: impl Fn(u32) + Sync) {
     });
 }
 
-/// Where the agent is, among the nodes.
+/// Returns the index of the agent's node.
 fn place(cluster: &Cluster) -> usize {
     let (id, _) = eventually("the agent answers", PATIENCE, || answer(&cluster.nodes[0]));
     cluster.place_of(&id)
 }
 
-/// How long every other node has to wait until the agent answers it from another node than `lost`.
+/// Measures the time until every other node gets a response from the agent on a node other than
+/// `lost`.
 fn answered_by_survivors(cluster: &Cluster, lost: usize, bound: Duration) -> Duration {
     let start = Instant::now();
     for (place, node) in cluster.nodes.iter().enumerate().filter(|(place, _)| *place != lost) {
@@ -160,8 +161,7 @@ fn answer(node: &Node) -> Result<String, String> {
     Ok(text(&answer["node"]))
 }
 
-/// One process of the agent is left, and every node that runs is answered by it: nothing is lost,
-/// nothing doubled.
+/// Checks that exactly one process of the agent is left, and that it answers every running node.
 fn one_answers_all(cluster: &Cluster) {
     let (left, _) = eventually("one process of the agent runs", PATIENCE, || {
         match processes_of("pupil", &cluster.nodes).as_slice() {

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// An agent is frozen while it holds a lock; another takes the lock and writes; what the first
-/// writes when it wakes is refused, and what was written stands.
+/// An agent is frozen while it holds a lock, and a second agent takes the lock and writes. After
+/// the first resumes, its write is refused, and the second's value stays.
 #[test]
 fn agent_that_slept_past_its_lease_writes_nothing() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
@@ -26,7 +26,7 @@ fn agent_that_slept_past_its_lease_writes_nothing() {
     signal(pid, Signal::STOP);
     let (late, stands) = thread::scope(|scope| {
         let late = scope.spawn(|| write(here, "first", token, "of the first"));
-        // It waits until the lease of the first is over.
+        // Blocks until the lease of the first agent expires.
         let next = call(there, "second", "take", &Value::Null)["result"]["token"].clone();
         let stands = write(there, "second", &next, "of the second");
         signal(pid, Signal::CONT);

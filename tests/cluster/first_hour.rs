@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 const README: &str = include_str!("../../README.md");
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The first computer founded the cluster, is its only voter, and runs the agents: the worst to lose.
+/// The first computer founded the cluster, is its only voter, and runs the agents. Its loss is the
+/// worst case.
 #[test]
 fn commands_of_the_readme_lead_to_agents_that_survive_the_loss_of_the_first_computer() {
     let Some(lan) = Lan::new(2) else { return };
@@ -17,7 +18,7 @@ fn commands_of_the_readme_lead_to_agents_that_survive_the_loss_of_the_first_comp
     nodes.iter_mut().for_each(Node::await_endpoint);
     let [mut first, second] = nodes;
     let folder = tempfile::tempdir().unwrap();
-    // The nodes run in another folder than a reader.
+    // The nodes run in a different folder than a reader's would.
     let sent = |name: &str, begin: &str| {
         let program = folder.path().join(name);
         fs::write(&program, block(begin)).unwrap();
@@ -76,14 +77,15 @@ fn commands_of_the_readme_lead_to_agents_that_survive_the_loss_of_the_first_comp
     assert_eq!((&status["role"], &status["nodes_known"]), (&json!("admin"), &json!(1)), "{status}");
 }
 
-/// The code block of the README that begins so.
+/// Returns the code block of the README that begins with `start`.
 fn block(start: &str) -> &'static str {
     let found = README.find(start).unwrap_or_else(|| panic!("README has no block {start:?}"));
     let (_, block) = README[found..].split_once('\n').unwrap();
     block.split_once("```").unwrap().0
 }
 
-/// Words of a command line of the README, without its comment, with what each reader fills in.
+/// Splits a command line of the README into words, without its comment and with placeholders filled
+/// in.
 fn words(line: &str, filled_in: &[(&str, &str)]) -> Vec<String> {
     let mut line = line.split(" #").next().unwrap().to_owned();
     for (example, own) in filled_in {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_cluster::{Cluster, eventually, processes_of, pupil};
 
-/// Seven seconds of silence, and as much again for a busy machine.
+/// Seven seconds of silence, doubled for a busy machine.
 const TAKEN_OVER: Duration = Duration::from_secs(13);
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -14,7 +14,8 @@ fn frozen_node_is_replaced_and_its_instance_stops_when_it_resumes() {
     let [first, second, third] = cluster.nodes.as_slice() else { panic!("three nodes") };
     cluster.run(&pupil("pupil", &[]), None);
     drop(first.get("agent.move", &serde_json::json!({ "name": "pupil", "to": third.id() })));
-    // Who has not heard of the new copy may start another as soon as it may run anywhere.
+    // A node that does not know the new instance may start another one as soon as the agent may run
+    // anywhere.
     for (place, node) in cluster.nodes.iter().enumerate() {
         eventually(&format!("{} hears it on the third", node.name()), PATIENCE, || {
             answers_from(&cluster, place, third.id())
@@ -51,7 +52,8 @@ fn frozen_node_is_replaced_and_its_instance_stops_when_it_resumes() {
     }
 }
 
-/// Whether the agent answers the node at `place` from the node `id`; if not, from where, or why not.
+/// Checks that the agent answers the node at `place` from the node `id`. The error names the actual
+/// node, or the failure.
 fn answers_from(cluster: &Cluster, place: usize, id: &str) -> Result<(), String> {
     let answer = cluster.nodes[place].call("pupil", "where", Duration::from_millis(500));
     let answer = answer.map_err(|error| error.text)?;

@@ -16,11 +16,11 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// A second, and at once.
 const RATE: u64 = 40;
 const BURST: u64 = 10;
-/// How long all of them ask.
+/// Duration of the load.
 const SPAN: Duration = Duration::from_secs(9);
 
-/// No more than the burst, and the rate times the span and one second more; and they do let
-/// through what they may.
+/// The nodes admit at most the burst plus the rate over the duration and one more second. They also
+/// admit a fair part of that.
 #[test]
 fn nodes_keep_a_rate_together_though_their_leader_dies() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
@@ -61,11 +61,11 @@ fn nodes_keep_a_rate_together_though_their_leader_dies() {
     let most = BURST + worth + RATE;
     println!("{passed} passed in {} ms, of {most} at most", took.as_millis());
     assert!(passed <= most, "{passed} in {took:?}");
-    // For two thirds of the time at least there is a leader, and all returned tokens are requested.
+    // There is a leader for at least two thirds of the time, and all returned tokens are requested.
     assert!(passed >= worth / 2, "{passed} in {took:?}");
 }
 
-/// The calls of one node fail, and those of the others are stopped too, until one says so.
+/// Failed calls on one node open the breaker on all nodes, until one node resets it.
 #[test]
 fn breaker_opens_for_all_nodes_and_is_reset_on_all() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
@@ -119,8 +119,8 @@ fn breaker_opens_for_all_nodes_and_is_reset_on_all() {
     });
 }
 
-/// What is left and when all of it is back is said as it is, and a reset on one node counts on
-/// all, of a rate that each counts and of one that all count together.
+/// The remaining tokens and the refill time are reported correctly. A reset on one node applies to
+/// all, for per-node and for cluster-wide rates.
 #[test]
 fn rate_that_is_reset_on_one_node_is_refilled_on_all() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
@@ -173,7 +173,7 @@ fn rates_of(node: &Node) -> Value {
     node.get("guard.get", &json!({}))["rates"].clone()
 }
 
-/// Whether a rate lets a question through.
+/// Returns `true` if the rate limit admits a request.
 fn asks(node: &Node, command: &str) -> bool {
     let named = if command == "counter.get" { "counter" } else { "question" };
     match node.ask(command, &json!({ named: "hits", "stale": true })) {
@@ -189,7 +189,7 @@ fn well() -> Value {
     json!({ "name": "sleeper", "method": "echo" })
 }
 
-/// Calls that are not answered in time, until one is refused; how many failed.
+/// Makes calls that time out until one is refused, and returns the number that failed.
 fn fail_until_refused(node: &Node) -> usize {
     let params = json!({ "ms": 600_000 });
     let late = json!({ "name": "sleeper", "method": "sleep", "params": params, "timeout_ms": 20 });
@@ -203,7 +203,7 @@ fn fail_until_refused(node: &Node) -> usize {
     panic!("a hundred calls failed, and the breaker is closed")
 }
 
-/// Asks without a pause until `end`, and notes each time when it was let through.
+/// Sends requests continuously until `end`, and records the time of each admitted one.
 fn ask_on(node: &Node, passed: &Mutex<Vec<Instant>>, end: Instant) {
     let read = json!({ "counter": "hits", "stale": true });
     while Instant::now() < end {

@@ -76,10 +76,10 @@ fn host(lan: &Lan, number: u8) -> Host {
     Host { number, socket }
 }
 
-/// Whether each of `others` gets what `from` sends it.
+/// Returns for each of `others` whether it receives a datagram from `from`.
 fn hears<const N: usize>(from: &Host, others: [&Host; N]) -> [bool; N] {
     others.map(|other| {
-        // A send that the system refuses reaches nobody.
+        // A send that the system refuses counts as not received.
         let _refused = from.socket.send_to(b"hear", (Lan::address(other.number), PORT));
         other.socket.recv(&mut [0; 16]).is_ok()
     })

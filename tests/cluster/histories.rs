@@ -23,13 +23,13 @@ use crate::agreement::{await_voters, leader_of, seat_voters};
 const CLIENTS: usize = 2;
 /// Objects of each kind.
 const OBJECTS: u64 = 2;
-/// How long all is well before a fault and after it.
+/// Time without faults before and after each fault.
 const CALM: Duration = Duration::from_secs(2);
-/// How long a fault lasts: long enough for another leader.
+/// Duration of a fault: long enough to elect another leader.
 const FAULT: Duration = Duration::from_secs(4);
-/// A second longer than a node waits for the group.
+/// One second longer than a node's timeout for the Raft group.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(6);
-/// Longer than a round: no lease ends by itself.
+/// Longer than a round, so that no lease expires.
 const LEASE: Duration = Duration::from_mins(10);
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -60,7 +60,7 @@ fn client_histories_are_linearizable_under_faults() {
     }
 }
 
-/// One fault, from its beginning to its end.
+/// Injects one fault, and ends it.
 fn strike(round: u32, cluster: &mut Cluster, site: &Site) -> &'static str {
     let leader = cluster.place_of(&leader_of(&cluster.nodes[0]));
     let others: Vec<usize> = (0..3).filter(|node| *node != leader).collect();
@@ -113,12 +113,12 @@ fn strike(round: u32, cluster: &mut Cluster, site: &Site) -> &'static str {
     }
 }
 
-/// What the clients of a round share.
+/// State that the clients of a round share.
 struct Site {
     round: u32,
     begun: Instant,
     history: Mutex<History>,
-    /// The ways to the nodes; none to one that is killed.
+    /// Client of each node; `None` while the node is killed.
     callers: Vec<Mutex<Option<Caller>>>,
     stopped: AtomicBool,
 }
@@ -161,7 +161,7 @@ impl Site {
         format!("r{}-{object}", self.round)
     }
 
-    /// Asks once; an answer that did not come leaves the call open.
+    /// Sends a request once. Without a response, the call stays open in the history.
     fn ask(
         &self,
         caller: &Caller,
@@ -207,7 +207,8 @@ struct Client {
 }
 
 impl Client {
-    /// Between two wishes, in milliseconds: as many as the checker takes at once.
+    /// Pause between two requests, in milliseconds. It keeps the history small enough for the
+    /// checker.
     const PAUSE: (u64, u64) = (10, 80);
 
     fn new(site: Arc<Site>, node: usize, number: usize) -> Self {
@@ -258,7 +259,7 @@ impl Client {
     }
 }
 
-/// The command that asks for it.
+/// Returns the command and the arguments for an operation.
 fn wish(object: &str, asked: &Asked, session: usize) -> (&'static str, Value) {
     match asked {
         Asked::Lock(LockOp::Acquire { .. }) => {
@@ -308,7 +309,7 @@ fn said(asked: &Asked, answer: &Value) -> Said {
     }
 }
 
-/// What a refusal says; nothing if the wish may have been carried out.
+/// Returns the result that an error implies; `None` if the request may have been applied.
 fn denied(asked: &Asked, refused: &Refused) -> Option<Said> {
     match refused.code.as_str() {
         "no_quorum" | "no_leader" => Some(Said::Undone),

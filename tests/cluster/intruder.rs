@@ -1,4 +1,4 @@
-//! Attacks of a machine that is no member: members stay unaffected.
+//! Attacks by a non-member leave the members unaffected.
 
 use std::{
     io::{Read as _, Write as _},
@@ -11,14 +11,14 @@ use std::{
 use covey_cluster::{Cluster, Lan, Node, builtin, eventually};
 use serde_json::json;
 
-/// How much a node may grow while it is flooded: 256 handshakes and 128 connections that strangers
-/// may hold, at the 64 KiB of a Noise buffer each, are 24 MiB. It grows by less than 1 MiB here.
+/// Allowed growth of a node under a flood. Non-members may hold 256 handshakes and 128 connections,
+/// each with a Noise buffer of 64 KiB, which makes 24 MiB. The observed growth is below 1 MiB.
 const GROWTH_KIB: u64 = 24 * 1024;
 /// The host that is no member.
 const STRANGER: u8 = 4;
-/// Longest time that a member may wait for an answer of an agent on another while both are flooded.
+/// Maximum latency of a call between two members while both are flooded.
 const CALL_BOUND: Duration = Duration::from_secs(5);
-/// How long the rest may take that has no bound of its own.
+/// Timeout of steps without a specific bound.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 #[test]
@@ -38,7 +38,8 @@ fn oversized_frames_leave_memory_bounded_and_members_unaffected() {
         lan.inside(STRANGER, || {
             for number in 0..200_u32 {
                 let port = either_port(number);
-                // A greeting, then a length that promises gigabytes, then as much as is taken.
+                // Sends a greeting, a length prefix of gigabytes, and as many bytes as the node
+                // accepts.
                 let mut bytes = b"\x13/multistream/1.0.0\n".to_vec();
                 bytes.extend([0xff, 0xff, 0xff, 0xff, 0x0f]);
                 bytes.resize(256 * 1024, 0xa5);
@@ -56,7 +57,7 @@ fn half_open_connections_leave_memory_bounded_and_members_unaffected() {
                 let port = either_port(number);
                 TcpStream::connect_timeout(&at(node, port), PATIENCE).unwrap()
             };
-            // They are open together and say nothing, until the node has let go of each.
+            // The connections stay open and silent until the node has closed each.
             let held: Vec<_> = (0..1_000).map(connect).collect();
             held.iter().for_each(await_end);
         });
@@ -70,7 +71,7 @@ fn besieged(siege: impl Fn(&Lan, &Node)) {
     let [target, caller, _] = cluster.nodes.as_slice() else { panic!("three nodes") };
     let spec = builtin("echo", "echo");
     drop(target.get("agent.start", &json!({ "spec": spec, "pin": target.id() })));
-    // One that has not heard of the agent yet says that there is none.
+    // A node that does not know the agent yet reports it as unknown.
     for node in &cluster.nodes {
         eventually(&format!("it answers {}", node.name()), PATIENCE, || {
             node.call("echo", "echo", CALL_BOUND).map_err(|error| error.text)
@@ -109,7 +110,7 @@ fn besieged(siege: impl Fn(&Lan, &Node)) {
     }
 }
 
-/// One after the other.
+/// Alternates between the two ports.
 fn either_port(number: u32) -> u16 {
     if number.is_multiple_of(2) { Node::LOBBY_PORT } else { Node::FABRIC_PORT }
 }
@@ -118,7 +119,7 @@ fn at(node: &Node, port: u16) -> SocketAddr {
     SocketAddr::from((Lan::address(node.host()), port))
 }
 
-/// Connects, writes as much as is taken, and waits for the end a moment.
+/// Connects, writes as many bytes as the node accepts, and waits briefly for the close.
 fn throw(address: SocketAddr, bytes: &[u8]) {
     let Ok(mut stream) = TcpStream::connect_timeout(&address, Duration::from_secs(2)) else {
         return;
@@ -127,7 +128,7 @@ fn throw(address: SocketAddr, bytes: &[u8]) {
     stream.set_read_timeout(Some(Duration::from_millis(5))).unwrap();
     if stream.write_all(bytes).is_ok() {
         let mut answer = [0; 64];
-        // Whether and how it ends is the other side's choice.
+        // The node decides whether and how the connection ends.
         let _ended = stream.read(&mut answer);
     }
 }
@@ -140,7 +141,7 @@ fn await_end(mut stream: &TcpStream) {
     assert!(start.elapsed() < PATIENCE, "it is held without a word for {PATIENCE:?}");
 }
 
-/// Up to 1,200 bytes without sense; some begin as a real peer does.
+/// Returns up to 1,200 bytes of garbage. Some begin like the messages of a real peer.
 fn junk(number: u32) -> Vec<u8> {
     // Knuth's multiplicative hash spreads the numbers; the same junk each time.
     let spread = |at: u32| number.wrapping_add(at).wrapping_mul(2_654_435_761).to_be_bytes()[0];

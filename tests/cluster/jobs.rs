@@ -42,14 +42,14 @@ fn jobs_survive_the_loss_of_a_computer_and_end_with_their_caller() {
                   sh -c 'cat - sent; wc -l < sent > got; exit 3' || echo $?; cat got";
     assert_eq!(shell(caller, folder.path(), script), ["two", "one", "3", "1"]);
 
-    // More commands than processors, each of which waits for another one.
+    // More commands than CPUs, each of which waits for another one.
     let nested = shell(caller, folder.path(), "covey map -- covey run -- echo {} ::: $(seq 20)");
     assert_eq!(nested, expected[..20]);
 
     // `timeout` leaves the process group of the job.
     let job = r#"sleep 86399 & timeout 99 sh -c "echo begun; exec sleep 86399""#;
     for signal in ["INT", "HUP", "KILL"] {
-        // A test run in the background would pass on that it ignores SIGINT.
+        // A test that runs in the background ignores SIGINT, and its children would inherit that.
         let script = format!(
             "set -m; env --default-signal covey run --on b -- sh -c '{job}' > begun & \
              while kill -0 $! && [ ! -s begun ]; do :; done; kill -{signal} $!; wait $!; rm begun"

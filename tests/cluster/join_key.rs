@@ -18,7 +18,8 @@ fn nodes_with_one_join_key_become_one_cluster() {
         node.launch_with(&["--join-key-file", key.to_str().unwrap()]);
     }
     nodes.iter_mut().for_each(Node::await_endpoint);
-    // They let each other in by themselves, and refuse requests meanwhile; later it is a member.
+    // The nodes admit each other automatically, and refuse requests meanwhile. Afterwards the node
+    // is a member.
     let first = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
     for _ in 0..2 {
         nodes[1].does(&["join", &first]);
@@ -32,7 +33,7 @@ fn nodes_with_one_join_key_become_one_cluster() {
             .all(|status| status["nodes_alive"] == 3 && status["cluster"] == all[0]["cluster"]);
         if one { Ok(()) } else { Err(json!(all).to_string()) }
     });
-    // Whichever is lost, another can let computers in, and have the cluster go on.
+    // After the loss of any node, another one can admit computers and recover the cluster.
     let mut roles = nodes.map(|node| cluster(&node)["role"].as_str().unwrap().to_owned());
     roles.sort();
     assert_eq!(roles, ["admin", "admin", "operator"]);

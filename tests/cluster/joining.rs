@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 const PATIENCE: Duration = Duration::from_secs(40);
 
-/// One group goes on; the other's entries are replayed or listed as conflicts; its old log stays.
+/// One Raft group continues. The entries of the other are replayed or listed as conflicts, and its
+/// old log is kept.
 #[test]
 fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
     let Some(lan) = Lan::new(2) else { return };
@@ -66,7 +67,7 @@ fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
     assert_eq!(host.does(&["variable", "get", "mode"])["found"]["value"], "host's");
 }
 
-/// Things that both clusters have under one name.
+/// Creates data that both clusters have under the same names.
 fn fill(node: &Node, whose: &str) {
     let count = whose.len() - "host's".len() + 1;
     does(node, &["counter", "add", "hits", &count.to_string()]);

@@ -52,14 +52,16 @@ fn review_and_panel_keep_their_budgets_although_a_model_and_the_steward_are_lost
         let dissent = json!({ "ben": TEXTS[1] });
         let result = json!({
             "text": TEXTS[0], "author": "ada", "dissent": dissent, "tokens": 200,
-            // 1 for the proposal, 2 for an objection, and the part of 149 that was reserved for `cal`.
+            // 1 for the proposal, 2 for an objection, and the share of 149 that was reserved for
+            // `cal`.
             "cost_thousandths": 1_000 + 2_000 + 149_000 / 50 * 30,
         });
         check(&cluster, &review, (&result, 3), &file);
         let dissent = json!({ "ada": format!("prefers ben: {}", TEXTS[0]) });
         let result = json!({
             "text": TEXTS[2], "author": "cal", "dissent": dissent, "tokens": 500,
-            // 6 for the answers, 3 for two judgements, and the part of 144 that was reserved for `cal`.
+            // 6 for the answers, 3 for two judgements, and the share of 144 that was reserved for
+            // `cal`.
             "cost_thousandths": 6_000 + 3_000 + 144_000 / 60 * 30,
         });
         check(&cluster, &panel, (&result, 6), &file);

@@ -103,7 +103,7 @@ fn refused_node_stays_outside_and_is_notified() {
 #[test]
 fn codes_differ_with_a_man_in_the_middle() {
     let Some(lan) = Lan::new(4) else { return };
-    // To both ends, the two in the middle look like the other end.
+    // The two nodes in the middle impersonate each end to the other.
     let names = [(1, "host"), (2, "joiner"), (3, "host"), (4, "joiner")];
     let mut nodes = names.map(|(host, name)| Node::new(&lan, host, name, ""));
     nodes.iter_mut().for_each(Node::launch);
@@ -185,7 +185,7 @@ fn nearby(node: &Node) -> Vec<String> {
     rows.iter().map(|row| row["name"].as_str().unwrap().to_owned()).collect()
 }
 
-/// What a screen shows to compare, once it does.
+/// Returns the confirmation code, once the screen shows one.
 fn code(shown: &Value) -> Option<(String, Value)> {
     let digits = shown["digits"].as_str().filter(|digits| digits.len() == 6)?;
     (shown["words"].as_array()?.len() == 4).then(|| (digits.to_owned(), shown["words"].clone()))

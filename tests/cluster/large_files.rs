@@ -15,12 +15,12 @@ use serde_json::json;
 use crate::{agreement::add, content::StoredFile};
 
 const GIGABYTE: usize = 1 << 30;
-/// Time limit of a transfer: four receivers share the processors with their publisher.
+/// Timeout of a transfer. Four receivers share the CPUs with their publisher.
 const ARRIVAL: Duration = Duration::from_secs(600);
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Size of a small volume, in MiB.
 const ROOM: u32 = 256;
-/// Size of a file that the volume has no room for, and of one that it has room for.
+/// Sizes of a file that does not fit on the volume, and of one that does.
 const LARGE: usize = 256 << 20;
 const SMALL: usize = 32 << 20;
 /// Quota in MiB: less than the two files.

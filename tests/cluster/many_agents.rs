@@ -19,19 +19,21 @@ fn agents() -> usize {
     if is_sampled() { 200 } else { 600 }
 }
 
-/// Two hundred programs to start on a machine that does other things.
+/// Time to start two hundred programs on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// After a split is healed one of each is left within this: five seconds, and as much again for
-/// unoptimised code.
+/// Time from the healing of a partition until each agent has one instance: five seconds, doubled
+/// for unoptimised code.
 const ONE_AGAIN: Duration = Duration::from_secs(10);
-/// The least time a split must last for both sides to run everything: silence, and the starts.
+/// Minimum duration of a partition for both sides to run all agents: the detection of the silence,
+/// plus the starts.
 const SPLIT: Duration = Duration::from_secs(30);
 /// Time for which a flapping link works: a dial attempt follows within 200 ms, and unoptimised code
 /// needs the rest for its handshake. Too short for retransmissions of TCP, so two outages count as
 /// one silence unless the nodes dial.
 const BETWEEN_OUTAGES: Duration = Duration::from_millis(300);
 
-/// Each agent of a killed node runs once again and is named; no other was touched.
+/// Each agent of a killed node runs exactly once again, and has its name. No other agent is
+/// affected.
 #[test]
 fn every_agent_of_a_killed_node_runs_once_and_is_named() {
     let Some(mut cluster) = crowd() else { return };
@@ -114,7 +116,7 @@ fn agents_of_a_frozen_node_fail_over_and_stale_instances_stop() {
     }
 }
 
-/// After a split in which both sides ran everything, one of each is left.
+/// After a partition in which both sides ran all agents, one instance of each is left.
 #[test]
 fn healed_partition_leaves_one_instance_of_each_agent() {
     let Some(cluster) = crowd_of("any_partition") else { return };
@@ -137,7 +139,7 @@ fn healed_partition_leaves_one_instance_of_each_agent() {
     }
 }
 
-/// Three nodes that run all of them.
+/// Returns three nodes that run all agents.
 fn crowd() -> Option<Cluster> {
     crowd_of("witnessed")
 }
@@ -156,12 +158,13 @@ fn crowd_of(class: &str) -> Option<Cluster> {
 
 const PREFIX: &str = "one-of-";
 
-/// Where the one process of each agent is: every node that runs names it and finds it by name there.
+/// Returns the single process of each agent, after checking that every running node reports and
+/// resolves it there.
 fn census(cluster: &Cluster) -> Result<BTreeMap<String, AgentProcess>, String> {
     census_without(cluster, None)
 }
 
-/// The same, leaving one node and the processes that it started out of account.
+/// Takes a census without one node and the processes that it started.
 fn census_without(
     cluster: &Cluster,
     place: Option<usize>,
@@ -215,7 +218,7 @@ fn text(value: &Value) -> Option<String> {
     value.as_str().map(str::to_owned)
 }
 
-/// The node that runs most of them.
+/// Returns the node with the most agents.
 fn busiest(cluster: &Cluster, census: &BTreeMap<String, AgentProcess>) -> usize {
     let nodes: BTreeSet<&str> = census.values().map(|process| process.node.as_str()).collect();
     let load = |id: &&&str| census.values().filter(|process| process.node == ***id).count();

@@ -10,8 +10,8 @@ use crate::agreement::{await_voters, seat_voters};
 const PATIENCE: Duration = Duration::from_secs(60);
 const KINDS: [&str; 4] = ["english", "dutch", "first_price", "vickrey"];
 
-/// In an auction of each kind each node dies once, so its steward and its seller do as well; it
-/// ends in one way on all nodes, and is paid once.
+/// Each node dies once during an auction of each kind, including the steward and the seller. The
+/// auction has the same outcome on all nodes, and is paid once.
 #[test]
 fn auction_ends_once_whichever_node_dies() {
     let Some(cluster) = funded(3) else { return };
@@ -102,7 +102,8 @@ fn sealed_amount_stays_on_the_bidders_node_until_the_reveal() {
     drop(feeds);
 }
 
-/// Agents on all nodes are asked at once, bid, and open what they sealed; who does not answer is named.
+/// Agents on all nodes are asked at once, bid, and reveal their bids. Agents that do not respond
+/// are named.
 #[test]
 fn agents_of_all_nodes_bid_when_they_are_asked() {
     let Some(cluster) = funded(3) else { return };
@@ -121,9 +122,8 @@ fn agents_of_all_nodes_bid_when_they_are_asked() {
     mute["capabilities"] = json!(["render"]);
     start(seller, &mute, &cluster.nodes[1]);
 
-    // In the English one it follows from who leads when the others have had enough: the second has at
-    // 200, so the last bid is above 150, the first that it cannot outbid, and no more than a step above
-    // its own last.
+    // The English price depends on which bidder leads when the others drop out. The second bidder
+    // stops at 200, so the last bid is above 150, and at most one step above that bidder's last.
     for (kind, prices) in [
         ("english", 151..=250),
         ("dutch", 300..=300),
@@ -222,7 +222,7 @@ fn seal(node: &Node, auction: u64, amount: u64) {
     node.does(&["auction", "seal", &auction.to_string(), &amount.to_string()]);
 }
 
-/// The auction when it is over, alike on all nodes.
+/// Waits until the auction has ended with the same result on all nodes, and returns it.
 fn await_over(cluster: &Cluster, auction: u64) -> Value {
     let asked = json!({ "auction": auction });
     let (over, _) = eventually("an auction is over", PATIENCE, || {
@@ -236,7 +236,7 @@ fn await_over(cluster: &Cluster, auction: u64) -> Value {
     over
 }
 
-/// Every account and what it holds.
+/// Returns the balance of every account.
 fn balances(node: &Node) -> Value {
     let (accounts, _) = eventually("accounts are told", PATIENCE, || {
         node.ask("ledger.accounts", &json!({})).map_err(|refused| refused.text)
@@ -249,8 +249,7 @@ fn tap(cluster: &Cluster) -> Vec<Tap> {
     cluster.nodes.iter().map(|node| Tap::on(&cluster.lan, node.host())).collect()
 }
 
-/// Where an amount is found: in files and logs of all nodes, in their answers, in what they told, and
-/// in what went over their wires meanwhile.
+/// Searches for an amount in the files, logs, responses, events and captured traffic of all nodes.
 fn search(cluster: &Cluster, auction: u64, amount: u64, taps: Vec<Tap>) -> Vec<String> {
     let mut found = Vec::new();
     let text = amount.to_string();

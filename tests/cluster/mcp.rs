@@ -1,4 +1,4 @@
-//! MCP servers: all of them are one server on every node, which outlives theirs.
+//! Every node offers all MCP servers as one server, which survives their restarts.
 
 use std::{path::Path, slice, thread, time::Duration};
 

@@ -10,7 +10,7 @@ use crate::{questions::first_answer_counts_or_the_default, traces::request_is_on
 const PATIENCE: Duration = Duration::from_secs(60);
 const NAMES: [&str; 3] = ["m1", "m2", "m3"];
 
-/// One agent on each of three nodes: they call and notify each other, publish and hear.
+/// One agent on each of three nodes. They call and notify each other, publish and subscribe.
 #[test]
 fn agents_on_three_nodes_send_each_other_messages() {
     let Some(cluster) = scene() else { return };
@@ -38,7 +38,7 @@ fn agents_on_three_nodes_send_each_other_messages() {
     request_is_one_trace(&cluster);
 }
 
-/// A call that is made again under its key, through another node, is not done again.
+/// A call that is retried under its key, through another node, is not executed again.
 #[test]
 fn call_with_an_idempotency_key_runs_once_through_any_node() {
     let Some(cluster) = scene() else { return };
@@ -107,7 +107,7 @@ pub(crate) fn scene() -> Option<Cluster> {
     Some(cluster)
 }
 
-/// What the agent at a place was answered when it asked its node.
+/// Lets the agent at `place` send a request to its node, and returns the response.
 fn ask(cluster: &Cluster, place: usize, method: &str, params: &Value) -> Value {
     let asked = json!({ "method": method, "params": params });
     let call = json!({ "name": NAMES[place], "method": "ask", "params": asked });

@@ -18,9 +18,9 @@ use crate::{
 
 const PATIENCE: Duration = Duration::from_secs(35);
 
-/// Model server with the arguments FILE PORT MODEL…. A stream goes on until its client leaves. The
-/// first server that is asked to die does so before its answer; FILE remembers the death. With
-/// the variable KEY, the server demands that key.
+/// Model server with the arguments FILE PORT MODEL…. A stream continues until its client leaves.
+/// The first server that is asked to die does so before its response; FILE remembers the death.
+/// With the variable KEY, the server demands that key.
 ///
 /// The answer to a chat repeats its system message, and FILE.given gets a line with model, tokens and
 /// question. The model `slow` first waits for the file that the question names after `gate=`. The model

@@ -13,17 +13,18 @@ use serde_json::json;
 use crate::agreement::seat_voters;
 
 const PATIENCE: Duration = Duration::from_secs(60);
-/// The lease of six seconds, the end of it said by a leader that may be new, and a busy machine.
+/// Covers the lease of six seconds, its expiry by a possibly new leader, and a busy machine.
 const FREE: Duration = Duration::from_secs(25);
-/// Well before the lease of six seconds ends by itself, of which a start takes one.
+/// Well before the lease of six seconds expires. A start takes one of these seconds.
 const EARLY: Duration = Duration::from_secs(4);
-/// A holder lets go a second before its lease ends: half of it is left for a busy machine.
+/// A holder releases its names a second before its lease ends. Half of that is a margin for a busy
+/// machine.
 const APART: Duration = Duration::from_millis(500);
 const NAME: &str = "desk/printer";
 /// Rounds of the full run, with each node as the holder in turn.
 const ROUNDS: u32 = 3;
 
-/// The cable of the holder is cut: it has let go of the name when another is granted it.
+/// The holder's cable is cut. It releases the name before another node is granted it.
 #[test]
 fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
     let Some(cluster) = agreed() else { return };
@@ -36,7 +37,8 @@ fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
         cluster.nodes[lost].unplug();
         let granted = AtomicBool::new(false);
         let (last, second, at) = thread::scope(|scope| {
-            // When it said so last that it holds the name, and was asked no earlier.
+            // Records the start of the last request to which the node responded that it holds the
+            // name.
             let watch = scope.spawn(|| {
                 let mut last = before;
                 while !granted.load(Ordering::Relaxed) {
@@ -85,8 +87,8 @@ fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
     }
 }
 
-/// The process of the holder stands still past its lease: the first answer that it gives afterwards is
-/// that it holds the name no more.
+/// The holder's process is frozen past its lease. Its first response afterwards states that it no
+/// longer holds the name.
 #[test]
 fn frozen_holder_has_lost_the_name_when_it_resumes() {
     let Some(cluster) = agreed() else { return };
@@ -135,7 +137,7 @@ fn names_of_a_killed_node_are_free_after_its_restart() {
     assert!(second > first, "{first}, then {second}");
 }
 
-/// Three nodes that vote, and a namespace that consensus keeps.
+/// Returns three voters with a namespace that uses the consensus backend.
 fn agreed() -> Option<Cluster> {
     let cluster = Cluster::new(3, 0)?;
     seat_voters(&cluster);
@@ -151,7 +153,7 @@ fn agreed() -> Option<Cluster> {
     Some(cluster)
 }
 
-/// Has a node granted the name, and gives the token.
+/// Lets a node acquire the name, and returns the token.
 fn granted(cluster: &Cluster, node: usize) -> u64 {
     eventually("it is granted the name", PATIENCE, || claim(cluster, node)).0
 }
@@ -162,7 +164,7 @@ fn claim(cluster: &Cluster, node: usize) -> Result<u64, String> {
     token.ok_or_else(|| "granted, and not there".to_owned())
 }
 
-/// The token, or the code of why it was refused.
+/// Returns the token, or the error code.
 fn register(cluster: &Cluster, node: usize, name: &str) -> Result<Option<u64>, String> {
     let wish = json!({ "names": [{ "name": name }] });
     let reply = cluster.nodes[node].ask_within("name.register", &wish, PATIENCE);
@@ -178,7 +180,7 @@ fn release(cluster: &Cluster, node: usize) {
     cluster.nodes[node].get("name.deregister", &json!({ "names": [NAME] }));
 }
 
-/// The token under which `holder` holds the name, as `node` says.
+/// Returns the token under which `holder` holds the name, as `node` reports it.
 fn holds(cluster: &Cluster, node: usize, holder: usize) -> Option<u64> {
     let found = cluster.nodes[node].get("name.lookup", &json!({ "name": NAME }));
     let is_it = found["node"] == cluster.nodes[holder].id();

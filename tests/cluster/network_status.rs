@@ -1,5 +1,5 @@
-//! Statements of nodes about their network (answers, doctor, panel) match the real state after
-//! random cable cuts, node losses and blocked ports.
+//! Reports of nodes about their network (status, doctor, panel) match the real state after random
+//! cable cuts, node losses and blocked ports.
 
 use std::time::Duration;
 
@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use crate::agreement::seat_voters;
 
-/// No statement may be untrue for longer.
+/// Longest time for which a report may be wrong.
 const BOUND: Duration = Duration::from_secs(30);
-/// Everything that a node says to others passes these ports, in both directions.
+/// All traffic between members passes these ports, in both directions.
 const FABRIC: [&str; 2] = ["tcp dport 4101", "tcp sport 4101"];
 const LOBBY: [&str; 2] = ["tcp dport 4100", "tcp sport 4100"];
 
@@ -32,7 +32,7 @@ enum Ports {
     Both,
 }
 
-/// As often as the product promises.
+/// Number of rounds that the product's guarantee states.
 const ROUNDS: u32 = 50;
 
 #[test]
@@ -59,7 +59,7 @@ fn reported_network_state_is_accurate_within_30_seconds() {
     }
 }
 
-/// Breaks something of a host, or mends it if it is broken.
+/// Injects a fault on a host, or repairs it if it is present.
 fn change(cluster: &mut Cluster, place: usize, host: &mut Host, what: u64) {
     let (lan, node) = (cluster.lan.clone(), &mut cluster.nodes[place]);
     match what {
@@ -84,7 +84,7 @@ fn change(cluster: &mut Cluster, place: usize, host: &mut Host, what: u64) {
     }
 }
 
-/// The network as it is for one node.
+/// Actual state of the network around one node.
 struct Truth<'a> {
     node: &'a Node,
     here: Host,
@@ -98,7 +98,7 @@ impl<'a> Truth<'a> {
         Self { node, here, others }
     }
 
-    /// Compares all that the node states; the first statement that is untrue.
+    /// Compares all reports of the node with the actual state. The error is the first wrong one.
     fn compare(&self, panel: &mut Panel) -> Result<(), String> {
         if self.here.killed {
             let link = panel.read()["link"].clone();
@@ -156,7 +156,8 @@ impl<'a> Truth<'a> {
         };
         let bad = |check: &Value| check["verdict"] == "warn" || check["verdict"] == "fail";
         let any = |is: &dyn Fn(Host) -> bool| self.others.iter().any(|(_, host)| is(*host));
-        // Reachable nodes probe the ports of this one, and get no answer if their own are shut.
+        // Reachable nodes probe this node's ports, and get no response if their own ports are
+        // blocked.
         let fabric_alone = |other: Host| {
             let shut = [self.here.shut, other.shut];
             self.is_audible(other) && shut.contains(&Ports::Fabric) && !shut.contains(&Ports::Both)

@@ -16,19 +16,20 @@ use crate::services::{Address, ECHO, PATIENCE, get, photos, rest};
 
 /// Rounds of the full run; the standard run makes one.
 const ROUNDS: u32 = 20;
-/// Services under load: `photos` has one instance, `films` has two copies.
+/// Services under load: `photos` has one instance, `films` has two replicas.
 const SERVICES: [&str; 2] = ["photos", "films"];
 /// Clients of each service, and the time between two requests of a client: a hundred requests a
 /// second.
 const CLIENTS: usize = 10;
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// A fault of the first node, and its end; the second is the node of the clients.
+/// Injects and ends a fault on the first node. The second node runs the clients.
 type Outage = fn(&mut Cluster, usize, usize);
 
 const OUTAGES: [(&str, Outage); 3] = [("kill", kill), ("cut cable", cut), ("drain", drain)];
 
-/// In each round, `photos` moves to the node of a copy of `films` before each outage of this node.
+/// In each round, `photos` moves to the node of a replica of `films` before each outage of this
+/// node.
 #[test]
 fn no_request_fails_while_a_service_moves_or_loses_its_node() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
@@ -50,7 +51,7 @@ fn no_request_fails_while_a_service_moves_or_loses_its_node() {
     }
 }
 
-/// Returns a node with a copy of `films` and without `photos`, and the node without a copy.
+/// Returns a node with a replica of `films` and without `photos`, and the node without a replica.
 fn places(cluster: &Cluster) -> (usize, usize) {
     let asked = &cluster.nodes[0];
     let ((photos, copies), _) = eventually("two nodes run copies", PATIENCE, || {

@@ -90,7 +90,7 @@ fn down(node: &Node, other: &Node) -> Result<(), String> {
     if row["state"] == "down" { Ok(()) } else { Err(format!("{}: {row}", node.name())) }
 }
 
-/// The id of the node that holds a name as `node` sees it; null if none does.
+/// Returns the id of the name's holder as `node` sees it; null if the name is free.
 fn holder(node: &Node, name: &str) -> Value {
     node.get("name.lookup", &json!({ "name": name }))["node"].clone()
 }

@@ -127,7 +127,7 @@ fn logind_waits_for_the_hand_over_and_for_jobs() {
     });
 }
 
-/// The data is copied once an hour, so only a hand-over carries the last write along.
+/// A snapshot is taken only once an hour, so only a hand-over carries the last write along.
 #[test]
 fn computers_hand_their_data_over_before_they_leave_or_are_removed() {
     let Some(cluster) = Cluster::of_admins(3) else { return };

@@ -7,12 +7,13 @@ use covey_cluster::{Cluster, Node, eventually};
 use serde_json::{Value, json};
 
 const PATIENCE: Duration = Duration::from_secs(40);
-/// Events, each a commit of its own in the log of the database, and the least that one takes there.
+/// Number of events, each a separate commit in the write-ahead log, and the minimum size of one.
 const ORDERS: u64 = 30;
 const FRAME: u64 = 4_096 + 24;
 
-/// The founder's database is damaged. It does not start, and names the one action; after that it
-/// is the same member, has what the others hold, also of its own events, and repeats no number.
+/// The founder's database is damaged. The node fails to start, and names the remedy. Afterwards it
+/// is the same member, recovers all data from its peers, including its own events, and reuses no
+/// number.
 #[test]
 fn damaged_database_of_a_member_is_filled_by_the_others() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
@@ -65,8 +66,8 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
     });
 }
 
-/// A disk lost the end of what it had acknowledged, and looks as after a crash. The others know
-/// better: the node says so, writes nothing more, does not start again on it, and is filled.
+/// A disk lost the tail of its acknowledged writes, which looks like a crash. Peers reveal the
+/// loss. The node reports it, stops writing, refuses to restart on that database, and is refilled.
 #[test]
 fn truncated_database_log_is_detected_by_peers() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
@@ -111,7 +112,7 @@ fn truncated_database_log_is_detected_by_peers() {
     });
 }
 
-/// Nothing is set aside that is whole, or that a node uses.
+/// A database that is intact or in use is not quarantined.
 #[test]
 fn intact_database_is_not_quarantined() {
     let Some(mut cluster) = Cluster::new(1, 0) else { return };
@@ -127,7 +128,7 @@ fn intact_database_is_not_quarantined() {
     cluster.nodes[0].start();
 }
 
-/// A node that has no others is the same one of the same cluster, and begins with nothing in it.
+/// A lone node keeps its identity and its cluster, and starts without data.
 #[test]
 fn lone_node_keeps_its_cluster_after_database_damage() {
     let Some(mut cluster) = Cluster::new(1, 0) else { return };
@@ -150,13 +151,13 @@ fn spoil(database: &std::path::Path) -> Vec<u8> {
     bytes[4_096..].fill(0x5a);
     fs::write(database, &bytes).unwrap();
     for end in ["-wal", "-shm"] {
-        // What a kill leaves.
+        // Removes the files that a kill leaves.
         drop(fs::remove_file(format!("{}{end}", database.display())));
     }
     bytes
 }
 
-/// Takes so many bytes from the end of a file.
+/// Truncates a file by the given number of bytes.
 fn cut_off_end(path: &std::path::Path, bytes: u64) {
     let file = fs::OpenOptions::new().write(true).open(path).unwrap();
     let length = file.metadata().unwrap().len();
@@ -169,12 +170,12 @@ fn visits(node: &Node, sum: &str) -> Result<(), String> {
     if value == sum { Ok(()) } else { Err(value.to_string()) }
 }
 
-/// The number of the event that tells of the order.
+/// Returns the number of the event that reports the order.
 fn order_of(node: &Node, origin: &str) -> Result<u64, String> {
     numbered(node, &json!({ "kinds": ["shop.order"], "origin": origin, "limit": 1 }))
 }
 
-/// The number of the event that tells of the loss.
+/// Returns the number of the event that reports the loss.
 fn lost_of(node: &Node, origin: &str) -> Result<u64, String> {
     numbered(node, &json!({ "kinds": ["events_lost"], "origin": origin, "limit": 1 }))
 }

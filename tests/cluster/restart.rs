@@ -45,7 +45,7 @@ fn cluster_that_lost_all_power_comes_back_as_it_was() {
             assert!(found >= count, "{} has {found} {kind}: {events}", node.name());
         }
     }
-    // Nodes that wake at one moment may each start it before they hear of each other.
+    // Nodes that start at the same moment may each start the agent before they discover each other.
     let (left, _) = eventually("one copy is left", PATIENCE, || {
         match processes_of("pupil", &cluster.nodes).as_slice() {
             [one] => Ok(one.clone()),

@@ -17,18 +17,18 @@ const NODES: u8 = 5;
 /// Restarted nodes of a sample; otherwise all.
 const SAMPLE: usize = 2;
 const COUNTERS: usize = 100;
-/// So many that one whose counter is on its way holds few others up.
+/// Enough callers that one which waits for a migrating counter delays few calls.
 const CALLERS: usize = 20;
-/// Of one caller: together they make two hundred a second.
+/// Pause of each caller. Together they make two hundred calls per second.
 const PAUSE: Duration = Duration::from_millis(100);
-/// How long a call may take, a hand-off among it.
+/// Timeout of a call, including a hand-off.
 const CALL_MS: u64 = 10_000;
 
-/// No call fails beyond one retry, and no count is lost or doubled.
+/// No call fails beyond one retry, and no count is lost or duplicated.
 ///
-/// Each counter has one caller, which knows its count: an answer other than the next number is a
-/// count that was lost or doubled. A caller whose connection broke does not know whether its call
-/// was handled; it looks at the count before it asks again.
+/// Each counter has one caller, which knows its count. Any response other than the next number
+/// reveals a lost or duplicated count. If its connection breaks, a caller reads the count before it
+/// retries.
 #[test]
 fn rolling_restart_loses_and_doubles_no_count() {
     let Some(cluster) = Cluster::new(NODES, 0) else { return };
@@ -71,7 +71,7 @@ fn rolling_restart_loses_and_doubles_no_count() {
     }
 }
 
-/// Has the callers end, also when the test fails.
+/// Stops the callers on drop, also when the test fails.
 struct Ended<'a>(&'a AtomicBool);
 
 impl Drop for Ended<'_> {
@@ -101,7 +101,8 @@ fn restart(node: &RwLock<Node>, nodes: &[RwLock<Node>]) {
     }
 }
 
-/// Adds one to each counter of this caller in turn, from each node in turn; gives the counts.
+/// Increments each counter of this caller in turn, through each node in turn, and returns the
+/// counts.
 fn call_until(
     nodes: &[RwLock<Node>],
     caller: usize,
@@ -132,7 +133,7 @@ fn call_until(
     counts
 }
 
-/// Asks the first node from `at` on, or the next one if that node stops and takes no connection.
+/// Sends the request to the node at `at`, or to the next node if that one is stopping.
 fn from_some_node(
     nodes: &[RwLock<Node>],
     at: usize,

@@ -9,7 +9,7 @@ use crate::witness::await_witness;
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Longer than the takeover wait of an agent with data.
 const OUTAGE: Duration = Duration::from_secs(40);
-/// Two minutes for which a node is up before agents return, and the move.
+/// Two minutes of uptime before agents return, plus the move.
 const RETURN: Duration = Duration::from_mins(4);
 const WRITER: &str = "while :; do echo line >> \"$COVEY_DATA/lines\"; sleep 1; done";
 

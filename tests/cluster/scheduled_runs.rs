@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::agreement::seat_voters;
 
-/// The lease of a run, and as much again for a busy machine.
+/// The lease of a run, doubled for a busy machine.
 const PATIENCE: Duration = Duration::from_mins(4);
 
 #[test]

@@ -25,7 +25,7 @@ use crate::{
 
 /// Twice the start time of the slowest server.
 const PATIENCE: Duration = Duration::from_secs(90);
-/// Time limit of one answer: a request waits for 30 seconds at most for its agent.
+/// Timeout of one response. A request waits at most 30 seconds for its agent.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(35);
 
 /// Agents, each with a request and a part of the answer. Without a request, it is `GET /`.

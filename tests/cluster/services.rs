@@ -110,8 +110,8 @@ fn uploads_and_upgrades(node: &Node) {
 /// The log of an agent that writes twenty lines a second continues after the loss of its node, and
 /// has the lines of both nodes.
 fn log_outlives_its_node(cluster: &mut Cluster) {
-    /// Line that is certainly read after the loss, and lines that may be lost: those of three
-    /// seconds, as a copy goes each second, and the machine may be busy.
+    /// Line that must be readable after the loss. The lines of the next three seconds may be lost,
+    /// because the log is replicated once per second and the machine may be busy.
     const SAFE: u64 = 20;
     const LOST: u64 = 60;
 
@@ -261,11 +261,11 @@ pub(crate) fn resolve(name: &str) -> io::Result<Vec<u8>> {
     Ok(answer)
 }
 
-/// More connections than a multiplexer allows by default once would have closed the connection
-/// between the two nodes, with all that it carries.
+/// Regression: more connections than the multiplexer's default limit closed the connection between
+/// the two nodes.
 #[test]
 fn hundreds_of_open_connections_leave_the_nodes_connected() {
-    /// Of each service: a program may have 512 files open.
+    /// Connections per service. A program may have 512 files open.
     const COUNT: usize = 300;
 
     let Some(cluster) = Cluster::new(2, 0) else { return };

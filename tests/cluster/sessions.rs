@@ -11,8 +11,8 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// The builtin ones decide by the load of their machines, the programs by their arguments.
 const NAMES: [&str; 5] = ["d1", "d2", "p1", "p2", "p3"];
 
-/// The steward of each session is killed after it handed the first answers in, while two agents
-/// still think: the next one goes on where it stood.
+/// The steward of each session is killed after it submitted the first responses, while two agents
+/// are still working. The next steward continues from there.
 #[test]
 fn session_of_each_protocol_ends_once_although_its_steward_is_killed() {
     let Some(mut cluster) = scene("2") else { return };
@@ -53,7 +53,7 @@ fn session_of_each_protocol_ends_once_although_its_steward_is_killed() {
         speakers.sort();
         speakers.dedup();
         assert_eq!(speakers.len(), all.len(), "{protocol}: none counts twice: {all:?}");
-        // The same wish under its key begins no second session.
+        // A repeated request with the same key starts no second session.
         let again = others[0].get("session.start", &start)["session"].clone();
         assert_eq!(again, session, "{protocol}");
         cluster.nodes[steward].start();
@@ -63,7 +63,7 @@ fn session_of_each_protocol_ends_once_although_its_steward_is_killed() {
     }
 }
 
-/// What is refused has an error of its own, whichever node is asked.
+/// Each invalid request has a specific error, on every node.
 #[test]
 fn votes_that_do_not_count_are_refused_each_for_its_reason() {
     let Some(cluster) = scene("5") else { return };
@@ -121,7 +121,8 @@ pub(crate) fn await_agents(cluster: &Cluster, names: &[&str]) {
     let pairs = |node| names.iter().map(move |name| (node, *name));
     for (node, name) in cluster.nodes.iter().flat_map(pairs) {
         eventually(&format!("{} hears {name}", node.name()), PATIENCE, || {
-            // That it has no such method is an answer too; some agents quote its name.
+            // An unknown-method error also counts as a response. Some agents quote the method's
+            // name.
             match node.call(name, "greet", PATIENCE).map_err(|refused| refused.text) {
                 Err(text) if !text.contains("there is no method") => Err(text),
                 Ok(_) | Err(_) => Ok(()),
@@ -130,7 +131,7 @@ pub(crate) fn await_agents(cluster: &Cluster, names: &[&str]) {
     }
 }
 
-/// The words that a session has taken.
+/// Returns the responses that a session has accepted.
 pub(crate) fn said(view: &Value) -> Vec<Value> {
     let journal = view["journal"].as_array().unwrap();
     journal.iter().filter(|note| note["kind"] == "answered").cloned().collect()

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::agreement::{await_reachable_voters, await_voters, group, leader_of};
 
 const PATIENCE: Duration = Duration::from_secs(30);
-/// One entry of the log and a look at it, on a machine that does other things.
+/// Time for one log entry and one poll on a busy machine.
 const SPREAD_BOUND: Duration = Duration::from_secs(2);
 
 /// `voters.probation`: every node follows, also one that was away.
@@ -22,7 +22,7 @@ fn setting_applies_on_all_nodes_and_survives_a_restart() {
     set(&cluster.nodes[0], &["voters.probation=1s"]);
     await_voters(&cluster, 3);
     let took = begun.elapsed();
-    // Half a minute if nothing is set.
+    // The default is 30 seconds.
     assert!(took < Duration::from_secs(20), "three vote after {took:?}");
 
     set(&cluster.nodes[1], &["locks.lease=90s", "logs.lines=20"]);
@@ -51,7 +51,7 @@ fn setting_applies_on_all_nodes_and_survives_a_restart() {
     eventually("and what is its own", PATIENCE, || is(returned, "logs.lines", "30"));
     is(&cluster.nodes[other], "logs.lines", "20").unwrap();
 
-    // One step back, asked for on whichever node.
+    // Rolls back one version, on any node.
     cluster.await_all();
     let versions = returned.does(&["setting", "history"]);
     let to = versions.as_array().and_then(|all| all.last()).map(|first| first["version"].clone());
@@ -59,7 +59,7 @@ fn setting_applies_on_all_nodes_and_survives_a_restart() {
     eventually("it is undone on all", SPREAD_BOUND, || is(&cluster.nodes[0], "locks.lease", "30s"));
 }
 
-/// `logs.lines`. The disk takes no lines, so that a reader sees what is in memory.
+/// Tests `logs.lines`. The disk rejects lines, so a reader sees only those in memory.
 #[test]
 fn log_lines_in_memory_follow_the_setting() {
     let Some(cluster) = Cluster::new(1, 0) else { return };
@@ -88,7 +88,8 @@ fn log_lines_in_memory_follow_the_setting() {
     });
 }
 
-/// What cannot be agreed on waits where it was asked for, and is made in order.
+/// Without a majority, changes are queued on the node that received them, and later applied in
+/// order.
 #[test]
 fn change_without_a_majority_waits_and_is_made_in_order() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
@@ -111,7 +112,7 @@ fn change_without_a_majority_waits_and_is_made_in_order() {
     assert_eq!(refused.code, "no_quorum");
     assert_eq!(waits.as_array().map(Vec::len), Some(3), "{waits}");
     is(left, "locks.lease", "30s").unwrap();
-    // What waits is no shorter-lived than the node.
+    // Queued changes survive a restart of the node.
     cluster.nodes[0].kill();
     cluster.nodes[0].start();
     cluster.nodes[1].start();
@@ -163,7 +164,7 @@ fn lost_voter_is_replaced_after_the_configured_time() {
 
     cluster.nodes[lost].kill();
 
-    // A minute if nothing is set.
+    // The default is one minute.
     let bound = Duration::from_secs(30);
     let (_, took) = eventually("the spare votes", bound, || {
         if votes(&cluster.nodes[seen], &spare) { Ok(()) } else { Err("not yet".to_owned()) }
@@ -172,7 +173,7 @@ fn lost_voter_is_replaced_after_the_configured_time() {
     assert!(took > Duration::from_secs(9), "{took:?} is sooner than ten seconds");
 }
 
-/// Sets some by the command line, once the group agrees.
+/// Changes settings by the command line, once the Raft group is ready.
 fn set(node: &Node, arguments: &[&str]) {
     let verb: Vec<&str> = ["setting", "set"].iter().chain(arguments).copied().collect();
     eventually("the group agrees", PATIENCE, || {

@@ -23,14 +23,14 @@ const FUNDS: u64 = 1_000_000;
 const MOST: u64 = 20;
 
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Long enough for a machine that is busy with other tests to do what was lost again.
+/// Long enough for a busy machine to repeat the lost tasks.
 const ALL_DONE: Duration = Duration::from_secs(180);
 const AGENTS: usize = 6;
 const A_SECOND: u64 = 12;
 /// Tasks that a follower submits, and reads at once.
 const READ: usize = 200;
 
-/// How long agents are killed: longer if the environment says so.
+/// Returns the duration of the kill phase, which the environment may extend.
 fn span() -> Duration {
     let said = env::var("COVEY_TASKS_SECONDS").ok().and_then(|text| text.parse().ok());
     Duration::from_secs(said.unwrap_or(30))
@@ -95,8 +95,8 @@ fn no_task_is_lost_or_done_twice_while_agents_die_every_second() {
     check_books(&cluster, &payer, &ended);
 }
 
-/// Submits tasks at a node that does not lead, and reads each at once: such a node once reported
-/// that there was no such task.
+/// Submits tasks at a follower, and reads each at once. Regression: a follower reported such a task
+/// as unknown.
 fn check_reads_at_a_follower(cluster: &Cluster) {
     let leader = cluster.place_of(&leader_of(&cluster.nodes[0]));
     let follower = &cluster.nodes[(leader + 1) % cluster.nodes.len()];
@@ -115,7 +115,8 @@ fn check_reads_at_a_follower(cluster: &Cluster) {
     assert_eq!(cancelled["tasks"], json!(tasks));
 }
 
-/// Kills an agent that has a task, another one each `turn`; tells whether one had one within a second.
+/// Kills an agent that has a task, a different one each `turn`. Returns `false` if none had a task
+/// within a second.
 fn kill_one_at_work(cluster: &Cluster, turn: usize) -> bool {
     let processes = all_processes(&cluster.nodes);
     let begun = Instant::now();
@@ -134,7 +135,8 @@ fn kill_one_at_work(cluster: &Cluster, turn: usize) -> bool {
     false
 }
 
-/// Who submits has credits, and agents of tasks that pay are chosen by auction; its account.
+/// Gives the submitter credits, and selects the auction strategy for paid tasks. Returns the
+/// submitter's account.
 fn by_auction(cluster: &Cluster) -> String {
     let door = &cluster.nodes[0];
     let payer = format!("owner/{}", door.id());
@@ -143,7 +145,7 @@ fn by_auction(cluster: &Cluster) -> String {
     payer
 }
 
-/// Every task that pays was paid for once, its price and no more, and the rest went back.
+/// Checks that every paid task was paid exactly its price, once, and that the rest was refunded.
 fn check_books(cluster: &Cluster, payer: &str, ended: &[Value]) {
     let door = &cluster.nodes[1];
     let audit = door.get("ledger.audit", &json!({}));
@@ -174,7 +176,7 @@ fn check_books(cluster: &Cluster, payer: &str, ended: &[Value]) {
     assert_eq!(left, FUNDS - to_others, "what others earned is gone, and no more");
 }
 
-/// Waits until every task is over, and returns them.
+/// Waits until every task has ended, and returns them.
 pub(crate) fn wait_for_all(door: &Node, tasks: &[u64]) -> Vec<Value> {
     let mut ended = Vec::new();
     for some in tasks.chunks(500) {
@@ -194,7 +196,7 @@ pub(crate) fn wait_for_all(door: &Node, tasks: &[u64]) -> Vec<Value> {
     ended
 }
 
-/// How often each key was written.
+/// Returns the number of writes of each key.
 fn keys(effects: &Path) -> BTreeMap<String, u32> {
     let mut keys = BTreeMap::new();
     for line in fs::read_to_string(effects).unwrap().lines() {

@@ -94,7 +94,7 @@ fn received(stream: &TcpStream) -> Vec<String> {
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     let mut reader = BufReader::new(stream);
     let (mut line, mut length) = (String::new(), 0);
-    // The line after the head is empty but for its end.
+    // The line after the head contains only its line ending.
     while reader.read_line(&mut line).unwrap() > 2 {
         if let Some(value) = line.to_lowercase().strip_prefix("content-length:") {
             length = value.trim().parse().unwrap();
@@ -118,7 +118,7 @@ fn name(span: &Value) -> &str {
     if name.starts_with("task ") { "task" } else { name }
 }
 
-/// Name of the span above; empty if there is none.
+/// Returns the name of the parent span; empty for a root.
 fn parent<'a>(span: &Value, spans: &'a [Value]) -> &'a str {
     spans.iter().find(|other| other["id"] == span["parent"]).map_or("", name)
 }

@@ -17,7 +17,7 @@ use crate::{
     services::get,
 };
 
-/// The promised two minutes, and as much again for a busy machine.
+/// The guaranteed two minutes, doubled for a busy machine.
 const PATIENCE: Duration = Duration::from_mins(4);
 
 #[test]

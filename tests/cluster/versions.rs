@@ -66,7 +66,7 @@ fn two_versions_work_in_one_cluster() {
     }
 }
 
-/// What only the next version knows is told by `from`, which is gone when `to` returns.
+/// `from` publishes data that only the next version knows, and is gone when `to` returns.
 fn passes_through_the_older(cluster: &mut Cluster, (from, to): (usize, usize)) {
     let (agent, skill) = (format!("diver-{from}"), format!("dive-{from}"));
     let mut spec = builtin(&agent, "echo");
@@ -99,7 +99,7 @@ fn passes_through_the_older(cluster: &mut Cluster, (from, to): (usize, usize)) {
     cluster.await_all();
 }
 
-/// The number of the last event that tells of the tide at `origin`.
+/// Returns the number of the last tide event from `origin`.
 fn last_tide(node: &Node, origin: &str) -> Option<u64> {
     let page = node.get("event.query", &json!({ "limit": 1000 }));
     let events = page["events"].as_array()?.iter();

@@ -12,9 +12,9 @@ use serde_json::{Value, json};
 
 use crate::agreement::seat_voters;
 
-/// As the product promises.
+/// Number of rounds that the product's guarantee states.
 const ROUNDS: u32 = 20;
-/// Time until the next node is killed: some steps longer than an election.
+/// Time until the next node is killed: an election plus a few steps.
 const KILL_INTERVAL: Duration = Duration::from_secs(3);
 const PATIENCE: Duration = Duration::from_secs(180);
 /// With the list and the steps for its elements, there are 50 steps.

@@ -217,7 +217,7 @@ fn member_that_is_missing_at_the_start_of_a_node_is_reported() {
     });
 }
 
-/// Each side of a partition reports only facts, and no returned node counts as lost.
+/// Each side of a partition reports only what it observed, and no returned node counts as lost.
 #[test]
 fn partitioned_node_reports_its_isolation_and_blames_no_peer() {
     each_seed("alerts::partitioned_node_reports_its", 0..40, |seed| {
@@ -275,7 +275,7 @@ fn calm(seed: u64) -> World {
     world
 }
 
-/// Returns the due notifications about busy processors, each with the machine that has to send it.
+/// Returns the due notifications about high CPU load, each with the machine that has to send it.
 fn notices(world: &World) -> Vec<(usize, AlertNotice)> {
     let all = world.live().flat_map(|(index, process)| {
         process.node.alert_notices().into_iter().map(move |notice| (index, notice))

@@ -1,4 +1,4 @@
-//! Wall clocks that are wrong for a while, and what is left once they are right.
+//! Wall clocks that are temporarily wrong, and their lasting effects.
 
 use std::time::Duration;
 
@@ -60,7 +60,7 @@ fn wrong_clock_has_no_lasting_effect() {
     });
 }
 
-/// Epochs lead the wall clock after a wrong one, and no event bears their time.
+/// After a wrong clock, epochs are ahead of the wall clock. No event carries their time.
 #[test]
 fn epoch_after_a_power_cut_is_later_than_all_before() {
     each_seed("clocks::epoch_after_a_power_cut", 0..100, |seed| {

@@ -1,4 +1,4 @@
-//! Agents with data folders: no instance begins without the newest copy that it can get.
+//! Agents with data folders: every instance starts from the newest reachable snapshot.
 
 use std::time::Duration;
 
@@ -19,12 +19,12 @@ const SOON: Duration = Duration::from_secs(8);
 /// Bytes in the folder.
 const WRITTEN: u64 = 100;
 
-/// After a power failure, the node without a copy is back first.
+/// After a power failure, the node without a replica is back first.
 #[test]
 fn agent_waits_for_the_nodes_with_its_folder_for_every_seed() {
     each_seed("data::agent_waits", 0..200, |seed| {
         let (mut world, agent) = writing(seed, PartitionClass::default());
-        // A copy is taken each second, and published once another node has it.
+        // A snapshot is taken each second, and published once another node has it.
         world.run_for(Duration::from_secs(5));
         let has_copy = |index: usize| versions(&world, &agent)[index].is_some();
         let alone = (0..3).find(|index| !has_copy(*index)).unwrap();
@@ -104,7 +104,7 @@ fn last_computer_with_a_stopped_agent_is_protected_for_every_seed() {
     });
 }
 
-/// The second instance starts after the end of the first, from the copy that was taken then.
+/// The second instance starts after the end of the first, from the snapshot that was taken then.
 #[test]
 fn exclusive_agent_takes_its_folder_along_for_every_seed() {
     each_seed("data::exclusive_agent_takes", 0..200, |seed| {
@@ -171,7 +171,7 @@ fn next_node_gets_the_replicas_that_do_not_fit_for_every_seed() {
     });
 }
 
-/// A copy takes longer than the interval between two copies.
+/// A snapshot takes longer than the interval between two snapshots.
 #[test]
 fn newest_snapshot_on_two_nodes_is_known_for_every_seed() {
     each_seed("data::newest_snapshot_on_two", 0..50, |seed| {
@@ -228,7 +228,7 @@ fn person_starts_an_agent_whose_loss_nobody_saw_for_every_seed() {
     });
 }
 
-/// The node then stops in order, and the others still do not start from their snapshot.
+/// The node then stops gracefully, and the others still do not start from their snapshot.
 #[test]
 fn agent_whose_snapshots_fail_stays_with_its_data_for_every_seed() {
     each_seed("data::agent_whose_snapshots", 0..50, |seed| {

@@ -169,7 +169,7 @@ fn flapping_node_causes_few_events_with_correct_totals() {
 
 #[test]
 fn day_of_churn_loses_no_retained_event() {
-    // A sample runs one hour of it.
+    // A sampled run simulates one hour of the day.
     let hours = if is_sampled() { 1 } else { 24 };
     let age = Duration::from_hours(hours) / 4;
     each_seed("events::day_of_churn", 0..2, |seed| {

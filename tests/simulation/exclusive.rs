@@ -12,7 +12,7 @@ use covey_types::{
 use crate::harness::{all_run, each_seed, name, place, settle, setup, want};
 
 const SOON: Duration = Duration::from_secs(8);
-/// A lease, the grace period of the agent, and some retries.
+/// Duration of a lease, plus the agent's stop timeout and some retries.
 const TAKE_OVER: Duration = Duration::from_secs(25);
 
 /// Under any partitions, freezes and kills, of any length.

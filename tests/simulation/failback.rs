@@ -67,7 +67,7 @@ fn agents_return_to_a_cordoned_node_after_the_cordon() {
     assert_eq!(places(&home), [0, 0]);
 }
 
-/// The first node is up half a minute before the others, or longer than it waits for them.
+/// The first node starts 30 seconds before the others, or earlier than its timeout for them.
 #[test]
 fn first_node_after_a_power_cut_keeps_only_its_share() {
     for (lead, settling) in [(30, SOON), (90, STABLE + SOON)] {

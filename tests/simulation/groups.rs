@@ -1,4 +1,4 @@
-//! Supervision groups: an exit restarts siblings on other nodes, and the restarts come to rest.
+//! Supervision groups: an exit restarts siblings on other nodes, and the restarts eventually stop.
 
 use std::time::Duration;
 

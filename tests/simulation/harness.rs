@@ -43,7 +43,7 @@ pub(crate) fn first_failure(
     failure(seeds, None, test)
 }
 
-/// Same, but starts no further seed after `span`.
+/// Returns the first failure, but starts no further seed after `span`.
 fn failure(
     seeds: Range<u64>,
     span: Option<Duration>,
@@ -138,7 +138,7 @@ pub(crate) fn settle_to(
         }
     }
     world.run_for(Duration::from_secs(3));
-    // Repeated events are counted, and written seconds later: one may be on its way.
+    // Repeated events are aggregated and written seconds later, so one may still be pending.
     property(world).or_else(|_| {
         world.run_for(Duration::from_millis(500));
         property(world)

@@ -51,7 +51,8 @@ fn joiner_imports_its_agents_except_for_existing_names_for_every_seed() {
     });
 }
 
-/// Invariants without durability: promises of the abandoned cluster no longer count.
+/// Checks all invariants except durability, because acknowledgements of the abandoned cluster no
+/// longer count.
 fn rules(world: &World) -> Result<(), Violation> {
     converged::check(world)?;
     one_winner::check(world)?;

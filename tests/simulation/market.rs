@@ -26,7 +26,8 @@ fn credits_are_conserved_and_every_hold_ends_for_every_seed() {
     });
 }
 
-/// $3: kills the steward after every entry of an auction; no acknowledged bid is lost or doubled.
+/// $3: kills the steward after every entry of an auction; no acknowledged bid is lost or
+/// duplicated.
 #[test]
 fn auction_has_one_outcome_wherever_its_steward_dies() {
     each_seed("market::auction_has_one_outcome", 0..500, |seed| {

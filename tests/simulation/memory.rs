@@ -11,10 +11,11 @@ mod tests {
     #[global_allocator]
     static HEAP: PeakAlloc = PeakAlloc;
 
-    /// Restarts until every bounded cache is full: two thousand events at some two each.
+    /// Number of restarts until every bounded cache is full: two thousand events, at about two per
+    /// restart.
     const FILL: u32 = 1_000;
 
-    /// Of an earlier incarnation only events remain, and only the newest.
+    /// Only the newest events of an earlier incarnation remain.
     #[test]
     fn memory_is_constant_over_a_thousand_restarts_of_a_peer() {
         let mut world = World::grown(Setup { measured: true, ..Setup::new(1, 3) });
@@ -43,7 +44,7 @@ mod tests {
 
     /// Returns the bytes that the end of the first machine's process frees, and restarts it.
     fn weigh(world: &mut World) -> usize {
-        // The last restart is over, and its events are no longer on their way.
+        // Waits until the last restart has completed and its events have arrived.
         world.run_for(Duration::from_secs(30));
         let mut weight = 0;
         world.kill_with(0, |process| {

@@ -102,8 +102,8 @@ fn hand_off_with_a_kill_at_any_step_leaves_one_instance_for_every_seed() {
         world.boot_all();
 
         settle(&mut world, Duration::from_secs(20))?;
-        // A side of the partition without a copy starts with an empty state, and the later instance
-        // wins.
+        // A side of the partition without a snapshot starts with an empty state, and the later
+        // instance wins.
         if cut.is_some() { Ok(()) } else { at_least(&world, &agent, 100) }
     });
 }
@@ -183,7 +183,7 @@ fn snapshots_survive_a_full_shutdown() {
     });
 }
 
-/// At rest, exactly two nodes keep a copy.
+/// At rest, exactly two nodes keep the snapshot.
 #[test]
 fn two_nodes_keep_the_snapshot() {
     each_seed("migration::two_nodes_keep_the_snapshot", 0..200, |seed| {
@@ -286,7 +286,7 @@ fn drained_node_hands_over_each_agent_as_soon_as_it_is_ready() {
     });
 }
 
-/// The remaining agents are stopped and started elsewhere, with the state of the copies.
+/// The remaining agents are stopped and started elsewhere, from their snapshots.
 #[test]
 fn drain_stops_what_is_left_at_its_deadline() {
     each_seed("migration::drain_stops_what_is_left_at", 0..1_000, |seed| {
@@ -414,7 +414,7 @@ fn newcomer_gets_its_share_and_nothing_else_for_every_seed() {
                 let arrives = world.agent(0, agent).is_some_and(|view| view.moving_to.is_some());
                 *on_their_way.entry(*holder).or_default() += usize::from(arrives);
             }
-            // Two agents whose end is not known here yet, and one that is about to start.
+            // Allows two agents whose exit is not known here yet, and one that is about to start.
             if on_their_way.values().any(|count| *count > 3) {
                 return Err(Violation::new("two at a time", format!("{on_their_way:?}")));
             }

@@ -18,7 +18,7 @@ use crate::harness::{each_seed, first_failure, name, register, settle_to, setup}
 
 /// Maximum time until the names of a dead node are free: its lease, and some retries.
 const FREE: Duration = Duration::from_secs(15);
-/// Polling interval, far below the second between the node's and the group's end of a lease.
+/// Polling interval. Far below the second by which a node's lease ends before the group's.
 const LOOK: Duration = Duration::from_millis(20);
 
 /// Under any partitions, freezes, suspensions, kills and clock jumps.

@@ -1,4 +1,4 @@
-//! Portable computers: their place among the members, home and away, and announced sleep.
+//! Portable computers: placement, home and foreign networks, and announced sleep.
 
 use std::time::Duration;
 

@@ -8,7 +8,7 @@ use covey_types::certificate::Role;
 
 use crate::{membership::failure, pairing::asked, rolling};
 
-/// The joiner gave up after two lost answers, although it had been accepted.
+/// The joiner gave up after two lost responses, although it had been accepted.
 #[test]
 fn joiner_outlasts_a_network_that_is_gone_for_twelve_seconds() {
     let (mut world, request) = asked(46);
@@ -74,8 +74,8 @@ fn agent_does_not_bounce_while_a_partition_heals() {
     crate::placement::start_amid_disagreement(741).unwrap();
 }
 
-/// The report that a node keeps a copy was lost. Each rejection of the copy implied as much, and
-/// was answered with the same copy again.
+/// The acknowledgement of a snapshot was lost. Each later rejection implied that the node had the
+/// snapshot, but was answered by sending it again.
 #[test]
 fn node_reevaluates_when_a_snapshot_is_acknowledged() {
     rolling::restart(206).unwrap();

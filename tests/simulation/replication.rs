@@ -18,7 +18,7 @@ use covey_types::{Name, NodeId, wire};
 
 use crate::harness::{each_seed, name, run_while, settle, setup};
 
-/// No copy skips a change, and no machine reuses a version after a power loss.
+/// No replica skips a change, and no machine reuses a version after a power loss.
 #[test]
 fn replicas_of_one_version_are_equal_under_faults_for_every_seed() {
     each_seed("replication::replicas_of_one_version", 0..1_000, |seed| {

@@ -14,12 +14,12 @@ use crate::harness::{all_run, each_seed, name, settle, setup, want};
 const COUNTERS: usize = 12;
 /// Overloaded machine: one message in ten is lost.
 const BUSY: Weather = Weather { loss: 100, duplication: 50, spikes: 20, ..Weather::CALM };
-/// Maximum time until a changed count is copied.
+/// Maximum time until a changed count is replicated.
 const COPIED: Duration = Duration::from_secs(2);
 /// Maximum duration of a graceful leave.
 const LEAVE: Duration = Duration::from_secs(15);
 
-/// Under loss of gossip, no agent that was handed over is started again from an older copy.
+/// Under loss of gossip, no agent that was handed over is started again from an older snapshot.
 #[test]
 fn rolling_restart_keeps_every_count_for_every_seed() {
     each_seed("rolling::rolling_restart", 0..1_000, restart);
@@ -53,14 +53,14 @@ pub(crate) fn restart(seed: u64) -> Result<(), Violation> {
             call_all(&mut world, &counters, &mut counts)?;
         }
     }
-    // The nodes must first copy the last counts and report the copies, and such a report may be
-    // lost too.
+    // The nodes must first replicate the last counts and acknowledge the snapshots. An
+    // acknowledgement may be lost, too.
     world.run_for(COPIED);
     settle(&mut world, Duration::from_secs(20))?;
     call_all(&mut world, &counters, &mut counts)
 }
 
-/// Calls every counter from the next live node, and checks the answer.
+/// Calls every counter from the next live node, and checks the response.
 fn call_all(
     world: &mut World,
     counters: &[Name],

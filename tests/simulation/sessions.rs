@@ -21,7 +21,7 @@ use crate::harness::{each_seed, first_failure, name};
 const NODES: usize = 3;
 const AGENTS: [&str; 5] = ["a", "b", "c", "d", "e"];
 const MS: u64 = 1_000_000;
-/// Maximum number of steps; a session that still runs then never ends.
+/// Maximum number of steps. A session that needs more counts as stuck.
 const MOST_STEPS: usize = 2_000;
 
 /// All nodes see the same end, and no accepted answer is lost or counts twice. Each seed
@@ -89,7 +89,7 @@ struct Scene {
     session: u64,
     clock: u64,
     travelling: VecDeque<Travelling>,
-    /// Answers of each agent by key, since the last restart.
+    /// Responses of each agent by key, since the last restart.
     said: BTreeMap<(usize, u32), String>,
     lives: [u64; 5],
     /// Acknowledged answers.

@@ -121,7 +121,8 @@ fn last_node_standing_runs_every_agent() {
 
         (0..4).for_each(|index| world.power_off(index));
 
-        // One of five is more likely cut off than the last survivor, so the others have a minute.
+        // A single node of five is more likely cut off than the last survivor, so it waits a minute
+        // for the others.
         let all = world.run_until(Duration::from_secs(62), |world| {
             agents.iter().all(|agent| world.copies(agent).len() == 1)
         });

@@ -1,4 +1,5 @@
-//! Takeover by evidence: a node that misses another first asks whether it is gone itself.
+//! Takeover by evidence: a node that loses contact with a peer first checks whether it is cut off
+//! itself.
 
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ fn restart_of_the_router_starts_nothing_for_every_seed() {
     each_seed("takeover::restart_of_the_router", 0..40, |seed| {
         let machines = [2, 3, 5][usize::try_from(seed % 3).unwrap()];
         let mut home = Home::new(seed, machines, Gateway::Router);
-        // Every other time, all but the agents' node share a switch.
+        // In every second run, all nodes except the agents' node share a switch.
         let wired: Vec<usize> = (1..machines).filter(|_| seed % 2 == 0).collect();
 
         home.world.stop_router(&wired);

@@ -1,4 +1,4 @@
-//! What the command line takes and refuses, and how it prints.
+//! Parsing of arguments, and formatting of output.
 
 mod advice;
 mod documents;
@@ -504,7 +504,7 @@ async fn stale_control_file_leaks_no_token() {
     let (code, _) = exit_code(Client::find(&folder.0).unwrap_err());
     assert_eq!(code, std::process::ExitCode::from(3));
 
-    // One of this machine does, and the port is another program's.
+    // A node of this machine holds the folder, and the port belongs to another program.
     fs::write(folder.0.join("lock"), "12\n").unwrap();
     let lock = fs::File::open(folder.0.join("lock")).unwrap();
     lock.lock().unwrap();

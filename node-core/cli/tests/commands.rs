@@ -287,7 +287,7 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
     assert!(note.starts_with("no browser was opened"), "{note}");
 }
 
-/// A person's messages come from no agent, whatever name is given for the rate limits.
+/// A person's messages have no sending agent, even if a session name is given for the rate limits.
 #[test]
 fn session_of_a_publisher_is_no_sender() {
     let node = Node::start("UTC");

@@ -49,7 +49,7 @@ use super::{
 const PATIENCE: Duration = Duration::from_secs(20);
 const CLUSTER: RaftGroupId = RaftGroupId { cluster: ClusterId([9; 32]), number: 0 };
 
-/// One node is a group at once, and its restart has everything.
+/// A single node forms a group at once, and keeps all entries over a restart.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn single_node_group_commits_at_once_and_persists() {
     let mut site = Site::new();
@@ -62,7 +62,7 @@ async fn single_node_group_commits_at_once_and_persists() {
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 6 }));
 }
 
-/// Few entries may be long: the log does not grow until there are five thousand of them.
+/// Large entries trigger a purge long before the log has five thousand entries.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn log_of_large_entries_is_purged_up_to_a_snapshot() {
     let mut site = Site::new();
@@ -82,7 +82,7 @@ async fn log_of_large_entries_is_purged_up_to_a_snapshot() {
     };
     for _ in 0..2 * RaftGroup::LOG_BYTES / 64_000 {
         let before = version(&site);
-        // A disk that stands still may leave the outcome open for a while; nothing is lost.
+        // A stalled disk may leave the outcome unknown for a while, but nothing is lost.
         let written = site.act(0, long()).await;
         assert!(matches!(written, Ok(_) | Err(ProposeError::Unknown)), "{written:?}");
         site.until("it is written", |site| version(site) > before).await;
@@ -114,8 +114,8 @@ async fn proposal_that_is_too_large_is_refused_and_blocks_no_other() {
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
 }
 
-/// openraft sends entries again after one heartbeat interval, so that a slow link never carried them
-/// in time.
+/// Regression: openraft resends entries after one heartbeat interval, so a slow link never
+/// delivered them in time.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn entry_that_takes_longer_than_a_heartbeat_is_committed() {
     let mut site = Site::new();
@@ -157,7 +157,7 @@ async fn follower_that_was_away_gets_long_entries_in_small_messages() {
     assert!((64_000..300_000).contains(&largest), "{largest} bytes");
 }
 
-/// Two nodes have one voter, three have three once the newcomers have proven themselves.
+/// Two nodes have one voter. Three nodes have three after the probation of the new members.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voters_follow_the_members() {
     let mut site = Site::new();
@@ -195,7 +195,8 @@ async fn fixed_computer_of_two_becomes_and_stays_the_voter() {
     assert_eq!(site.add(1, 1).await, Ok(CoordinationResponse::Counted { value: 2 }));
 }
 
-/// The leader is cut off; the others go on, it refuses, and nothing acknowledged is lost.
+/// The leader is cut off. It refuses writes, the others continue, and no acknowledged write is
+/// lost.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn loss_of_the_leader_loses_nothing() {
     let mut site = Site::new();
@@ -223,7 +224,7 @@ async fn loss_of_the_leader_loses_nothing() {
     assert_eq!(site.add(leader, 1).await, Ok(CoordinationResponse::Counted { value: 22 }));
 }
 
-/// Without a majority the answer comes at once.
+/// Without a majority, a proposal fails at once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn proposal_without_a_majority_is_refused_at_once() {
     let mut site = Site::new();
@@ -244,7 +245,7 @@ async fn proposal_without_a_majority_is_refused_at_once() {
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 2 }));
 }
 
-/// Voters with a full disk are up, and acknowledge nothing: no deadline passes meanwhile.
+/// Voters with a full disk are up but acknowledge nothing. No deadline passes meanwhile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clock_stands_still_while_no_voter_acknowledges_the_leader() {
     let mut site = Site::new();
@@ -264,7 +265,7 @@ async fn clock_stands_still_while_no_voter_acknowledges_the_leader() {
     assert_eq!(site.group(leader).raft_clock(), before);
 }
 
-/// Who was cut off does not raise the term.
+/// A node that was cut off does not raise the term.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_that_was_cut_off_does_not_raise_the_term() {
     let mut site = Site::new();
@@ -282,7 +283,7 @@ async fn node_that_was_cut_off_does_not_raise_the_term() {
     assert_eq!(site.view(leader).unwrap().term, term);
 }
 
-/// A voter that stays away is replaced if there is a spare, and keeps its place if not.
+/// An absent voter is replaced if there is a spare, and otherwise stays a voter.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dead_voter_is_replaced_by_a_spare() {
     let mut site = Site::new();
@@ -292,7 +293,7 @@ async fn dead_voter_is_replaced_by_a_spare() {
 
     site.stop(dead).await;
 
-    // While both sets of voters must agree, all four vote (Ongaro, 2014, section 4.3).
+    // During joint consensus all four vote (Ongaro, 2014, section 4.3).
     site.until("the spare votes instead", |site| {
         let voters = site.voters(here);
         voters.contains(&id(3)) && !voters.contains(&id(dead))
@@ -302,7 +303,7 @@ async fn dead_voter_is_replaced_by_a_spare() {
     assert_eq!(site.add(3, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
 }
 
-/// A node may wish nothing in another's name.
+/// A node may not propose in the name of another node.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn proposal_in_the_name_of_another_node_is_refused() {
     let mut site = Site::new();
@@ -317,7 +318,7 @@ async fn proposal_in_the_name_of_another_node_is_refused() {
     assert_eq!(refused, Err(ProposeError::Forbidden));
 }
 
-/// Who was away for longer than the log reaches gets a snapshot.
+/// A node that is behind the start of the log gets a snapshot.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_that_was_away_for_long_gets_a_snapshot() {
     let mut site = Site::new();
@@ -336,7 +337,7 @@ async fn node_that_was_away_for_long_gets_a_snapshot() {
     site.until("it has all of it", |site| site.count(away) == 7_000).await;
 }
 
-/// A node whose file is lost comes back as a learner under another number, and votes again.
+/// A node that lost its store returns as a learner under a new id, and then votes again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_with_a_lost_store_is_refilled() {
     let mut site = Site::new();
@@ -356,7 +357,7 @@ async fn node_with_a_lost_store_is_refilled() {
     .await;
 }
 
-/// The lease of a holder whose node died ends, and the next in line holds the lock.
+/// The lease of a holder on a dead node expires, and the next waiter gets the lock.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lock_of_a_dead_holder_passes_on() {
     let mut site = Site::new();
@@ -394,7 +395,7 @@ async fn lock_of_a_dead_holder_passes_on() {
     assert_eq!(stale, Err(CoordinationError::Fenced { lock: door(), token }.into()));
 }
 
-/// The leases of a lost node end together, and not one commit after the other.
+/// The leases of a lost node expire together, not in separate commits.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leases_that_end_at_once_share_log_entries() {
     let mut site = Site::new();
@@ -417,7 +418,7 @@ async fn leases_that_end_at_once_share_log_entries() {
     assert!(entries < 50, "{entries} entries");
 }
 
-/// A wish that is repeated under its key is done once, whichever member is asked.
+/// A proposal that is repeated under its key is applied once, through any member.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repeated_proposal_is_applied_once_by_any_member() {
     let mut site = Site::new();
@@ -434,7 +435,7 @@ async fn repeated_proposal_is_applied_once_by_any_member() {
     }
 }
 
-/// What is read is never older than what was acknowledged, whichever member is asked.
+/// A read on any member includes all acknowledged writes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reads_see_what_was_acknowledged() {
     let mut site = Site::new();
@@ -489,7 +490,7 @@ struct Site {
     thresholds: VoterThresholds,
 }
 
-/// Who reaches whom.
+/// Reachability between the nodes.
 #[derive(Debug, Default)]
 struct Switch {
     ports: Mutex<BTreeMap<NodeId, Weak<RaftGroup>>>,
@@ -514,7 +515,7 @@ impl RaftTransport for Port {
         let port = self.switch.ports.lock().unwrap().get(&to).and_then(Weak::upgrade);
         let mute = self.switch.mute.lock().unwrap().contains(&to);
         if mute || cut.contains(&to) || cut.contains(&self.from) {
-            // A cut cable says nothing.
+            // A cut cable drops the message without an error.
             return true;
         }
         let Some(group) = port else { return false };
@@ -634,7 +635,7 @@ impl Site {
         self.update_membership();
     }
 
-    /// What the detector of each would say.
+    /// Gives each node the view that its failure detector would have.
     fn update_membership(&self) {
         let cut = self.switch.cut.lock().unwrap();
         for (node, around) in &self.around {
@@ -699,7 +700,7 @@ impl Site {
     }
 
     async fn until(&self, what: &str, done: impl Fn(&Self) -> bool) {
-        // A member proves itself for half a minute.
+        // The probation of a member lasts 30 seconds.
         let end = Instant::now() + PATIENCE + Duration::from_secs(60);
         while !done(self) {
             assert!(Instant::now() < end, "not in time: {what}: {:#?}", self.view(0));

@@ -1,4 +1,4 @@
-//! A store on a real file: what it keeps, what it refuses, what it says when it fails.
+//! Store on a real file: durability, refusals, and errors.
 
 mod check;
 mod follow;
@@ -68,7 +68,7 @@ async fn acknowledged_records_outlive_a_crash() {
     store.append(1, vec![event(A, 1, 10, started())]).await;
     assert_eq!(store.said(1).await, [appended(1)]);
 
-    // What the disk holds at this moment, with nothing closed.
+    // Copies the files of the open database, as a crash would leave them.
     let crashed = Folder::new();
     for end in ["", "-wal"] {
         let name = |path: PathBuf| PathBuf::from(format!("{}{end}", path.display()));
@@ -134,7 +134,7 @@ async fn clearing_removes_only_earlier_shared_values() {
     assert_eq!(loaded.event_extents.get(&A), Some(&SeqRange::up_to(1)));
 }
 
-/// Who enters another cluster begins as another writer there, with its own variables.
+/// A node that joins another cluster becomes a new writer there, and keeps its local variables.
 #[tokio::test]
 async fn clearing_forgets_the_writer_and_keeps_the_variables_of_this_node() {
     let folder = Folder::new();
@@ -264,7 +264,7 @@ async fn unread_acknowledgements_do_not_stop_appends() {
     assert_eq!(store.said(10_000).await, expected);
 }
 
-/// A folder that goes away with the test.
+/// Temporary folder of a test.
 struct Folder(tempfile::TempDir);
 
 impl Folder {
@@ -287,7 +287,7 @@ impl Drop for Folder {
     }
 }
 
-/// A store and what it says.
+/// Store with the receiver of its notifications.
 struct Told {
     store: Store,
     said: mpsc::Receiver<StoreEvent>,
@@ -346,7 +346,7 @@ async fn with_history(folder: &Folder) -> Told {
     store
 }
 
-/// Waits until nobody holds the database, which SQLite shows by removing its log.
+/// Waits until the database is closed, which SQLite shows by removing its log.
 async fn closed(path: &Path) {
     let log = PathBuf::from(format!("{}-wal", path.display()));
     while log.exists() {

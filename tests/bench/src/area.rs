@@ -63,7 +63,7 @@ pub(crate) enum Area {
     Gateway,
     /// Jobs: duration of one, and rate of many beside GNU parallel
     Jobs,
-    /// Snapshots: pause of the program, age, traffic, gap of a move, first copy beside restic
+    /// Snapshots: pause of the program, age, traffic, gap of a move, first snapshot beside restic
     Data,
     /// Stored files: time to another node, from one holder and from three
     Store,

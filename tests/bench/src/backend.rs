@@ -1,10 +1,10 @@
 //! Service behind the gateway: an HTTP server that a node runs as an agent, or that is shared as a model
 //! server.
 //!
-//! `GET /` answers with 1 KiB, `GET /bulk/LENGTH` with so many bytes, and an upload with 1 KiB after
-//! its end. `GET /wait` has no answer; `GET /waits` returns the number of those requests, and the
-//! time at which the last of them ended. An upgraded connection returns what it receives. In the API of
-//! OpenAI, the model [`MODEL`] streams the same words in every chat.
+//! `GET /` answers with 1 KiB, `GET /bulk/LENGTH` with that many bytes, and an upload with 1 KiB
+//! after its end. `GET /wait` gets no response; `GET /waits` returns the number of those requests,
+//! and the time at which the last of them ended. An upgraded connection returns what it receives.
+//! In the API of OpenAI, the model [`MODEL`] streams the same words in every chat.
 
 use std::{
     convert::Infallible,

@@ -1,4 +1,4 @@
-//! Slow links and slow processors.
+//! Slow links and slow CPUs.
 
 use std::{
     fs,

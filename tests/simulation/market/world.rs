@@ -191,7 +191,7 @@ impl Bazaar {
         self.log.len()
     }
 
-    /// Runs to the end, and checks the books after every entry.
+    /// Runs to the end, and checks the ledger after every entry.
     pub(super) fn run(&mut self) -> Result<(), Violation> {
         while let Some(std::cmp::Reverse((at, _, turn))) = self.turns.pop() {
             if at > END {

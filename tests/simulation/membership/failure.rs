@@ -1,4 +1,4 @@
-//! Detection of dead nodes: time limits, and no false positives.
+//! Detection of dead nodes: detection times, and no false positives.
 
 use std::time::Duration;
 

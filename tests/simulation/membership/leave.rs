@@ -1,4 +1,4 @@
-//! Graceful leave, restarts, and members that discovery finds again or no longer.
+//! Graceful leave, restarts, and members that discovery rediscovers or loses.
 
 use std::time::Duration;
 

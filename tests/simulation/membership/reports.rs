@@ -54,7 +54,7 @@ fn false_accusation_ends_with_everyone_agreeing_on_alive() {
     });
 }
 
-/// After a restart, a node cannot reach a member that a third node hears.
+/// After a restart, a node cannot reach a member that a third node reaches.
 #[test]
 fn differing_views_are_shown_with_their_reporters() {
     each_seed("membership::reports::differing_views_are_shown", 0..1_000, |seed| {

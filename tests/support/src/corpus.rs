@@ -51,7 +51,7 @@ pub fn check<T: Debug>(
 /// Name and variants of an enum.
 type Enum = (&'static str, &'static [&'static str]);
 
-/// Returns a value for each variant of each enum that lies on the way, and what the variant is called.
+/// Returns a value and a name for each variant of each nested enum.
 fn every_kind<T>(make: impl Fn(&mut Maker<'_>) -> Result<T, Unfit>) -> Vec<(&'static str, T)> {
     let (mut values, mut known) = (Vec::new(), BTreeSet::<Enum>::new());
     let mut scripts = VecDeque::from([(None, Vec::new())]);
@@ -74,8 +74,8 @@ fn every_kind<T>(make: impl Fn(&mut Maker<'_>) -> Result<T, Unfit>) -> Vec<(&'st
     values
 }
 
-/// Makes a value with the variants of `script`; other texts and lengths are tried until all fit. `None` if
-/// there is no such value. Returns the enums that lie on the way, too.
+/// Builds a value with the variants of `script`, trying other texts and lengths until all are
+/// valid. Also returns the enums that were visited. `None` if no such value exists.
 fn make_by<T>(
     script: &[u32],
     make: impl Fn(&mut Maker<'_>) -> Result<T, Unfit>,
@@ -88,7 +88,7 @@ fn make_by<T>(
             Err(Unfit::NoVariant) => return (None, maker.met),
             Err(Unfit::Value(reason)) => reason,
         };
-        // It was the last that did not fit.
+        // The last choice was invalid.
         choices = maker.choices;
         let next = choices.pop().filter(|(choice, count)| choice + 1 < *count);
         assert!(next.is_some(), "nothing fits where {:?} is {script:?}: {reason}", maker.met);
@@ -103,12 +103,12 @@ const TEXTS: [&str; 4] = [
     r#"{"kind":"builtin","agent":"echo"}"#,
     r#"{"kind":"stopped"}"#,
 ];
-/// What bytes are: an enum of a later version, as [`covey_types::wire::OpenEnum`] has it, which is
-/// variant 1,000 without a body.
+/// Content of byte strings: variant 1,000 without a body, which [`covey_types::wire::OpenEnum`]
+/// reads as a variant of a later version.
 const BYTES: &[u8] = &[0xd0, 0x0f];
-/// How long lists are, the first that fits: signatures are lists of bytes.
+/// List lengths to try, in order. Signatures are lists of 64 bytes.
 const LENGTHS: [usize; 2] = [1, 64];
-/// Values within values, past which lists are empty and options are `None`.
+/// Nesting depth beyond which lists are empty and options are `None`.
 const DEPTH: usize = 8;
 
 /// Deserializer that generates a value of any type: constants, and the variants of a script.
@@ -117,7 +117,7 @@ pub struct Maker<'a> {
     /// Variants of the first enums; further enums get their first variant.
     script: &'a [u32],
     met: Vec<Enum>,
-    /// Which of [`TEXTS`] and [`LENGTHS`] each was, of how many, and which comes next.
+    /// Choices from [`TEXTS`] and [`LENGTHS`] so far, each as index and number of alternatives.
     choices: Vec<(usize, usize)>,
     next: usize,
     depth: usize,

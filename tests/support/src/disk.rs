@@ -24,7 +24,7 @@ pub struct Disk {
     pub shared: BTreeMap<SharedKey, (Stamp, SharedValue)>,
     /// Events in write order.
     pub events: Vec<Arc<EventRecord>>,
-    /// Copies of agent states.
+    /// Snapshots of agent states.
     pub snapshots: BTreeMap<Name, Snapshot>,
     /// Start of the node's writes to CRDT counters and variables.
     pub writes_since: Option<(Wall, u32)>,

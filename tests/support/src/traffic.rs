@@ -18,7 +18,7 @@ pub struct Tally {
     pub detect: Count,
     /// Anti-entropy.
     pub repair: Count,
-    /// Migration of agents, and copies of their states.
+    /// Migration of agents, and snapshots of their states.
     pub moves: Count,
     /// Gossip, all copies on all hops.
     pub gossip: Count,

@@ -152,7 +152,7 @@ mod tests {
         choices.iter().map(|(name, _)| name.replace('-', "_")).collect()
     }
 
-    /// Names that serde lists when it rejects another.
+    /// Returns the variant names that serde lists in the error for an unknown variant.
     fn variants<T: DeserializeOwned>() -> Vec<String> {
         let error = serde_json::from_value::<T>("?".into()).err().unwrap().to_string();
         error.split('`').skip(3).step_by(2).map(str::to_owned).collect()

@@ -1,4 +1,4 @@
-//! Plans of files in the form in which projects write them, and errors in such files.
+//! Import plans for files from real projects, and errors in such files.
 
 use std::{collections::BTreeMap, env, fs, path::Path};
 

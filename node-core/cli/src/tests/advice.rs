@@ -19,7 +19,7 @@ use super::{
     Covey, Name, NodeId, Scratch, fs,
 };
 
-/// Settings of a node that looks for no other.
+/// Settings of a node without discovery.
 pub(super) const ALONE: &str = "listen = [\"127.0.0.1\"]\nmdns = false\nsame_machine = false\n";
 
 #[tokio::test]
@@ -45,7 +45,7 @@ fn report_on_a_damaged_database_keeps_its_lines() {
     assert!(text.contains(" ***\nTree 2: page 3 is free\n"), "{text}");
 }
 
-/// No other member can fill the database of a lone node, and none is promised.
+/// A lone node has no peer that could refill its database, so the error must not promise that.
 #[tokio::test]
 async fn damaged_database_of_a_lone_node_is_replaced_as_the_error_says() {
     let folder = Scratch::new("damaged");

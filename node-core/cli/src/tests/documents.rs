@@ -1,4 +1,4 @@
-//! Every command line in the documents is one that `covey` takes.
+//! Every command line in the documents parses.
 
 use std::{fs, path::Path};
 
@@ -36,11 +36,11 @@ fn commands_that_the_prose_names_exist() {
     for (place, text) in documents() {
         for (number, line) in (1..).zip(text.lines()) {
             let code = line.split('`').skip(1).step_by(2);
-            // The texts that sealed bids are made of begin so.
+            // This is the prefix of a sealed bid's text, not a command.
             let code = code.filter(|code| !code.starts_with("covey sealed "));
             for command in code.flat_map(commands) {
                 let Err(error) = Covey::try_parse_from(&command) else { continue };
-                // Prose leaves arguments out, and has words such as NAME in their place.
+                // Prose omits arguments, or uses placeholders such as NAME.
                 let known = !matches!(
                     error.kind(),
                     ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument
@@ -51,12 +51,12 @@ fn commands_that_the_prose_names_exist() {
     }
 }
 
-/// A word as the shell hands it over: a variable holds a number, or the digits of a handle.
+/// Expands a word as the shell would. A variable becomes a number, or the digits of a handle.
 fn value(word: String) -> String {
     if word.starts_with('$') { "1000000000000001".to_owned() } else { word }
 }
 
-/// The texts that people are shown, with their paths.
+/// Returns the documents for users, with their paths.
 fn documents() -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let pages = fs::read_dir(root.join("docs")).unwrap().map(|entry| entry.unwrap().path());
@@ -66,7 +66,7 @@ fn documents() -> Vec<(String, String)> {
     pages.map(|path| (path.display().to_string(), fs::read_to_string(&path).unwrap())).collect()
 }
 
-/// The calls of `covey` in a line for the shell, each in words.
+/// Returns the invocations of `covey` in a shell line, each split into words.
 fn commands(line: &str) -> Vec<Vec<String>> {
     let mut commands: Vec<Vec<String>> = vec![Vec::new()];
     let mut word: Option<String> = None;

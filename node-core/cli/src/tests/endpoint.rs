@@ -1,4 +1,4 @@
-//! Control files that lead to no node of the data folder, and the panel under another host name.
+//! Stale control files, and the panel under another host name.
 
 use std::{io::Read as _, process::ExitCode};
 

@@ -1,4 +1,4 @@
-//! Costs that follow the change, in large trees.
+//! In large trees, the cost is proportional to the change.
 
 use super::*;
 use crate::{

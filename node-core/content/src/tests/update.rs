@@ -1,4 +1,4 @@
-//! Folders that are made equal to a tree.
+//! Updates of a folder to match a tree.
 
 use std::{
     fs::Permissions,

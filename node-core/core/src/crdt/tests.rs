@@ -1,5 +1,4 @@
-//! What merges, without a network: nodes that write, lose what was not on disk, and exchange what
-//! was.
+//! CRDTs without a network: nodes write, lose unsynced changes, and exchange the synced ones.
 
 mod clocks;
 mod counters;

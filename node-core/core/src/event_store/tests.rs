@@ -1,4 +1,4 @@
-//! One node's event store, and what the others make of what it says.
+//! Event store of one node, and its messages to peers.
 
 mod aggregator;
 mod change_events;
@@ -183,7 +183,7 @@ fn batch_of_any_size_is_pushed_in_one_message() {
     assert_eq!(store.sent(), [(OTHER, Message::Repair(SyncMessage::Events(piece)))]);
 }
 
-/// Those of others lie between them.
+/// Events of other nodes lie between them.
 #[test]
 fn peer_thousands_of_events_behind_is_served_from_memory() {
     let mut store = Store::new();
@@ -224,7 +224,7 @@ fn events_beyond_the_cache_are_read_from_disk() {
     assert_eq!(store.sent(), [(OTHER, Message::Repair(SyncMessage::Events(piece)))]);
 }
 
-/// E2: a number that others heard of would be given again after a crash.
+/// E2: otherwise a number that peers have seen would be reused after a crash.
 #[test]
 fn unsynced_events_are_sent_to_no_peer() {
     let mut store = Store::new();
@@ -413,7 +413,7 @@ impl Store {
         self.events.on_event_sync(from, &EventSync::Kept(last), &mut self.out);
     }
 
-    /// Writes what is to be written; gives the events among it.
+    /// Completes the pending writes, and returns the events among them.
     fn sync(&mut self) -> Vec<Arc<EventRecord>> {
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
@@ -428,7 +428,7 @@ impl Store {
         self.now.at = self.now.at + span;
     }
 
-    /// Ends a step; gives what was answered.
+    /// Ends a step, and returns its responses.
     fn settle(&mut self, standing: StoreContext) -> Vec<Result<CommandOutcome, CommandError>> {
         self.events.finish_step(self.now, || standing, &mut self.out);
         self.collect();

@@ -1,4 +1,4 @@
-//! Copies that are pushed, lost and repaired.
+//! Gossip replicas under pushes, message loss and repair.
 
 mod anti_entropy;
 mod model;

@@ -1,1 +1,1 @@
-//! One end of a hand-off at a time.
+//! Each side of a hand-off, tested separately.

@@ -1,4 +1,4 @@
-//! What is measured, kept and worth an alert.
+//! Metrics, their storage, and alert rules.
 
 mod histogram;
 mod judge;

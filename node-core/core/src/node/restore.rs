@@ -45,7 +45,7 @@ pub struct StoredState {
     /// Profile of the node; `None` at the first start.
     pub profile: Option<Profile>,
     pub shared: Vec<(SharedKey, Stamp, SharedValue)>,
-    /// Copies of agent states.
+    /// Snapshots of agent states.
     pub snapshots: Vec<(Name, Snapshot)>,
     /// Data of agents, as the host keeps it.
     pub catalogs: Vec<(Name, Arc<Catalog>)>,

@@ -1,4 +1,4 @@
-//! One node alone, through its public API.
+//! A single node, through its public API.
 
 mod events;
 mod jobs;
@@ -253,7 +253,7 @@ fn lost_majority_is_the_first_problem_and_an_alert_until_it_is_back() {
     assert_eq!(node.alerts(), [(AlertRule::NoQuorum, AlertState::Cleared)]);
 }
 
-/// A node with a disk and a host that do what they are told when the test says so.
+/// Node whose disk and host perform their effects when the test steps them.
 struct Alone {
     node: Node,
     at_ms: u64,
@@ -428,7 +428,7 @@ impl Alone {
         });
     }
 
-    /// Two seconds of measures: what is found in one is an alert by the next.
+    /// Measures for two seconds: a breach in the first second is an alert in the next.
     fn measure(&mut self) {
         for _ in 0..2 {
             self.input(Input::Measured(Vec::new()));

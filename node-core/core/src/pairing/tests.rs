@@ -1,4 +1,4 @@
-//! What pairing promises, seen from outside.
+//! Guarantees of pairing, through its public API.
 
 mod admission;
 mod bounds;

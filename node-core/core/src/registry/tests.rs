@@ -1,4 +1,4 @@
-//! Who owns a name, how it is found, watched and waited for.
+//! Ownership, lookup, watches and waits of names.
 
 mod backends;
 mod bounds;
@@ -94,7 +94,7 @@ fn unregistered_name_cannot_be_released() {
     assert_eq!(refused, Err(CommandError::NotRegistered { name: name() }));
 }
 
-/// The loser learns who won, why, and what both said of the name.
+/// The loser learns the winner, the reason, and the metadata of both claims.
 #[test]
 fn loser_learns_both_values_and_the_reason() {
     let mut world = World::new();
@@ -110,7 +110,7 @@ fn loser_learns_both_values_and_the_reason() {
     assert_eq!(told, Some((SMALL, Precedence::Earlier, values("3"), values("7"))));
 }
 
-/// Of a hundred that race for one name on one node, one wins, and 99 get its id.
+/// A hundred agents on one node claim one name. One wins, and 99 get the winner's id.
 #[test]
 fn hundred_concurrent_claims_have_one_winner() {
     let mut world = World::new();
@@ -126,7 +126,7 @@ fn hundred_concurrent_claims_have_one_winner() {
     assert!(outcomes.iter().skip(1).all(|outcome| *outcome == Err(held.clone().into())));
 }
 
-/// The names of an agent go when it ends, and those of others stay.
+/// An agent's names are released when it exits. Names of other agents stay.
 #[test]
 fn names_of_an_agent_end_with_it() {
     let mut world = World::new();
@@ -143,7 +143,7 @@ fn names_of_an_agent_end_with_it() {
     assert_eq!(left, [name()]);
 }
 
-/// The end of an earlier life leaves what the later one claimed.
+/// The exit of an earlier instance keeps the claims of the later one.
 #[test]
 fn late_exit_of_an_earlier_instance_releases_nothing() {
     let mut world = World::new();
@@ -174,7 +174,7 @@ fn stale_revision_changes_nothing() {
     assert_eq!(world.revision(), second);
 }
 
-/// A name given up and claimed again is not taken for the one before.
+/// A name that is released and claimed again gets a new revision.
 #[test]
 fn revision_is_never_reused() {
     let mut world = World::new();
@@ -200,7 +200,7 @@ fn metadata_of_another_node_is_refused_with_its_owner() {
     assert_eq!(refused, Err(NameError::NotOwner { name: name(), owner: SMALL }.into()));
 }
 
-/// A field without values, one with an empty value and none at all are three things.
+/// A field without values, a field with an empty value and a missing field all differ.
 #[test]
 fn missing_field_is_not_an_empty_one() {
     let mut world = World::new();

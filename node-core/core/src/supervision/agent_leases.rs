@@ -200,7 +200,7 @@ mod tests {
         assert_eq!((agent_leases.was_granted(&name), agent_leases.release(&name)), (false, None));
     }
 
-    /// A clock that stood still says nothing of leases; a renewal does.
+    /// After a clock pause, only a renewal proves that a lease is still valid.
     #[test]
     fn grants_are_void_after_a_clock_pause() {
         let (mut agent_leases, name) = (granted(7, 60_000), spec().name);
@@ -230,7 +230,7 @@ mod tests {
 
     const CLAIM: Epoch = Epoch(3);
 
-    /// An agent that was asked for and granted under `token`.
+    /// Returns leases in which one agent was granted under `token`.
     fn granted(token: u64, until_ms: u64) -> AgentLeases {
         let mut agent_leases = AgentLeases::default();
         agent_leases.add_claim(&spec(), CLAIM);

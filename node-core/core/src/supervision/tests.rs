@@ -17,8 +17,7 @@ use crate::supervision::placement::{
     Exclusion, MemberReachability, PlacementCandidate, exclusions, highest,
 };
 
-/// The same members give the same place a thousand times, in whatever order each node knows
-/// them.
+/// The same members yield the same placement a thousand times, in any order of the member list.
 #[test]
 fn placement_is_the_same_on_every_node_in_any_order() {
     let summaries = summaries(5);
@@ -34,7 +33,7 @@ fn placement_is_the_same_on_every_node_in_any_order() {
     }
 }
 
-/// Of four members and a fifth, the fifth gets a fifth of the agents, and nothing else changes.
+/// A fifth member takes a fifth of the agents, and no other agent moves.
 #[test]
 fn node_that_joins_takes_its_share_and_no_other_agent_moves() {
     let (four, five) = (summaries(4), summaries(5));

@@ -219,7 +219,7 @@ mod tests {
         assert!(!disk.contains("corr"), "{disk}");
     }
 
-    /// A status goes to every node: what it holds of the output fits into one publication.
+    /// A status goes to every node, so its part of the output must fit into one publication.
     #[test]
     fn output_tail_is_bounded() {
         let (logs, _name, log, _folder) = log();

@@ -236,7 +236,7 @@ mod tests {
         assert!(begun.elapsed() >= Duration::from_mins(10), "{error}");
     }
 
-    /// A server that listens and refuses the path must not read that it does not listen.
+    /// If a server listens but rejects the path, the error must not claim that nothing listens.
     #[test]
     fn expectation_names_the_path_of_the_check() {
         let health = HealthCheck { path: Some("/health".to_owned()), ..HealthCheck::default() };

@@ -403,7 +403,7 @@ mod tests {
         parse(&OutputLine::new(text.as_bytes()))
     }
 
-    /// The id and the result of an answer; of an error its code, message and data.
+    /// Returns the id and the result of a response, or the code, message and data of an error.
     fn answered(text: &str) -> (Option<u64>, Result<String, String>) {
         let ProgramMessage::Answer { id, result } = read(text) else { panic!("{text}") };
         let text = |bytes: Bytes| String::from_utf8(bytes.into()).unwrap();

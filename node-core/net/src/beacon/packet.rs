@@ -105,7 +105,7 @@ mod tests {
         for place in 0..whole.len() {
             let mut broken = whole.clone();
             broken[place] = 0xff;
-            // Whatever is read, nothing panics; what the name ends in is needed.
+            // No truncated input may panic. The end of the name is required.
             let read = Beacon::read(&broken);
             assert!(place < name || read.is_none(), "{place}");
         }

@@ -377,7 +377,7 @@ mod tests {
 
         state.set_receive_state(&link(2), Some(refused.clone()), begun);
         assert_eq!(state.fault(), Some(refused.to_string()));
-        // Once the cause is gone, the link asks who is there.
+        // Once the fault is gone, the link sends a query.
         state.set_receive_state(&link(1), None, begun + PAUSE);
         assert_eq!(state.due(begun + PAUSE), [(link(1), 4_700, true)]);
         assert_eq!(state.fault(), None);

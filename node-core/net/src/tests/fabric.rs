@@ -28,8 +28,8 @@ async fn publication_reaches_the_member() {
     let said = Publication::Delta(GossipDelta::Shared(Vec::new()));
     let until = Instant::now() + PATIENCE;
 
-    // Lost until the member's subscription is known, as gossip may be; the same thing said again
-    // would be taken for a duplicate, so that only one of the attempts arrives.
+    // Gossip is lost until the member's subscription is known. Each attempt differs, because a
+    // repeated message would be dropped as a duplicate.
     let heard = loop {
         a.net.publish(said.clone());
         match tokio::time::timeout(Duration::from_millis(100), b.events.recv()).await {
@@ -213,7 +213,7 @@ async fn member_without_known_address_is_looked_up() {
     assert_eq!(b.connected().await, c.node());
     let until = Instant::now() + PATIENCE;
 
-    // The routing tables fill when identify has spoken, a moment after the connection.
+    // The routing tables fill after the identify exchange, a moment after the connection.
     loop {
         a.net.dial(c.node(), Vec::new()).await;
         match a.next().await {

@@ -1,4 +1,4 @@
-//! Strangers who do not behave: what they reach, and what they cost.
+//! Hostile non-members: the protocols that they reach, and the memory that they cost.
 
 use std::{
     sync::{
@@ -25,8 +25,8 @@ use tokio::net::TcpStream;
 use super::support::{PATIENCE, connected_pair, heartbeat};
 use crate::{translate::peer_of, transport};
 
-/// How much the process may grow under attack: a quarter of what the lobby states as its worst
-/// case. It holds the attackers, too.
+/// Allowed growth of the process under attack: a quarter of the lobby's stated worst case. The
+/// attackers run in the same process.
 const GROWTH_BOUND: usize = 64 * 1024 * 1024;
 
 /// Messages that an attacker sends.
@@ -59,7 +59,7 @@ async fn intruder_reaches_no_protocol_of_the_fabric() {
         opened
     });
 
-    // Everything it hears until its connection is closed, and a while after.
+    // Collects all events until shortly after the connection is closed.
     let (mut reached, mut closed) = (false, false);
     let until = tokio::time::Instant::now() + Duration::from_secs(3);
     while let Ok(event) = tokio::time::timeout_at(until, stranger.select_next_some()).await {
@@ -161,8 +161,8 @@ async fn half_open_connections_leave_memory_bounded_and_members_unaffected() {
 
     assert!(held.len() >= 900, "{} were open", held.len());
     assert!(growth < GROWTH_BOUND, "grew by {growth}");
-    // What says nothing is let go of after two seconds, so that a member from the same address
-    // comes in again.
+    // Silent connections are closed after two seconds, so a member from the same address can
+    // connect again.
     a.net.disconnect(b.node()).await;
     a.disconnected().await;
     let until = Instant::now() + PATIENCE;
@@ -175,8 +175,8 @@ async fn half_open_connections_leave_memory_bounded_and_members_unaffected() {
     }
 }
 
-/// Sends garbage and oversized requests by turns, each on a stream that the lobby took, until
-/// [`FLOOD`] were.
+/// Alternates garbage and oversized requests, each on a new stream, until the lobby has accepted
+/// [`FLOOD`] streams.
 async fn flood(mut control: libp2p_stream::Control, to: PeerId, taken: Arc<AtomicUsize>) {
     let (garbage, oversized) = (vec![wire::VERSION; 200], vec![wire::VERSION; 64 * 1024]);
     while taken.load(Ordering::Relaxed) < FLOOD {
@@ -187,7 +187,7 @@ async fn flood(mut control: libp2p_stream::Control, to: PeerId, taken: Arc<Atomi
         };
         let nth = taken.fetch_add(1, Ordering::Relaxed);
         let message = if nth.is_multiple_of(2) { &garbage } else { &oversized };
-        // The lobby closes the stream when it has read enough, or lets too many go unread.
+        // The lobby closes the stream when it has read enough, or when too many streams are unread.
         if stream.write_all(message).await.is_ok() && stream.close().await.is_ok() {
             let mut answer = Vec::new();
             let read = stream.read_to_end(&mut answer);
@@ -222,7 +222,7 @@ fn stranger() -> Swarm<Stranger> {
     transport::swarm(&key, yamux::Config::default(), stranger, config).unwrap()
 }
 
-/// What the process holds in memory, as `/proc/self/statm` says in pages of 4 KiB.
+/// Returns the resident memory of the process. `/proc/self/statm` counts pages of 4 KiB.
 fn resident_bytes() -> usize {
     let statm = std::fs::read_to_string("/proc/self/statm").unwrap();
     let pages: usize = statm.split_whitespace().nth(1).unwrap().parse().unwrap();

@@ -1,4 +1,4 @@
-//! Strangers who behave.
+//! Well-behaved non-members in the lobby.
 
 use std::{
     net::TcpListener,
@@ -164,7 +164,7 @@ async fn node_that_stays_is_found_again() {
     assert!(pause > Duration::from_secs(9) && pause < Duration::from_secs(15), "{pause:?}");
 }
 
-/// The note of an instance that ended without a word a minute ago.
+/// Writes the file of an instance that crashed a minute ago.
 fn stale_note(folder: &Path) -> PathBuf {
     let gone = keypair([9; 32]).unwrap().public().to_peer_id();
     let file = folder.join(format!("{}.json", node_of(&gone).unwrap()));

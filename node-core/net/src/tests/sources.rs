@@ -1,4 +1,5 @@
-//! Ways of finding nodes: what each tried, found and failed at; and questions between strangers.
+//! Discovery sources with their attempts, results and failures, and diagnostic requests between
+//! non-members.
 
 use std::{
     net::{Ipv4Addr, SocketAddr},
@@ -51,7 +52,7 @@ async fn node_is_found_by_the_address_and_port_of_a_dns_name() {
     );
 }
 
-/// Seeds that cannot be resolved, and settings that are none, are told of; the node runs.
+/// Unresolvable seeds and invalid settings are reported, and the node keeps running.
 #[tokio::test]
 async fn unreachable_seeds_are_reported_and_block_nothing() {
     let server = dns_server(1).await;
@@ -78,7 +79,7 @@ async fn unreachable_seeds_are_reported_and_block_nothing() {
     }
 }
 
-/// A list of peers that is the same on every machine leads back to this one as well.
+/// A peer list that is the same on every machine also contains this machine.
 #[tokio::test]
 async fn address_of_this_node_is_no_failure() {
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
@@ -115,7 +116,7 @@ async fn peer_reports_our_port_reachability_and_its_time() {
     let a = Peer::start(NetConfig { static_addresses: vec![address], ..config(1) }).await;
     settled(&a, SourceKind::Address).await;
 
-    // Ports are tried for one address only every half second.
+    // The ports of one address are probed at most every half second.
     let answer = until(&a, |evidence| {
         let answer = evidence.peers.first()?.result.clone().ok()?;
         answer.reached.is_some().then_some(answer)
@@ -127,13 +128,13 @@ async fn peer_reports_our_port_reachability_and_its_time() {
     assert!(answer.clock_ms.unsigned_abs() < 5_000, "{answer:?}");
 }
 
-/// Two with one key know each other by a sign of the other, and the later one gives way.
+/// Two nodes with one key detect each other, and the later one stops.
 #[tokio::test]
 async fn second_node_with_the_same_key_yields() {
     let mut first = Peer::start(config(1)).await;
     tokio::time::sleep(Duration::from_millis(10)).await;
     let at = format!("127.0.0.1:{}", first.lobby_port());
-    // Loopback is shared by both here; an address of its own makes them two machines.
+    // Both nodes share loopback. A separate address makes them look like two machines.
     let elsewhere = NetConfig {
         listen: vec![Ipv4Addr::new(127, 0, 0, 2).into()],
         static_addresses: vec![at.clone()],

@@ -1,4 +1,4 @@
-//! Nets on loopback and what they are told.
+//! Network stacks on loopback, and their events.
 
 use std::{
     collections::BTreeSet,
@@ -17,10 +17,10 @@ use tokio::sync::{Notify, mpsc};
 
 use crate::{FrameSink, Net, NetConfig, NetEvent, TrafficClass, start};
 
-/// Longer than anything here may take on a busy machine.
+/// Timeout of every wait, with a margin for a busy machine.
 pub(super) const PATIENCE: Duration = Duration::from_secs(20);
 
-/// A net and everything that it told.
+/// Network stack with all events that it emitted.
 pub(super) struct Peer {
     pub(super) net: Net,
     pub(super) events: mpsc::Receiver<NetEvent>,
@@ -101,7 +101,7 @@ impl Peer {
         event.expect("an event comes").expect("the net runs")
     }
 
-    /// The first event that `wanted` takes; others are passed over.
+    /// Returns the first event that `wanted` accepts, and skips the others.
     pub(super) async fn wait_for<T>(&mut self, wanted: impl Fn(NetEvent) -> Option<T>) -> T {
         loop {
             if let Some(found) = wanted(self.next().await) {

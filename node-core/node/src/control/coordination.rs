@@ -166,7 +166,7 @@ mod tests {
     use super::*;
     use crate::control::ApiError;
 
-    /// Two shells of one machine were once one holder, and both had the lock.
+    /// Regression: two shells of one machine were one holder, and both had the lock.
     #[test]
     fn caller_without_a_session_gets_a_distinct_one() {
         let night = Name::new("night").unwrap();

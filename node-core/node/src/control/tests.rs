@@ -20,10 +20,10 @@ use tokio::time::timeout;
 use super::{Control, ErrorCode};
 use crate::{StartOptions, Views, driver};
 
-/// How long anything may take; most takes milliseconds, and the machine may be busy.
+/// Timeout of every wait. Most steps take milliseconds, but the machine may be busy.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The folder of the nodes of one test, in which they find each other.
+/// Discovery folder that the nodes of one test share.
 struct Site(TempDir);
 
 impl Site {
@@ -31,7 +31,7 @@ impl Site {
         Self(tempfile::tempdir().unwrap())
     }
 
-    /// Starts a node, and waits until the cluster of this one node agrees.
+    /// Starts a node, and waits until its single-node Raft group is ready.
     async fn start(&self, name: &str) -> Control {
         let options = StartOptions {
             data_dir: self.0.path().join(name),
@@ -47,7 +47,7 @@ impl Site {
     }
 }
 
-/// A node alone, and its folder.
+/// Returns a lone node and its folder.
 async fn alone() -> (Site, Control) {
     let site = Site::new();
     let control = site.start("otter").await;
@@ -60,7 +60,7 @@ async fn agrees(control: &Control) {
     eventually(control, read).await;
 }
 
-/// Asks again with each new view of the node until there is an answer.
+/// Polls after each new view of the node until there is a result.
 async fn eventually<T>(control: &Control, ask: impl AsyncFn() -> Option<T>) -> T {
     let mut views = control.node.views();
     let found = timeout(PATIENCE, async {
@@ -82,14 +82,14 @@ async fn until(control: &Control, wanted: impl Fn(&Views) -> bool) -> Arc<Views>
     eventually(control, async || control.view_now().await.ok().filter(|views| wanted(views))).await
 }
 
-/// Lets a node into the cluster of another one by an invite.
+/// Joins a node to the cluster of `host` by an invite.
 async fn join(joiner: &Control, host: &Control, role: &str) {
     let invite = host.call("invite.create", json!({ "role": role })).await.unwrap();
     joiner.call("cluster.join", json!({ "link": invite["link"] })).await.unwrap();
     until(joiner, |views| views.status.nodes_alive == 2).await;
 }
 
-/// The cause for which a command is refused.
+/// Returns the error code of a command that must fail.
 async fn refused(control: &Control, command: &str, arguments: Value) -> ErrorCode {
     match control.call(command, arguments).await {
         Ok(reply) => panic!("{command} was done: {reply}"),
@@ -97,7 +97,7 @@ async fn refused(control: &Control, command: &str, arguments: Value) -> ErrorCod
     }
 }
 
-/// Arguments that start an agent that comes with Covey.
+/// Returns the arguments that start a builtin agent.
 fn builtin(name: &str, agent: &str) -> Value {
     json!({ "spec": { "name": name, "runtime": { "kind": "builtin", "agent": agent } } })
 }

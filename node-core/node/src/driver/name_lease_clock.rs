@@ -78,7 +78,7 @@ mod tests {
         assert_eq!((name_lease.take_expired(), name_lease.take_expired()), (Some(claim), None));
     }
 
-    /// The monotonic clock stood still while the machine slept.
+    /// The monotonic clock paused while the machine slept.
     #[tokio::test(start_paused = true)]
     async fn lease_ends_while_the_machine_sleeps() {
         let (name_lease, lease) = (NameLeaseClock::default(), Duration::from_secs(6));

@@ -1,4 +1,4 @@
-//! One folder, one process, one key; and what is left when the loop breaks.
+//! One process and one key per data folder, and cleanup after a failure of the event loop.
 
 use std::{net::Ipv4Addr, path::PathBuf};
 
@@ -48,7 +48,7 @@ fn identity_file_is_private_to_its_user() {
     let dir = Scratch::new("mode");
     let path = dir.0.join("identity");
     let mode = || std::fs::metadata(&path).unwrap().permissions().mode() & 0o777;
-    // What a crash left behind was open to others.
+    // A crash left a temporary file that other users can read.
     std::fs::write(path.with_extension("fresh"), "").unwrap();
     identity::load_or_create(&path).unwrap();
     assert_eq!(mode(), 0o600);
@@ -99,7 +99,7 @@ async fn failed_node_reports_it_and_unlocks_its_folder() {
     start(alone(&dir)).await.unwrap().kill().await;
 }
 
-/// A node that looks for nobody.
+/// Returns the options of a node without discovery.
 fn alone(dir: &Scratch) -> StartOptions {
     StartOptions {
         data_dir: dir.0.clone(),

@@ -1,4 +1,4 @@
-//! Guards of nodes whose calls are doubles.
+//! Guards of nodes, with test doubles for the calls.
 
 use std::{
     sync::{Arc, Mutex},
@@ -33,7 +33,7 @@ async fn guards_refuse_in_order_and_return_acquired_permits() {
     assert!(matches!(enter(&guard, "a").await, Err(GuardError::Bulkhead { running: 1, .. })));
     permit.finish(FAILED, Instant::now());
     assert!(matches!(enter(&guard, "a").await, Err(GuardError::Breaker { .. })));
-    // Two refusals gave back what they took: of three two are left.
+    // Both refused calls returned their tokens, so two of three are left.
     enter(&guard, "b").await.unwrap().finish(WELL, Instant::now());
     enter(&guard, "b").await.unwrap().finish(UNSENT, Instant::now());
     enter(&guard, "b").await.unwrap().finish(WELL, Instant::now());
@@ -121,8 +121,8 @@ async fn queued_call_is_refused_when_the_breaker_opens() {
     assert_eq!(counts(&guard), (0, 0));
 }
 
-/// Three nodes with real tasks and one group: for any caller on any node, together they admit no
-/// more than the burst, and the rate times the span and a second more.
+/// Three nodes with real tasks share one group. Together they admit at most the burst plus the rate
+/// over the interval and one more second.
 #[tokio::test(start_paused = true)]
 async fn nodes_together_keep_the_rate_of_the_cluster() {
     let group = Arc::new(OneGroup::default());
@@ -151,7 +151,7 @@ async fn nodes_together_keep_the_rate_of_the_cluster() {
     assert!(passed.len() <= 20 + worth + 100, "{} in {span:?}", passed.len());
     assert!(passed.len() >= worth * 8 / 10, "{} in {span:?}", passed.len());
     let draws = *group.draws.lock().unwrap();
-    // 50 ms between draws of a rate that is used up, on three nodes.
+    // An exhausted rate is drawn at most every 50 ms, on each of three nodes.
     assert!(draws <= 3 * 20 * (span.as_secs() + 1), "{draws} draws in {span:?}");
 }
 
@@ -171,7 +171,7 @@ async fn concurrent_callers_share_few_quota_requests() {
     assert!(*group.draws.lock().unwrap() <= 4);
 }
 
-/// The choice of the rule, when no majority is there.
+/// Without a majority, the rule decides whether calls pass.
 #[tokio::test(start_paused = true)]
 async fn rate_limit_without_a_majority_fails_open_or_closed() {
     let group = Arc::new(OneGroup::default());
@@ -192,7 +192,8 @@ async fn rate_limit_without_a_majority_fails_open_or_closed() {
     ask("counter.add").await.unwrap();
 }
 
-/// A group that is never away unless told, and whose leader's clock is this machine's.
+/// Raft group that is available unless the test says otherwise. Its leader uses this machine's
+/// clock.
 #[derive(Default)]
 struct OneGroup {
     quotas: Mutex<Quotas>,
@@ -238,7 +239,7 @@ fn guard(values: &Values) -> Guard {
     Guard::new(NodeId([1; 32]), Rules::from(values), Arc::new(OneGroup::default()))
 }
 
-/// One call at a time, and a second in line.
+/// Returns a guard that admits one call at a time, with a queue of `queue`.
 fn narrow(queue: u32) -> Guard {
     let calls_queue_wait = Duration::from_secs(1);
     guard(&Values {

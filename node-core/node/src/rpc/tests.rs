@@ -1,4 +1,4 @@
-//! Calls between nodes whose links are doubles.
+//! Calls between nodes, with test doubles for the links.
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -81,7 +81,7 @@ async fn call_for_one_instance_does_not_reach_the_next() {
     pair.a.comms.call(call(2)).await.unwrap();
 }
 
-/// A message to a name that nobody has is an error of its own kind, not silence.
+/// A message to an unknown name fails with a specific error instead of a timeout.
 #[tokio::test]
 async fn unknown_name_is_reported_as_unknown() {
     let mut pair = Pair::new();
@@ -194,7 +194,7 @@ async fn flood_of_one_peer_is_refused_as_busy() {
         tokio::task::yield_now().await;
     }
 
-    // Of another agent: more of the first would wait here.
+    // Calls another agent, because further calls to the first would queue here.
     let error = rpc.call(call("other", "echo")).await.unwrap_err();
 
     assert_eq!(error, AgentCallError::Busy { name: name("other") });
@@ -249,7 +249,7 @@ async fn garbage_of_a_peer_is_dropped() {
     assert_eq!(pair.a.comms.counts()[&B], (0, 5));
 }
 
-/// One node's calls fail; the other need not find out by failures of its own.
+/// Failures on one node open the breaker on the other node, too.
 #[tokio::test(start_paused = true)]
 async fn breaker_that_opens_stops_calls_on_the_other_node_too() {
     let pair = Pair::new();
@@ -309,8 +309,8 @@ async fn caller_errors_do_not_open_the_breaker() {
     }
 }
 
-/// A call that is repeated under its key is answered alike, also while the first is being handled,
-/// and after its caller gave up.
+/// A retry under the same key gets the same response, even while the first call is in progress or
+/// after its caller timed out.
 #[tokio::test(start_paused = true)]
 async fn call_with_an_idempotency_key_runs_once() {
     for there in [A, B] {
@@ -376,7 +376,8 @@ async fn key_of_another_call_is_refused() {
     assert!(!other.may_have_run() && !bad.may_have_run());
 }
 
-/// A notice is over once the agent's mailbox has it; who cannot take it is told of like in a call.
+/// A notice completes once it is in the agent's mailbox. Delivery errors are reported as for a
+/// call.
 #[tokio::test]
 async fn notice_gets_no_response_and_its_loss_is_reported() {
     let mut pair = Pair::new();
@@ -393,7 +394,7 @@ async fn notice_gets_no_response_and_its_loss_is_reported() {
     assert_eq!(unknown.await.unwrap(), Err(AgentCallError::Unknown { name: name("nobody") }));
 }
 
-/// Order holds also for calls that take their time, and for those with keys.
+/// The order also holds for slow calls, and for calls with keys.
 #[tokio::test]
 async fn messages_of_one_caller_are_delivered_in_order() {
     let pair = Pair::new();
@@ -407,7 +408,7 @@ async fn messages_of_one_caller_are_delivered_in_order() {
         RpcCall { key, params, answered: !number.is_multiple_of(2), ..call("echo", method) }
     };
 
-    // Each is begun once the one before was: nobody takes turns with others in between.
+    // Starts the calls in order, without yielding to other tasks in between.
     let sent = (0..2_000).map(|number| unconstrained(rpc.call(message(number))));
     let waited = tokio::time::timeout(Duration::from_millis(100), join_all(sent)).await;
 
@@ -483,7 +484,7 @@ impl Pair {
     }
 }
 
-/// This side, the other side, and the other side's end.
+/// Local node, remote node, and the remote RPC layer.
 type End = (NodeId, NodeId, OnceLock<Rpc<Doubles, Cable>>);
 
 #[derive(Clone, Default)]
@@ -505,9 +506,9 @@ type CopiedLines = (NodeId, Name, Vec<u64>);
 #[derive(Clone, Default)]
 struct Doubles {
     runs: Arc<Mutex<HashMap<Name, Epoch>>>,
-    /// What was handed to agents.
+    /// Messages delivered to agents.
     taken: Arc<Mutex<Vec<AgentMessage>>>,
-    /// Numbers of copied log lines, with their node and agent.
+    /// Numbers of replicated log lines, with their node and agent.
     copies: Arc<Mutex<Vec<CopiedLines>>>,
 }
 

@@ -1,4 +1,4 @@
-//! Settings of whole nodes, each alone: what is changed has an effect, and nothing is forgotten.
+//! Settings on whole single nodes: every change takes effect, and none is lost.
 
 mod effects;
 mod guards;
@@ -18,10 +18,10 @@ use crate::{
     driver,
 };
 
-/// How long anything may take; most takes milliseconds, and the machine may be busy.
+/// Timeout of every wait. Most steps take milliseconds, but the machine may be busy.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A node alone, and its data folder.
+/// A lone node and its data folder.
 struct Alone {
     folder: TempDir,
     node: NodeHandle,
@@ -62,7 +62,7 @@ impl Alone {
         self.control.call(command, arguments).await
     }
 
-    /// Once the group of one agrees, which takes a moment after the start.
+    /// Applies changes once the single-node Raft group is ready, shortly after the start.
     async fn change(&self, changes: Value) -> Value {
         let change = json!({ "changes": changes });
         eventually("the group agrees", async || {
@@ -91,7 +91,7 @@ impl Alone {
     }
 }
 
-/// Asks again until there is an answer, or nobody would wait longer.
+/// Polls until there is a result, or panics after a timeout.
 async fn eventually<T>(what: &str, ask: impl AsyncFn() -> Option<T>) -> T {
     let found = timeout(PATIENCE, async {
         loop {

@@ -145,7 +145,7 @@ async fn ten_thousand_agents_start_answer_and_stop() {
         assert_eq!(world.call(&agent, "add", r#"{"by": 1}"#).await.unwrap(), "1");
     }
 
-    // Nobody reads the events meanwhile.
+    // The events are not read meanwhile.
     world.host.stop_all(Instant::now() + Duration::from_secs(30)).await;
     assert_eq!(world.host.count(), 0);
     for _ in 0..10_000 {

@@ -1,4 +1,4 @@
-//! The agents that people are shown, run as they are.
+//! The example agents, run unchanged.
 
 use covey_state::economics::auction::commitment;
 use covey_types::agent::{AgentSpec, ExitReason};
@@ -9,7 +9,7 @@ use crate::support::{PATIENCE, World};
 async fn python_example_greets_counts_and_crashes() {
     let mut world = World::new();
     let mut spec = example("python");
-    // What it hands over is tested with the hand-off.
+    // The hand-off tests cover its state.
     spec.handoff.state = false;
     world.run(&spec).await;
 

@@ -1,4 +1,4 @@
-//! Agents that hand their state over: nothing that was answered is missing in it.
+//! State hand-off: the state includes every call that got a response.
 
 use std::{sync::Arc, time::Duration};
 
@@ -27,7 +27,7 @@ async fn counter_accepts_no_call_before_its_state_is_restored() {
     assert_eq!(early.await.unwrap().unwrap(), "42");
 }
 
-/// Of calls from many sides at once, each is either in the state or not handled.
+/// Each of many concurrent calls is either reflected in the state or not handled.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn state_of_a_suspended_counter_matches_its_responses() {
     let mut world = World::new();
@@ -85,7 +85,7 @@ async fn held_call_is_redirected_when_the_agent_stops() {
     assert!(matches!(told, LocalCallError::Stopping | LocalCallError::Unknown), "{told:?}");
 }
 
-/// What was answered before a stop is in the last copy.
+/// The last snapshot includes every call that was answered before the stop.
 #[tokio::test]
 async fn stopped_agent_exports_its_final_state() {
     let mut world = World::new();

@@ -1,4 +1,4 @@
-//! Hosted APIs for language models, whose key no client gets.
+//! Hosted APIs for language models, whose key stays hidden from clients.
 
 use std::sync::Arc;
 
@@ -59,7 +59,8 @@ fn hosted(api: &TcpListener) -> AgentSpec {
     AgentSpec { secrets, ..AgentSpec::new(name("hosted"), Runtime::Endpoint { port: 0, url }) }
 }
 
-/// Sends a request with a key of the client. Returns it as the API got it, and the answer.
+/// Sends a request with a key of the client. Returns the request as the API received it, and the
+/// response.
 async fn chat(world: &World, api: &TcpListener, reply: (&str, &str)) -> (String, String) {
     let mut client = world.host.connect_api(&name("hosted"), Epoch(1)).unwrap();
     let request = "POST /v1/chat/completions HTTP/1.1\r\nhost: localhost\r\nuser-agent: test\r\n\

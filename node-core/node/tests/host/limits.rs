@@ -1,4 +1,4 @@
-//! Agents that go past their limits.
+//! Agents that exceed their limits.
 
 use covey_host::LocalCallError;
 use covey_types::agent::ExitReason;
@@ -12,7 +12,7 @@ async fn agent_over_its_memory_limit_is_killed() {
     spec.limits.memory_mib = 100;
     world.run(&spec).await;
 
-    // It may be killed before it can answer.
+    // The agent may be killed before it responds.
     let _either = world.call("eater", "eat", r#"{"mib": 150}"#).await;
 
     let reason = world.exit().await.reason;

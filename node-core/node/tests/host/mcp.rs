@@ -1,4 +1,4 @@
-//! MCP servers, each of which all clients share.
+//! MCP servers that all clients share.
 
 use covey_types::{
     Epoch,

@@ -1,4 +1,4 @@
-//! What becomes of agents when their node is killed.
+//! Cleanup of agents after their node is killed.
 
 use std::{
     io::{BufRead as _, BufReader},
@@ -37,13 +37,13 @@ async fn agent_and_its_children_die_with_a_killed_node() {
     node.wait().unwrap();
 
     eventually("agent and child are dead", || !pids.iter().any(|pid| is_running(*pid))).await;
-    // What the killed node left is gone when the next one starts.
+    // The next start removes the files that the killed node left.
     assert!(agents.join("victim/1/agent.py").exists());
     let (_host, _events) = Host::start(config(agents.clone()));
     assert!(!agents.join("victim").exists());
 }
 
-/// Part of the test above, in the process that it starts; by itself it has nothing to do.
+/// Child process of the test above. Run alone, it does nothing.
 #[tokio::test]
 async fn node_to_be_killed() {
     let Some(folder) = std::env::var_os(VICTIM) else { return };
@@ -66,7 +66,7 @@ async fn node_to_be_killed() {
 #[tokio::test]
 async fn guard_that_was_killed_is_replaced() {
     if std::env::var_os(VICTIM).is_none() {
-        // In a process of its own, where there is one guard.
+        // Runs in a separate process, which has exactly one guard.
         let status = rerun("orphans::guard_that_was_killed_is_replaced").env(VICTIM, "").status();
         assert!(status.unwrap().success());
         return;
@@ -85,7 +85,7 @@ async fn guard_that_was_killed_is_replaced() {
     assert_ne!(guard_of(std::process::id()), guard);
 }
 
-/// This executable, to run one test alone.
+/// Returns a command that runs a single test of this executable.
 fn rerun(test: &str) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.args(["--exact", test, "--nocapture"]);

@@ -1,4 +1,4 @@
-//! Programs as agents: their calls, their ends, their output.
+//! Programs as agents: calls, exits and output.
 
 use std::{net::TcpListener, sync::Arc, time::Duration};
 
@@ -40,7 +40,7 @@ async fn program_finds_its_stored_files() {
     assert_eq!(world.ask("greeter", "echo", "[1]").await, serde_json::json!([1]));
 }
 
-/// A notice has no id and is not answered; a key is a member of its own.
+/// A notice has no id and gets no response. The idempotency key is a separate field.
 #[tokio::test]
 async fn notice_and_key_reach_the_program() {
     let mut world = World::new();
@@ -57,7 +57,7 @@ async fn notice_and_key_reach_the_program() {
     assert_eq!(kept, serde_json::json!([[{"n": 1}, null, false], [{"n": 2}, "k\"1", true]]));
 }
 
-/// Notices take places in the mailbox until they are written; one more is refused.
+/// Notices occupy mailbox slots until they are written. One more is refused.
 #[tokio::test]
 async fn notices_of_an_agent_that_does_not_read_are_bounded() {
     let mut world = World::new();
@@ -69,7 +69,7 @@ async fn notices_of_an_agent_that_does_not_read_are_bounded() {
     let hang = LocalCall { answered: false, ..request("hang", "", PATIENCE) };
     world.host.call(&name("greeter"), Epoch(1), hang).await.unwrap();
 
-    // What a pipe and one write take is out of the mailbox.
+    // Messages in the pipe and in the current write have left the mailbox.
     let mut refused = None;
     for _ in 0..16 {
         refused = world.host.call(&name("greeter"), Epoch(1), notice()).await.err();
@@ -130,7 +130,7 @@ async fn external_signal_is_reported() {
     assert_eq!(world.exit().await.reason, ExitReason::Killed { signal: 9 });
 }
 
-/// An answer that cannot be used fails its call with the reason; a line that is no message is logged.
+/// An invalid response fails its call with the reason. A line that is not a message is logged.
 #[tokio::test]
 async fn malformed_line_fails_at_most_one_call() {
     let mut world = World::new();
@@ -151,7 +151,7 @@ async fn malformed_line_fails_at_most_one_call() {
     assert!(world.log("greeter").contains(&"hello, I am no message".to_owned()));
 }
 
-/// The call of such an answer is known once every other call has an answer.
+/// Such a response is matched with its call once every other call has a response.
 #[tokio::test]
 async fn answer_without_a_usable_id_fails_its_call_while_others_are_answered() {
     let mut world = World::new();
@@ -500,8 +500,8 @@ async fn busy_agent_refuses_and_delays_no_other() {
     assert_eq!(world.ask("quick", "echo", "1").await, 1);
 }
 
-/// The others were not begun, and can go to the next instance of the agent. The program crashes, or
-/// is killed for its time.
+/// The other calls were not begun, and can go to the next instance. The program crashes, or is
+/// killed at its timeout.
 #[tokio::test]
 async fn only_the_message_that_ended_the_agent_is_charged_for_it() {
     let limit_ms = 300;
@@ -527,7 +527,8 @@ async fn only_the_message_that_ended_the_agent_is_charged_for_it() {
     }
 }
 
-/// What the agent has not begun at the deadline is withdrawn; what it has begun is waited for.
+/// At the deadline, a call that the agent has not begun is withdrawn. One that it has begun is
+/// awaited.
 #[tokio::test]
 async fn deadline_may_apply_to_the_start_only() {
     let mut world = World::new();
@@ -623,7 +624,7 @@ fn script(agent: &str, text: &str, files: &[(&str, &str)]) -> AgentSpec {
 /// Servers at the same port, which end only when they are killed.
 fn stubborn_servers(agents: [&str; 2]) -> [AgentSpec; 2] {
     let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-    // A signal that is ignored stays so in the program that the shell executes.
+    // A signal that the shell ignores is also ignored by the program that it executes.
     let server = "trap '' TERM; exec python3 -m http.server $PORT --bind 127.0.0.1";
     agents.map(|agent| {
         let mut spec = program(agent, &["sh", "-c", server], &[]);

@@ -1,4 +1,4 @@
-//! A host with a folder of its own, and specifications of agents.
+//! Host in a temporary folder, and specifications of agents.
 
 use std::{
     path::PathBuf,
@@ -27,7 +27,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-/// Longer than anything here takes on a machine with much else to do.
+/// Timeout of every wait, with a margin for a busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(crate) struct World {
@@ -73,7 +73,7 @@ impl World {
         call(&self.host, agent, method, params).await
     }
 
-    /// The result of a call that has one.
+    /// Returns the result of a call that must succeed.
     pub(crate) async fn ask(&self, agent: &str, method: &str, params: &str) -> serde_json::Value {
         serde_json::from_str(&self.call(agent, method, params).await.unwrap()).unwrap()
     }
@@ -124,7 +124,7 @@ pub(crate) fn config(work_dir: PathBuf) -> HostConfig {
     }
 }
 
-/// Answers agents with what they asked, and declines what it does not know.
+/// Echoes the requests of agents, and declines unknown methods.
 #[derive(Debug)]
 struct Echo;
 
@@ -163,7 +163,7 @@ impl NodeApi for Echo {
         Box::pin(async { None })
     }
 
-    /// Has all snapshots.
+    /// Every snapshot is available.
     fn fetch(
         &self,
         _: ContentId,
@@ -172,7 +172,7 @@ impl NodeApi for Echo {
         Box::pin(async { Ok(()) })
     }
 
-    /// Has the agent of `agent.py` stored.
+    /// Provides the stored files of `agent.py`.
     fn files(&self, _: ContentId, folder: PathBuf) -> BoxFuture<'_, Result<(), String>> {
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(folder.join("agent.py"), include_str!("agent.py")).unwrap();
@@ -210,7 +210,7 @@ fn spec(agent: &str, runtime: Runtime) -> AgentSpec {
     AgentSpec { limits, ..AgentSpec::new(name(agent), runtime) }
 }
 
-/// Whether a process runs; one that ended and waits to be buried does not.
+/// Returns `true` if a process runs. A zombie does not count.
 #[cfg(target_os = "linux")]
 pub(crate) fn is_running(pid: u64) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();

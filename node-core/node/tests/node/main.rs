@@ -1,4 +1,4 @@
-//! Whole nodes in one process, on loopback: what a person does with one, two and three of them.
+//! Everyday use of one to three whole nodes, in one process on loopback.
 
 #[cfg(test)]
 mod support;
@@ -143,7 +143,8 @@ async fn damaged_identity_keeps_a_node_from_starting() {
     assert_eq!(std::fs::read(&identity).unwrap(), b"not a key");
 }
 
-/// As the doctor advises for a data folder that was copied, and the refusal of a damaged identity.
+/// Follows the advice of the doctor for a copied data folder, and of the error for a damaged
+/// identity.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_without_its_identity_file_gets_a_new_identity() {
     let site = Site::new();
@@ -238,7 +239,7 @@ async fn agent_answers_elsewhere_after_its_node_was_killed() {
     c.kill().await;
 
     for node in [a, b] {
-        // A call over a connection that is not yet found closed would be lost.
+        // A call would be lost on a connection whose closing is not detected yet.
         until(node, |views| alive(views) == 2).await;
         let reply = node.call(call("hello", "echo", "7")).await.unwrap();
         assert_ne!(reply.node, c.id());

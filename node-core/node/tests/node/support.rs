@@ -1,4 +1,4 @@
-//! Nodes of one test: they find each other in a folder of their own, on loopback.
+//! Nodes of one test, which discover each other through a private folder, on loopback.
 
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use tokio::time::timeout;
 use tracing_subscriber::EnvFilter;
 
-/// How long anything may take; most takes milliseconds, and the machine may be busy.
+/// Timeout of every wait. Most steps take milliseconds, but the machine may be busy.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The folders of the nodes of one test.
@@ -54,7 +54,7 @@ impl Site {
     }
 }
 
-/// `joiner` asks `host`, whose person compares the codes and accepts.
+/// Pairs two nodes: `joiner` sends a request, and `host` compares the codes and accepts.
 pub(crate) async fn join(joiner: &NodeHandle, host: &NodeHandle, role: Role) {
     until(joiner, |views| views.pairing.nearby.iter().any(|near| near.node == host.id())).await;
     joiner.command(joiner.id(), Command::Ask { peer: host.id() }).await.unwrap();

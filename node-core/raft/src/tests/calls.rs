@@ -1,4 +1,4 @@
-//! Questions, and answers that come late.
+//! Requests and late responses.
 
 use std::{
     sync::{Arc, Mutex},
@@ -15,7 +15,7 @@ use crate::{
     packet::{RaftPacket, RaftRequest, RaftResponse},
 };
 
-/// An answer that arrives after a restart of the caller is not matched with a request of the new
+/// A response that arrives after a restart of the caller is not matched with a request of the new
 /// process.
 #[tokio::test(start_paused = true)]
 async fn response_to_an_earlier_process_is_dropped() {
@@ -37,7 +37,7 @@ async fn response_to_an_earlier_process_is_dropped() {
     assert!(matches!(answer, Err(RaftCallError::TimedOut)), "{answer:?}");
 }
 
-/// The numbers of the questions that were sent; nobody answers.
+/// Ids of the requests that were sent. None gets a response.
 #[derive(Debug, Default)]
 struct Line {
     asked: Mutex<Vec<u64>>,

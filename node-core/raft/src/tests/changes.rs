@@ -1,4 +1,4 @@
-//! Changes of primitives, as every node comes to tell them.
+//! Change events of primitives, as every node reports them.
 
 use covey_state::coordination::CoordinationCommand;
 use covey_types::event::{EventKind, EventRecord};

@@ -1,4 +1,4 @@
-//! Stores that are not what was written: found out when they are opened, whatever was damaged.
+//! Detection of any damage when a store is opened.
 
 use std::{fs, path::Path};
 
@@ -12,14 +12,15 @@ use crate::{
 
 /// Writes of a store, some of which are in tables and the rest in its journal.
 const STEPS: u64 = 40;
-/// Between two bytes of the journal of which a bit is flipped.
+/// Distance between two bytes of the journal in which a bit is flipped.
 const STRIDE: usize = 97;
 /// Bits flipped in each other file.
 const PLACES: usize = 16;
-/// As large as a snapshot: some of these and a table is written.
+/// Size of a snapshot. A few values of this size make the store write a table.
 const BALLAST: usize = 300_000;
 
-/// A bit is flipped in the middle of the journal: nothing of it is given for the whole.
+/// A bit is flipped in the middle of the journal. The intact prefix must not pass as the whole
+/// store.
 #[tokio::test]
 async fn flipped_bit_in_the_journal_is_found() {
     let (folder, whole) = store(0).await;
@@ -39,7 +40,7 @@ async fn flipped_bit_in_the_journal_is_found() {
     }
 }
 
-/// Each other file: what is opened is whole, or refused as damaged.
+/// With damage in any other file, the store either opens intact or is refused as damaged.
 #[tokio::test]
 async fn flipped_bit_in_any_other_file_is_found() {
     let (folder, whole) = store(BALLAST).await;
@@ -60,8 +61,8 @@ async fn flipped_bit_in_any_other_file_is_found() {
     }
 }
 
-/// Each file, cut in half or gone: what is opened is whole, or refused as damaged. Of a journal the
-/// end may be missing, as after a crash, and never everything.
+/// With any file truncated or deleted, the store either opens intact or is refused as damaged. A
+/// journal may lose its tail, as after a crash, but never all of its content.
 #[tokio::test]
 async fn truncated_file_is_found() {
     let (folder, whole) = store(BALLAST).await;
@@ -85,7 +86,7 @@ async fn truncated_file_is_found() {
     }
 }
 
-/// What a crash leaves of the last commit, which was not noted yet, is no damage.
+/// A crash may tear the last commit before it is recorded. That is not damage.
 #[tokio::test]
 async fn commit_that_was_cut_short_is_no_damage() {
     let (folder, _) = store(0).await;
@@ -105,7 +106,7 @@ async fn commit_that_was_cut_short_is_no_damage() {
     }
 }
 
-/// A store that was written for a while, and what it holds.
+/// Returns a store after many writes, and its expected content.
 async fn store(ballast: usize) -> (TempDir, Held) {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("group");
@@ -127,7 +128,7 @@ async fn opened(path: &Path) -> Result<Held, ConsensusError> {
     Ok(loaded.into())
 }
 
-/// The store and what is noted beside it.
+/// Copies the store and the record beside it.
 fn copy_of(path: &Path) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     let from = path.parent().unwrap();

@@ -1,8 +1,8 @@
-//! Nodes that leave in good order.
+//! Graceful leave of nodes.
 
 use super::{CoordinationResponse, PATIENCE, Site, id};
 
-/// The leader leaves; another leads before it is gone, and everything is there.
+/// The leader leaves. Another node leads before it is gone, and has all entries.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leaving_leader_transfers_leadership_first() {
     let mut site = Site::new();
@@ -19,7 +19,7 @@ async fn leaving_leader_transfers_leadership_first() {
     assert_eq!(site.add(other, 1).await, Ok(CoordinationResponse::Counted { value: 6 }));
 }
 
-/// Of two, the one that votes leaves; the other goes on alone, with everything.
+/// The voter of two nodes leaves. The other continues alone, with all entries.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voter_of_a_two_node_group_may_leave() {
     let mut site = Site::new();
@@ -35,7 +35,7 @@ async fn voter_of_a_two_node_group_may_leave() {
     assert_eq!(site.voters(1), [id(1)]);
 }
 
-/// A voter of three of four leaves: the fourth votes instead, at once.
+/// One of three voters leaves a group of four, and the fourth member votes at once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn spare_replaces_a_leaving_voter() {
     let mut site = Site::new();
@@ -69,7 +69,7 @@ async fn last_of_three_commits_alone_after_the_others_left() {
     assert_eq!(site.voters(last), [id(last)]);
 }
 
-/// Of three voters one is down; another leaves, and the last must not wait for the one that is down.
+/// One of three voters is down, and another leaves. The last must not wait for the dead one.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leaving_voter_also_removes_a_dead_voter() {
     let mut site = Site::new();
@@ -84,7 +84,7 @@ async fn leaving_voter_also_removes_a_dead_voter() {
     assert_eq!(site.add(leader, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
 }
 
-/// One that lost the majority waits for nobody when it leaves.
+/// A voter without a majority leaves without waiting.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voter_without_a_majority_leaves_at_once() {
     let mut site = Site::new();

@@ -1,4 +1,4 @@
-//! What simulated groups agree on is linearizable and lasts, whatever goes wrong.
+//! Linearizability and durability of simulated Raft groups under faults.
 
 use std::{
     ops::Range,
@@ -11,11 +11,11 @@ use std::{
 
 use super::sim::{Planted, World};
 
-/// Seeds that are tried: of a group that runs on simulated time one takes seconds.
+/// Number of seeds. Each takes seconds.
 const SEEDS: u64 = 20;
-/// Seeds with shells and agents, unless `COVEY_HOLDERS` says how many.
+/// Number of seeds with shells and agents; `COVEY_HOLDERS` overrides it.
 const HOLDERS: u64 = 2;
-/// Threads that take seeds: the cores of the smallest machine the tests are made for.
+/// Number of threads that run seeds: the CPUs of the smallest supported machine.
 const THREADS: usize = 2;
 
 #[test]
@@ -39,8 +39,8 @@ fn history_is_linearizable_and_durable() {
     println!("{} seeds: {answered} calls answered, {undone} not done", reports.len());
 }
 
-/// Disks take no writes for a while, that of the leader with entries on their way as often as not,
-/// and their nodes stay reachable: nothing acknowledged is lost, and others lead.
+/// Disks reject writes for a while, half of the time the leader's with entries in flight. The nodes
+/// stay reachable. No acknowledged entry is lost, and another node leads.
 #[test]
 fn write_failures_lose_no_acknowledged_entry() {
     let failure = first_failure(chosen(SEEDS), |seed| World::run_on_bad_disks(seed).map(drop));
@@ -53,7 +53,7 @@ fn write_failures_lose_no_acknowledged_entry() {
     }
 }
 
-/// Two shells of one computer once held the same lock, and so did two who chose the same key.
+/// Regression: two shells of one computer held the same lock, as did two clients with the same key.
 #[test]
 fn locks_of_shells_and_agents_are_linearizable() {
     let seeds = std::env::var("COVEY_HOLDERS").ok();
@@ -68,8 +68,8 @@ fn locks_of_shells_and_agents_are_linearizable() {
     }
 }
 
-/// A request that waited in the queue once took the former lease of its holder for the new one, on a
-/// node that had not applied the end of the former yet.
+/// Regression: on a lagging node, a queued request mistook the former lease of its holder for the
+/// new one.
 #[test]
 fn lagging_node_takes_no_former_lease_for_a_new_one() {
     assert_eq!(World::run_holders(12, None).map(drop), Ok(()));
@@ -82,15 +82,15 @@ fn interrupted_membership_change_is_completed() {
     assert_eq!(World::run(21, None).map(drop), Ok(()));
 }
 
-/// What a machine took in is judged by the index of its log. It was once judged by the count of
-/// wishes, of which an entry has several: entries counted as agreed on before they were.
+/// Applied state is compared by log index. Comparing by the number of proposals was wrong, because
+/// an entry holds several: entries counted as committed too early.
 #[test]
 fn applied_state_is_compared_by_log_index() {
     assert_eq!(World::run(117, None).map(drop), Ok(()));
 }
 
-/// A process ended while a snapshot that it had received was written: the log up to it was purged on
-/// disk before, and the process never began again.
+/// Regression: a process died while it wrote a received snapshot. The log had been purged before,
+/// so the process could never start again.
 #[test]
 fn log_is_purged_only_after_the_received_snapshot_is_written() {
     assert_eq!(World::run(204, None).map(drop), Ok(()));
@@ -134,14 +134,14 @@ fn leader_that_commits_alone_is_found() {
     assert_found(Planted::LeaderAlone);
 }
 
-/// Commands that named no session were once one holder.
+/// Regression: commands without a session counted as one holder.
 #[test]
 fn shells_that_share_a_session_are_detected() {
     let why = World::run_holders(0, Some(Planted::OneSession)).unwrap_err();
     assert!(!why.starts_with("not in time"), "{why}");
 }
 
-/// Within a hundred seeds, by what must hold and not by a group that does not recover.
+/// Asserts that a safety rule, not a liveness timeout, finds the bug within a hundred seeds.
 fn assert_found(bug: Planted) {
     let failure = first_failure(0..100, |seed| match World::run(seed, Some(bug)) {
         Err(why) if !why.starts_with("not in time") => Err(why),
@@ -152,7 +152,7 @@ fn assert_found(bug: Planted) {
     println!("{bug:?} is found by seed {seed}: {why}");
 }
 
-/// The least seed that fails, and why.
+/// Returns the lowest seed that fails, and the reason.
 fn first_failure(
     seeds: Range<u64>,
     test: impl Fn(u64) -> Result<(), String> + Sync,

@@ -1,4 +1,4 @@
-//! What a leader asks a follower, and what it only tells it.
+//! Messages from leader to follower, with and without a response.
 
 use std::{
     collections::BTreeMap,
@@ -25,8 +25,8 @@ use crate::{
     types::{LogEntry, LogId, RaftNode, Types, Vote},
 };
 
-/// Who acknowledged an entry a moment ago is told that it is agreed on; whether it still hears its leader
-/// is asked all the same, a heartbeat later.
+/// A follower that recently acknowledged an entry is sent the commit index one-way. The next heartbeat
+/// still requires its response.
 #[tokio::test(start_paused = true)]
 async fn follower_that_answered_recently_receives_the_commit_index() {
     let (line, mut link) = link().await;
@@ -47,8 +47,8 @@ async fn follower_that_answered_recently_receives_the_commit_index() {
     assert_eq!(*line.sent.lock().unwrap(), ["ask", "tell", "ask", "ask", "ask"]);
 }
 
-/// Where one entry follows the other, each says that the one before is agreed on; after the last, that
-/// is told.
+/// Each of consecutive appends carries the commit index of the one before. After the last, the
+/// index is sent separately.
 #[tokio::test(start_paused = true)]
 async fn consecutive_appends_carry_the_commit_index() {
     let (line, mut link) = link().await;
@@ -79,7 +79,7 @@ async fn link() -> (Arc<Line>, RaftPeer) {
     (line, link)
 }
 
-/// One entry, or none, behind the log up to it.
+/// Returns a request that appends one entry, or is empty.
 fn append(index: u64, entry: bool, commit: u64) -> AppendEntriesRequest<Types> {
     let entry = entry.then(|| LogEntry { log_id: log_id(index), payload: EntryPayload::Blank });
     AppendEntriesRequest {

@@ -1,4 +1,4 @@
-//! Recovery by force, and what one voter owes the other member.
+//! Forced recovery, and replication from a single voter to its learner.
 
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use crate::{RaftGroupId, RecoveryError};
 
 const NEXT: RaftGroupId = RaftGroupId { number: 77, ..CLUSTER };
 
-/// The voter is lost; the other has every change that was acknowledged while both were there, is
-/// refused at once, recovers by force, and the old voter follows when it is back.
+/// The voter is lost. The other node has every acknowledged change, refuses writes at once, and
+/// recovers by force. The old voter returns as a follower.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn learner_recovers_everything_and_the_old_voter_follows() {
     let mut site = Site::new();
@@ -29,12 +29,12 @@ async fn learner_recovers_everything_and_the_old_voter_follows() {
 
     assert_eq!(kept, 20);
     assert_eq!(site.add(1, 1).await, Ok(CoordinationResponse::Counted { value: 21 }));
-    // It comes back and has not heard of it: the other does not listen to it.
+    // The old voter returns, unaware of the recovery. The other node ignores it.
     site.start(0, 2).await;
     site.until("the old voter has what it had", |site| site.count(0) == 20).await;
     assert_eq!(site.add(1, 1).await, Ok(CoordinationResponse::Counted { value: 22 }));
     assert_eq!(site.count(0), 20);
-    // It has heard: the other fills its part of the new group.
+    // The old voter has learned of the recovery, and is refilled by the new group.
     site.stop(0).await;
     site.start_in(NEXT, 0, 2).await;
     site.until("the old voter follows", |site| site.count(0) == 22).await;
@@ -54,7 +54,7 @@ async fn group_with_a_quorum_refuses_forced_recovery() {
     assert!(!site.path_in(NEXT, 1).exists());
 }
 
-/// The one of two survivors that holds less sends people to the other.
+/// The survivor with the shorter log refers the user to the other survivor.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn member_with_a_shorter_log_refuses_forced_recovery() {
     let mut site = Site::new();
@@ -73,8 +73,8 @@ async fn member_with_a_shorter_log_refuses_forced_recovery() {
     assert_eq!(more.unwrap().lost, [id(0), id(1)]);
 }
 
-/// What one voter acknowledges is on the other member's disk; one that does not write is waited for
-/// once, and not for each change.
+/// A write that the single voter acknowledges is also on the learner's disk. A stalled learner is
+/// awaited once, not for each write.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voter_waits_for_the_learner() {
     let mut site = Site::new();

@@ -43,7 +43,7 @@ async fn write_history(site: &Site, node: usize) {
     }
 }
 
-/// Follows the states of a member until its replay has ended; none but the last may count as current.
+/// Follows the states of a member until its replay ends. Only the last may count as current.
 async fn watch_replay(site: &Site, node: usize) {
     let mut applied = site.group(node).state.applied();
     while site.group(node).is_replaying() {

@@ -1,21 +1,21 @@
 //! Whole groups in one thread, on simulated time, network and disk, decided by one seed.
 //!
-//! Each machine is a runtime of its own, whose time moves when the [`World`] says so: cutting its
-//! power drops the runtime with everything that ran on it, and freezing it is not to run it. The
-//! code between the network and the disk is the product's, openraft with it.
+//! Each machine has a separate runtime, whose time the [`World`] advances. A power cut drops the
+//! runtime with all its tasks, and a freeze stops running it. All code between network and disk is
+//! the product's, including openraft.
 //!
-//! What must hold at every moment is asserted by [`rules`]; whether what the clients saw is
-//! linearizable is asked of their [`History`](covey_sim::linear::History) at the end.
+//! [`rules`] asserts the safety properties at every step. The clients'
+//! [`History`](covey_sim::linear::History) is checked for linearizability at the end.
 //!
 //! # What a seed decides
 //!
-//! Everything but the numbers by which a process tells its questions and wishes apart and the wall
-//! clock, which change nothing, and which of two things that are ready in one millisecond openraft
-//! looks at first when it waits for a member that cannot be reached. `linearizability.rs` runs seeds twice.
+//! Three things do not depend on the seed: the ids of requests and proposals, the wall clock, and
+//! the order in which openraft polls two ready futures while it waits for an unreachable member.
+//! The first two have no effect. `linearizability.rs` runs seeds twice.
 //!
 //! # Not as in the product
 //!
-//! Members are down and up as [`detector`] says, not by heartbeats.
+//! [`detector`] decides which members are up, instead of heartbeats.
 
 mod client;
 mod clock;

@@ -1,5 +1,4 @@
-//! Openraft's own suite for what stores a log and a state; stores whose process was killed at
-//! any step of a write; and stores of other formats.
+//! The storage suite of openraft, crashes at every step of a write, and stores of other formats.
 
 use std::{
     collections::BTreeMap,
@@ -43,8 +42,8 @@ fn store_passes_the_openraft_test_suite() {
     Suite::test_all(Files).unwrap();
 }
 
-/// The process ends in the middle of each write: what is opened is what was before it or after it,
-/// and nothing that was acknowledged is missing.
+/// The process dies in the middle of each write. The store opens in the state before or after that
+/// write, with every acknowledged entry.
 #[tokio::test]
 async fn partly_written_store_holds_a_prefix_of_the_writes() {
     let folder = tempfile::tempdir().unwrap();
@@ -71,8 +70,8 @@ async fn partly_written_store_holds_a_prefix_of_the_writes() {
     }
 }
 
-/// A journal that was cut off where a commit ends looks like that of an earlier moment, but for what
-/// is noted beside it.
+/// A journal truncated at a commit boundary looks like an earlier state. Only the record beside it
+/// reveals the loss.
 #[tokio::test]
 async fn store_that_lost_whole_commits_of_some_seconds_ago_is_damaged() {
     let folder = tempfile::tempdir().unwrap();
@@ -94,7 +93,7 @@ async fn store_that_lost_whole_commits_of_some_seconds_ago_is_damaged() {
     assert!(matches!(refused, Err(ConsensusError::CutOff { .. })), "{refused:?}");
 }
 
-/// The same between writes, while fjall sorts what is in the journal into tables.
+/// The same between writes, while fjall flushes the journal into tables.
 #[tokio::test]
 async fn store_whose_process_was_killed_between_writes_holds_all_of_them() {
     let folder = tempfile::tempdir().unwrap();
@@ -104,7 +103,7 @@ async fn store_whose_process_was_killed_between_writes_holds_all_of_them() {
 
     for step in 0..40 {
         let mut writes = job(step);
-        // As large as a snapshot, so that tables are written some times.
+        // Size of a snapshot, so that several tables are written.
         let ballast = vec![u8::try_from(step).unwrap(); 300_000];
         writes.push(LogWrite::Fact("ballast", ballast));
         held.take_in(&writes);
@@ -115,7 +114,8 @@ async fn store_whose_process_was_killed_between_writes_holds_all_of_them() {
     assert!(tables(&path) > 0, "no table was written");
 }
 
-/// What a received snapshot has leaves the log on disk with it, not before.
+/// Entries that a received snapshot covers are purged together with the write of the snapshot, not
+/// earlier.
 #[tokio::test]
 async fn log_is_purged_once_a_snapshot_has_it() {
     let folder = tempfile::tempdir().unwrap();
@@ -138,8 +138,8 @@ async fn log_is_purged_once_a_snapshot_has_it() {
     assert!(loaded.snapshot.is_some());
 }
 
-/// Who led when its process ended answers no read before it is elected again: it does not know any
-/// more what was acknowledged in its term.
+/// A restarted leader answers no read before it is elected again, because it no longer knows which
+/// entries of its term were acknowledged.
 #[tokio::test]
 async fn restarted_leader_does_not_resume_leading() {
     let folder = tempfile::tempdir().unwrap();
@@ -174,7 +174,7 @@ async fn store_of_another_format_is_refused_and_left_unchanged() {
     assert_eq!(written(&journal(&path)), before);
 }
 
-/// It was closed, and is opened again at once.
+/// A closed store can be reopened at once.
 #[tokio::test]
 async fn closed_store_rejects_writes_and_reopens() {
     let folder = tempfile::tempdir().unwrap();
@@ -187,7 +187,7 @@ async fn closed_store_rejects_writes_and_reopens() {
     assert_eq!(LogDisk::open(&path).await.unwrap().1.id, loaded.id);
 }
 
-/// What a file should hold.
+/// Expected content of a store.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Held {
     entries: BTreeMap<u64, LogEntry>,
@@ -253,15 +253,15 @@ pub(super) fn tables(path: &Path) -> usize {
     files(path).iter().filter(|file| file.parent().unwrap().ends_with("tables")).count()
 }
 
-/// How far a journal is written: it is longer than that, for the writes to come.
+/// Returns the used length of a journal, which is preallocated.
 fn written(journal: &Path) -> usize {
     contents(journal).len()
 }
 
-/// What is in a file, without the zeros at its end.
+/// Returns the content of a file without trailing zeros.
 pub(super) fn contents(path: &Path) -> Vec<u8> {
     let file = fs::File::open(path).unwrap();
-    // The rest is a hole, which takes no blocks and long to read.
+    // The rest is a sparse hole, which uses no blocks but takes long to read.
     let blocks = file.metadata().unwrap().blocks() * 512;
     let mut bytes = Vec::new();
     file.take(blocks).read_to_end(&mut bytes).unwrap();
@@ -276,7 +276,7 @@ pub(super) fn files(folder: &Path) -> Vec<PathBuf> {
     entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
 }
 
-/// Opens a copy of the store, whose journal was written so far.
+/// Opens a copy of the store, with the journal cut at `end`.
 async fn open_copy(path: &Path, end: Option<usize>) -> (RaftId, Held) {
     let folder = tempfile::tempdir().unwrap();
     let copy = folder.path().join("group");

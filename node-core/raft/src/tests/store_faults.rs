@@ -1,4 +1,4 @@
-//! What nodes do whose stores are damaged.
+//! Behaviour of nodes with damaged stores.
 
 use std::{fs, path::Path, sync::Arc, time::Duration};
 
@@ -17,8 +17,8 @@ use crate::{
     disk::{LogDisk, LogWrite},
 };
 
-/// Two of three voters lost what they held: they are up and decide nothing, and the third says so at
-/// once, and keeps what it has.
+/// Two of three voters lost their stores, so they are up but cannot vote. The third reports this at
+/// once, and keeps its data.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voters_that_lost_their_disks_count_for_no_majority() {
     let mut site = Site::new();
@@ -44,7 +44,7 @@ async fn voters_that_lost_their_disks_count_for_no_majority() {
     assert_eq!(site.group(0).recovery().await.unwrap().lost, [id(1), id(2)]);
 }
 
-/// Nobody could fill another: nothing is set aside until an admin says so.
+/// No peer could refill the store, so it is quarantined only on an admin's request.
 #[tokio::test]
 async fn damaged_store_of_a_lone_node_is_quarantined_on_request() {
     let folder = tempfile::tempdir().unwrap();
@@ -81,7 +81,8 @@ async fn damaged_store_of_a_lone_node_is_quarantined_on_request() {
     node.close().await;
 }
 
-/// Others can fill another: it is set aside unasked, two of them are kept, and the number is another.
+/// Peers can refill the store, so it is quarantined automatically. Two quarantined stores are kept,
+/// and the node gets a new Raft id.
 #[tokio::test]
 async fn damaged_store_of_a_member_is_quarantined_automatically() {
     let folder = tempfile::tempdir().unwrap();
@@ -103,8 +104,8 @@ async fn damaged_store_of_a_member_is_quarantined_automatically() {
     assert_eq!(aside.count(), 2);
 }
 
-/// A node whose store is lost is restarted while the others refill it: it is refilled nevertheless,
-/// and votes under the number that it has by then.
+/// A node restarts while its lost store is refilled. The refill completes nevertheless, and the
+/// node votes under its latest id.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restart_while_a_store_is_filled_changes_nothing() {
     let mut site = Site::new();
@@ -132,7 +133,7 @@ async fn restart_while_a_store_is_filled_changes_nothing() {
     assert_eq!(site.add(lost, 1).await, Ok(CoordinationResponse::Counted { value: 101 }));
 }
 
-/// It is looked at again and again, and reported once.
+/// The store is checked repeatedly, and reported once.
 #[tokio::test]
 async fn store_of_a_later_format_is_not_quarantined() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,4 +1,4 @@
-//! Members that speak for agents, or report on work, of others.
+//! Members that act for the agents of other nodes, or report on their work.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use covey_types::{Credits, Epoch, Name, account::Account, certificate::Role};
 
 use super::{PATIENCE, ProposeError, Site, Wall, door, holder, id, name, submit};
 
-/// What a member reports of agents comes from their node, and of other work from its steward.
+/// Reports on an agent must come from its node, and reports on other work from its steward.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn member_reports_only_on_its_own_agents_and_work() {
     let mut site = Site::new();
@@ -52,7 +52,7 @@ async fn member_reports_only_on_its_own_agents_and_work() {
         economics::EconomicsCommand::Close { agent, owner }.into()
     };
 
-    // A member repeats these until its deadline, which may pass before the last answer arrives.
+    // A member retries these until its deadline, which may pass before the last response arrives.
     for stolen in [say(), spend(), inherit()] {
         let entry = ProposalEntry::new(id(other), Wall(0), stolen);
         let answer = site.group(leader).propose_for(id(other), entry).await;
@@ -65,7 +65,7 @@ async fn member_reports_only_on_its_own_agents_and_work() {
     }
 }
 
-/// A steward once answered for the agents of others, and decided a vote alone.
+/// Regression: a steward responded for the agents of other nodes, and decided a vote alone.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn steward_passes_on_no_answer_without_the_signature_of_its_node() {
     let mut site = Site::new();
@@ -101,7 +101,7 @@ async fn steward_passes_on_no_answer_without_the_signature_of_its_node() {
     assert_eq!(hear(&own, steward).await, Ok(taken));
 }
 
-/// A steward once named the node that is paid for a task.
+/// Regression: a steward could choose the node that is paid for a task.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn paid_task_is_assigned_only_to_the_node_that_runs_the_agent() {
     let mut site = Site::new();
@@ -137,7 +137,7 @@ async fn paid_task_is_assigned_only_to_the_node_that_runs_the_agent() {
     assert_eq!(assign(other).await, Ok(ApplyResponse::Tasks(TaskResponse::Moved(1))));
 }
 
-/// Any member once reported the end of a task in the name of another node.
+/// Regression: any member could report the end of a task in the name of another node.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_the_steward_of_a_queue_settles_its_tasks() {
     let mut site = Site::new();
@@ -160,11 +160,11 @@ async fn only_the_steward_of_a_queue_settles_its_tasks() {
 
     assert_eq!(settle(other).await, Err(ProposeError::Forbidden), "though it runs the agent");
     assert_eq!(settle(steward).await, Ok(ApplyResponse::Tasks(TaskResponse::Moved(1))));
-    // A former steward reports ends together; one of a task that is over holds up no other.
+    // A former steward reports results in a batch. A result for a finished task blocks no other.
     assert_eq!(settle(other).await, Ok(ApplyResponse::Tasks(TaskResponse::Moved(0))));
 }
 
-/// A worker once released the locks of others, and could not cancel its own tasks.
+/// Regression: a worker could release the locks of other nodes, but could not cancel its own tasks.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn worker_cancels_its_own_tasks_and_revokes_no_lease() {
     let mut site = Site::new();

@@ -13,7 +13,7 @@ use covey_types::{
 
 use super::{ProposeError, Site, door, holder, id, name};
 
-/// One that waits at a barrier dies with its node, and all are told who.
+/// A party at a barrier dies with its node. All others learn which party it was.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn barrier_breaks_when_the_node_of_a_party_dies() {
     let mut site = Site::new();
@@ -30,7 +30,7 @@ async fn barrier_breaks_when_the_node_of_a_party_dies() {
     assert_eq!(fate(&site, other, generation), Some(broken));
 }
 
-/// A process waits for nothing that an earlier one waited for.
+/// A new process inherits no waits from its predecessor.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restart_cancels_the_waits_of_a_node() {
     let mut site = Site::new();
@@ -59,7 +59,7 @@ async fn restart_cancels_the_waits_of_a_node() {
     assert!(site.group(0).read_local(held).0, "what is held ends with its lease");
 }
 
-/// That a lease ended, or another's node is gone, is for the leader to say.
+/// Only the leader may declare that a lease has expired, or that another node is gone.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn member_may_not_end_the_waits_and_leases_of_others() {
     let mut site = Site::new();

@@ -1,4 +1,4 @@
-//! What must hold of choices and tasks.
+//! Invariants of strategies and tasks.
 
 mod auction;
 mod burst;
@@ -33,7 +33,7 @@ fn accept(tasks: &mut Tasks, wanted: Vec<NewTask>) -> Vec<u64> {
     apply(tasks, mark(0), TaskCommand::Submit(wanted)).unwrap().ids()
 }
 
-/// What no ledger is asked for here.
+/// Applies a command that needs no ledger.
 fn apply(
     tasks: &mut Tasks,
     mark: ApplyContext,
@@ -42,7 +42,7 @@ fn apply(
     tasks.apply(mark, act, &mut Vec::new())
 }
 
-/// Whether the first attempt of a task begins.
+/// Returns `true` if the first attempt of a task starts.
 fn assign(tasks: &mut Tasks, clock: u64, id: u64, number: usize) -> bool {
     assign_attempt(tasks, clock, (id, 1), number)
 }
@@ -56,7 +56,7 @@ fn choice(task: u64, attempt: u32, number: usize) -> TaskAssignment {
     TaskAssignment { task, attempt, agent: agent(number), price: None }
 }
 
-/// How many tasks end when the first agent did this one.
+/// Reports a task as done by the first agent, and returns the number of tasks that end.
 fn done(tasks: &mut Tasks, clock: u64, task: u64, attempt: u32) -> u32 {
     let end = AttemptEnd::Done { value: TaskValue::Response("42".to_owned()), took_us: 1_000 };
     settle(tasks, clock, (task, attempt), end)

@@ -1,4 +1,4 @@
-//! Wishes that are repeated, and what is kept of them.
+//! Deduplication of repeated proposals.
 
 mod change_log;
 mod overlay;
@@ -36,7 +36,8 @@ fn repeated_request_gets_the_same_response_and_applies_once() {
     assert_eq!(answers, [5, 5, 10].map(counted));
 }
 
-/// Answers were once forgotten by their number: ten thousand other requests later, it was done again.
+/// Regression: responses were evicted by count, so a retry after ten thousand other requests was
+/// applied again.
 #[test]
 fn key_is_kept_for_ten_minutes_regardless_of_other_requests() {
     let mut log = Log::default();
@@ -66,7 +67,7 @@ fn new_key_is_refused_above_the_key_limit() {
     assert!(log.add("late", 1).is_ok());
 }
 
-/// A key once stood for whatever had been asked under it: of two who asked for a lock both held it.
+/// Regression: a key matched any earlier request under it, so two clients both held one lock.
 #[test]
 fn key_of_another_request_or_caller_is_refused() {
     let mut log = Log::default();
@@ -151,8 +152,8 @@ fn proposal_is_applied_once_and_never_after_it_was_abandoned() {
     );
 }
 
-/// An agent that is moved or starts again asks for the same thing, and so does a person who goes to
-/// another node; credits are those of one.
+/// A key stays valid when its agent moves or restarts, and when a person uses another node.
+/// Requests for credits are scoped to their owner.
 #[test]
 fn key_belongs_to_an_agent_wherever_it_runs_and_credits_to_their_owner() {
     let key = |node, party: Party| {
@@ -185,8 +186,8 @@ fn value_and_entries_round_trip() {
 }
 
 impl ClusterState {
-    /// Takes in an entry, which must change nothing that has followers but its parts: they would not be
-    /// woken.
+    /// Applies an entry, and checks that it changes only the parts that it declares. Watchers of
+    /// other parts would not be woken.
     pub(crate) fn apply_its_parts(&mut self, entry: ProposalEntry) -> ApplyResult {
         let (before, parts) = (self.clone(), entry.proposal.affected_parts());
         let outcome = self.apply(entry);

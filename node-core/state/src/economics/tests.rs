@@ -1,4 +1,4 @@
-//! Accounts and auctions, act by act; and by seeds against a model.
+//! Accounts and auctions, by single commands and by seeds against a model.
 #![expect(clippy::arithmetic_side_effects, reason = "a test that overflows fails")]
 
 mod auctions;
@@ -31,7 +31,7 @@ const BEN: NodeId = NodeId([2; 32]);
 const CAL: NodeId = NodeId([3; 32]);
 const SECOND: u64 = 1_000_000_000;
 
-/// After each change, every node once read all open auctions and holds.
+/// Regression: every node scanned all open auctions and holds after each change.
 #[test]
 fn search_for_ended_deadlines_stops_at_the_first_later_one() {
     let mut read = 0;
@@ -42,7 +42,7 @@ fn search_for_ended_deadlines_stops_at_the_first_later_one() {
     assert_eq!((found, read), ((vec![8, 9, 10], Some(4)), 4));
 }
 
-/// The value after some acts, which are balanced after each.
+/// State after some commands. The ledger is audited after each.
 #[derive(Default)]
 struct Log {
     value: Economics,
@@ -76,7 +76,7 @@ impl Log {
         done
     }
 
-    /// What is due by the indexes is what reading every auction and every hold finds.
+    /// Checks that the deadline indexes equal a full scan of auctions and holds.
     fn check_schedule(&self) {
         let (auctions, ledger) = (self.value.auctions(), self.value.ledger());
         let end = |(_, hold): (u64, &books::CreditHold)| {
@@ -177,7 +177,7 @@ impl Log {
         Ok(phase)
     }
 
-    /// Lets the time of its phase pass.
+    /// Advances the clock to the end of the auction's phase.
     fn pass(&mut self, auction: u64) -> AuctionPhase {
         let it = self.value.auctions().get(auction).unwrap();
         let (due, phase) = (it.due(), it.phase);
@@ -189,7 +189,7 @@ impl Log {
         self.value.auctions().get(auction).unwrap().outcome.clone().unwrap()
     }
 
-    /// Who won, what was bid, and what is paid.
+    /// Returns the winner, the bid, and the price.
     fn sale(&self, auction: u64) -> Option<(Account, u64, u64)> {
         let sale = self.outcome(auction).sale?;
         Some((sale.winner, sale.bid.get(), sale.price.get()))

@@ -1,4 +1,4 @@
-//! Guards as values: each is told the time.
+//! Guards as pure values, with the time as an argument.
 
 mod breaker;
 mod bulkhead;
@@ -20,7 +20,7 @@ pub(super) fn quota(count: u32, burst: u32) -> Quota {
     Quota { count, per: Duration::from_secs(1), burst }
 }
 
-/// Numbers that look like chance and follow from a seed.
+/// Pseudo-random numbers from a seed.
 pub(super) struct Dice(pub(super) u64);
 
 impl Dice {

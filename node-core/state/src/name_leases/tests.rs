@@ -65,7 +65,7 @@ fn names_end_with_the_lease_and_are_free() {
     assert_eq!(log.claim(ONE, one, "x"), Err(NameLeaseError::Lapsed));
 }
 
-/// The leader measured the lease before it took the renewal in.
+/// The leader measured the lease before it applied the renewal.
 #[test]
 fn stale_expiry_of_a_renewed_lease_frees_nothing() {
     let mut log = Log::default();
@@ -241,7 +241,7 @@ fn followers_get_the_changes_or_a_gap() {
     assert_eq!(changed(&log, known), None);
 }
 
-/// The word that a name is given up may come after the next claim on it.
+/// The release of a name may arrive after the next claim.
 #[test]
 fn late_release_of_a_name_spares_the_next_claim() {
     let mut log = Log::default();
@@ -255,7 +255,7 @@ fn late_release_of_a_name_spares_the_next_claim() {
     assert_eq!(log.held("x").map(|held| held.token), Some(old + 1));
 }
 
-/// What is agreed after a log.
+/// Cluster state after a log.
 #[derive(Default)]
 struct Log {
     agreed: ClusterState,

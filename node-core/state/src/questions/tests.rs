@@ -139,7 +139,7 @@ fn invalid_questions_and_too_many_are_refused() {
     log.ask(plan());
 }
 
-/// An asker that restarts repeats its request, and must not disturb people again.
+/// A client that restarts repeats its request, and must not disturb people again.
 #[test]
 fn repeated_question_under_its_key_is_the_same_while_it_is_kept() {
     let mut log = Log::default();
@@ -211,7 +211,7 @@ fn id(done: ApplyResult) -> u64 {
     }
 }
 
-/// Asks for an approval within a second; nobody's silence approves.
+/// Returns a plan that asks for an approval within a second, and denies by default.
 fn plan() -> QuestionPlan {
     QuestionPlan {
         text: "Deploy 2.4?".to_owned(),

@@ -52,7 +52,7 @@ impl Log {
         session
     }
 
-    /// The steward hands words in, in one entry.
+    /// Submits responses as the steward, in one entry.
     fn hear(&mut self, session: u64, words: &[(&str, Value)]) -> SessionResult {
         let round = self.session(session).round;
         let heard = words.iter().map(|(agent, word)| heard(agent, word)).collect();
@@ -82,7 +82,7 @@ impl Log {
         self.value.get(session).unwrap()
     }
 
-    /// What a protocol came to: whether it settled, and its result.
+    /// Returns whether the protocol settled, and its result.
     fn result(&self, session: u64) -> (bool, Value) {
         match self.session(session).end.clone() {
             Some(SessionEnd::Finished { settled, result, .. }) => {

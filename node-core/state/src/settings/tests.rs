@@ -1,4 +1,4 @@
-//! What is set follows from the log, and what a node makes of it.
+//! Settings in the log, and their effective values on a node.
 
 mod alerts;
 mod layers;

@@ -1,4 +1,4 @@
-//! Stored events that are not as they were written are found.
+//! Detection of corrupted events.
 
 use super::{A, Folder, event, open, query::report, started};
 use crate::{
@@ -47,7 +47,7 @@ async fn every_kind_of_damage_is_named() {
     }
 }
 
-/// Does it while the store is open, as a disk that rots would.
+/// Edits the database while the store is open, to simulate bit rot.
 async fn edit_beside(folder: &Folder, sql: &'static str) {
     let mut connection = writing(&folder.database()).connect().await.unwrap();
     sql::raw_sql(sql).execute(&mut connection).await.unwrap();

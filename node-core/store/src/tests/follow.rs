@@ -15,7 +15,7 @@ async fn follower_gets_each_event_once_while_more_arrive() {
     let (mut position, mut seen) = (FollowPosition::default(), Vec::new());
 
     for round in 0..20_u64 {
-        // A late node: its events have earlier stamps than what was followed already.
+        // Events of a late node have earlier stamps than those already followed.
         let told = (1..=7).map(|i| event(A, round * 7 + i, 1_000 + round, started()));
         let late = (1..=3).map(|i| event(B, round * 3 + i, 1 + round, started()));
         store.append(round, told.chain(late).collect()).await;
@@ -23,7 +23,7 @@ async fn follower_gets_each_event_once_while_more_arrive() {
         let followed = store.store.follow_events(&position, 8).await.unwrap();
         assert!(followed.gaps.is_empty());
         seen.extend(followed.events.iter().map(|event| (event.origin, event.seq)));
-        // What a follower keeps is the word.
+        // A follower stores its position as text.
         position = followed.position.to_string().parse().unwrap();
     }
     loop {

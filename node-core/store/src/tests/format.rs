@@ -1,4 +1,4 @@
-//! Data in another format: an earlier one is brought forward, and every other is refused.
+//! Other formats: an earlier one is migrated, and any other is refused.
 
 use std::fs;
 
@@ -12,8 +12,8 @@ use crate::{
     sql::{self, ConnectOptions as _, Connection as _},
 };
 
-/// The next format has one step more. With the copy in its place, and without the newer recovery
-/// file, the database is as it was.
+/// The next format has one more migration. Restoring the backup, without the newer recovery file,
+/// restores the old database.
 #[tokio::test]
 async fn database_is_migrated_and_backed_up() {
     let folder = with_an_event().await;

@@ -1,4 +1,4 @@
-//! Databases that are damaged, cut off or gone: found when they are opened, quarantined, replaced.
+//! Damaged, truncated or missing databases: detection on opening, quarantine, and replacement.
 
 use std::{fs, path::Path, sync::Arc, time::Duration};
 
@@ -13,10 +13,10 @@ use super::{
 };
 use crate::{Damage, QuarantineDatabaseError, StoreFault, quarantine_database};
 
-/// When databases are set aside.
+/// Time at which databases are quarantined.
 const NOW: Wall = Wall(1_700_000_000_000);
 
-/// What the node needs to come back is there, and no number was given before.
+/// The node has all data needed to rejoin, and reuses no number.
 #[tokio::test]
 async fn empty_database_starts_from_the_recovery_file() {
     let folder = Folder::new();
@@ -55,7 +55,7 @@ async fn intact_database_is_not_quarantined() {
     assert_eq!(loaded.event_extents[&A], SeqRange::up_to(3));
 }
 
-/// The clock stands in for what is lost.
+/// Lost counters are derived from the clock.
 #[tokio::test]
 async fn without_a_recovery_file_numbers_come_from_the_clock() {
     for spoilt in [None, Some("garbage")] {
@@ -93,7 +93,7 @@ async fn two_quarantined_databases_are_kept() {
     assert_eq!(aside.filter(|name| !name.ends_with("-shm")).count(), 2);
 }
 
-/// A database that is not there is no first start, unless it was set aside.
+/// A missing database counts as a first start only after a quarantine.
 #[tokio::test]
 async fn database_that_is_gone_or_empty_is_refused() {
     for cut in [None, Some(0)] {
@@ -111,7 +111,7 @@ async fn database_that_is_gone_or_empty_is_refused() {
     }
 }
 
-/// An older copy would give numbers twice.
+/// A stale backup would reuse numbers.
 #[tokio::test]
 async fn stale_backup_of_a_database_is_refused() {
     let folder = Folder::new();
@@ -127,8 +127,7 @@ async fn stale_backup_of_a_database_is_refused() {
     assert!(matches!(refused(&folder).await, Damage::Older));
 }
 
-/// What was written since the start lies in a log beside the database; without it, the database is
-/// an older one.
+/// Writes since the start are in the write-ahead log. Without that log, the database is stale.
 #[tokio::test]
 async fn truncated_log_counts_as_a_stale_database() {
     let folder = Folder::new();
@@ -147,7 +146,7 @@ async fn truncated_log_counts_as_a_stale_database() {
     assert!(matches!(refused(&crashed).await, Damage::Older));
 }
 
-/// A node that is alone finds out by itself that its log lost events of some seconds ago.
+/// A lone node detects by itself that its log lost the events of the last seconds.
 #[tokio::test]
 async fn log_truncated_within_an_incarnation_counts_as_a_stale_database() {
     let folder = Folder::new();
@@ -169,7 +168,8 @@ async fn log_truncated_within_an_incarnation_counts_as_a_stale_database() {
     assert!(matches!(refused(&crashed).await, Damage::Older));
 }
 
-/// Others were told of events only once they were here, so a database without them lost its end.
+/// Events are published only after they are on disk. A database without them has therefore lost its
+/// tail.
 #[tokio::test]
 async fn database_missing_own_events_that_peers_hold_stays_refused() {
     let folder = Folder::new();
@@ -191,7 +191,7 @@ async fn database_missing_own_events_that_peers_hold_stays_refused() {
     assert!(loaded.events_from > 5, "{}", loaded.events_from);
 }
 
-/// A bit of an event that leaves it readable.
+/// Flips a bit that leaves the event readable.
 #[tokio::test]
 async fn altered_event_is_detected() {
     let folder = Folder::new();
@@ -217,7 +217,8 @@ async fn altered_event_is_detected() {
     quarantine_database(&folder.database(), A, NOW).await.unwrap();
 }
 
-/// A bit in the middle of each page, and at its head: found, or of no matter to what is read.
+/// Flips a bit in the middle and in the header of each page. The flip is detected, or affects no
+/// read.
 #[tokio::test]
 async fn bit_flipped_or_truncated_database_is_refused_or_intact() {
     let folder = Folder::new();
@@ -252,7 +253,7 @@ async fn bit_flipped_or_truncated_database_is_refused_or_intact() {
     assert!(matches!(refused, Err(StoreError::Damaged { .. })), "{refused:?}");
 }
 
-/// Damage that is found while the node runs: it says so, and writes no more.
+/// Damage that is found at run time is reported, and stops all writes.
 #[tokio::test]
 async fn damage_found_while_reading_ends_all_writing() {
     let folder = Folder::new();
@@ -300,7 +301,7 @@ async fn until_damaged(store: &Told) {
     panic!("{:?}", store.store.fault());
 }
 
-/// A database of a node that lived and told of three events; the last life.
+/// Creates the database of a node with three events, and returns its last incarnation.
 async fn filled(folder: &Folder) -> covey_types::Incarnation {
     let (mut store, loaded) = open(&folder.database()).await;
     let incarnation = store.next_incarnation().await.unwrap();

@@ -1,4 +1,4 @@
-//! What is found among stored events, and in which order.
+//! Queries of stored events, and their order.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use covey_types::{
 use super::{A, B, Folder, closed, event, name, open, plan, stamp, started, with_history};
 use crate::{EventOrder, Store, StoreEvent, StoreEventQuery};
 
-/// Those of one teller that say nothing but what happened take an insert of their own.
+/// Events of one reporter that have nothing but a kind use a separate insert statement.
 #[tokio::test]
 async fn events_of_any_shape_round_trip() {
     let folder = Folder::new();
@@ -267,7 +267,7 @@ pub(super) fn report(kind: &str) -> EventKind {
     })
 }
 
-/// What a node lost with its disk is named by its next event, and nothing else is missing.
+/// The next event of a node records the range that was lost with its disk. Nothing else is missing.
 #[tokio::test]
 async fn events_continue_after_a_lost_range() {
     let folder = Folder::new();

@@ -1,4 +1,4 @@
-//! Old events go, and no others.
+//! Retention deletes old events, and only those.
 
 use covey_core::{
     message::SeqRange,
@@ -119,7 +119,7 @@ async fn events_that_are_gone_everywhere_leave_no_gap() {
     assert_eq!(loaded.event_extents, [(B, SeqRange { first: 8, last: 8 })].into());
 }
 
-/// Drops until there is no more to drop; gives the firsts that were told.
+/// Applies retention until nothing more expires, and returns the reported first numbers.
 async fn shrink(store: &mut Told, expiry: Expiry) -> Vec<(covey_types::NodeId, u64)> {
     let mut all = Vec::new();
     loop {

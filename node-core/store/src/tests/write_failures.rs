@@ -1,4 +1,4 @@
-//! A store whose disk takes no writes for a while.
+//! Store whose disk rejects writes for a while.
 
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use tokio::sync::mpsc;
 use super::{A, Folder, Store, StoreEvent, Told, appended, event, open, started, writing};
 use crate::sql::{self, ConnectOptions as _, Connection as _};
 
-/// Another process holds the database: what is appended fails, and is written in its order and
-/// acknowledged once it lets go.
+/// Appends fail while another process locks the database. They are written in order and
+/// acknowledged once the lock is released.
 #[tokio::test]
 async fn failed_write_is_retried_when_the_disk_recovers() {
     let folder = Folder::new();
@@ -39,7 +39,7 @@ async fn failed_write_is_retried_when_the_disk_recovers() {
     assert_eq!(loaded.event_extents.get(&A), Some(&SeqRange::up_to(3)));
 }
 
-/// As many events wait as may, and one more is said to be too much; none of them is lost by that.
+/// One event above the limit of pending writes is reported as an overflow. No event is lost.
 #[tokio::test]
 async fn pending_writes_are_bounded() {
     const MOST: u64 = 200_000;

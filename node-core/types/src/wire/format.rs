@@ -224,7 +224,7 @@ mod tests {
         struct Nested {
             _within: Option<Box<Self>>,
         }
-        // Each has the length of the rest: none is valid that deep.
+        // Each level has the length of the rest. No value may nest this deep.
         let mut bytes = vec![1, 0];
         for _ in 0..200 {
             let length = to_bytes(&(bytes.len() as u64 + 1)).unwrap();

@@ -1,9 +1,9 @@
 //! HTTP through the gateway of a node, to a service on the same node and to one on another node.
 //!
 //! nginx before the same service and a bare stream of libp2p show what others need for the same.
-//! Two relays in the place of the two nodes, without HTTP and encryption, show the lowest latency that
-//! the path to another node can have.
-//! Clients, nodes, nginx and services share the processors, so all are measured in turns.
+//! Two relays in the place of the two nodes, without HTTP and encryption, show the lowest latency
+//! that the path to another node can have. Clients, nodes, nginx and services share the CPUs, so
+//! all are measured in turns.
 
 mod bulk;
 mod client;
@@ -82,8 +82,8 @@ fn node(site: &Site, name: &str) -> Result<Node, BenchError> {
     Node::new(site, name, Company::Keyed, Place::Here)
 }
 
-/// Runs `copies` of the service on `home`, and returns its address at the gateway of `gate`.
-/// Without a port, each copy gets a free one.
+/// Runs `copies` replicas of the service on `home`, and returns its address at the gateway of
+/// `gate`. Without a port, each replica gets a free one.
 async fn run(
     gate: &Node,
     home: &Node,

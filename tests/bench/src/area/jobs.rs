@@ -1,6 +1,6 @@
 //! Jobs on three nodes of this machine: duration of one, and rate of many.
 //!
-//! GNU parallel runs the same jobs on the same processors, in turns with the nodes.
+//! GNU parallel runs the same jobs on the same CPUs, in turns with the nodes.
 
 use std::{io::ErrorKind, process::Stdio, time::Instant};
 

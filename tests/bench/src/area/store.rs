@@ -1,7 +1,7 @@
 //! Stored files of a gibibyte: time until a fourth node has them, from one holder and from three.
 //!
-//! Each holder sends at most 500 Mbit/s, as over a good wireless link. Without the limit, all nodes would
-//! share the processors of this machine, and several holders could save no time.
+//! Each holder sends at most 500 Mbit/s, as over a good wireless link. Without the limit, all nodes
+//! would share the CPUs of this machine, and several holders could save no time.
 
 use std::{
     fs::{self, File},

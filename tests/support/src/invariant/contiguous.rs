@@ -1,4 +1,4 @@
-//! Copies of a shard with equal versions have equal content, even during faults (R1).
+//! Replicas of a shard with equal versions have equal content, even during faults (R1).
 
 use std::collections::BTreeMap;
 

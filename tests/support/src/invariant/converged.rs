@@ -1,4 +1,4 @@
-//! Convergence: all nodes hold equal copies of the replicated state.
+//! Convergence: all nodes hold equal replicas of the replicated state.
 
 use std::fmt::Debug;
 

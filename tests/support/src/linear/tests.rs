@@ -125,7 +125,7 @@ fn token_of_another_is_refused_while_it_is_good() {
     assert!(check::<Lock>(&history(50, LockRet::Fenced)).is_err());
 }
 
-/// Regression: the number of orders doubled with each request that was given up.
+/// Regression: the number of orders doubled with each request that was cancelled.
 #[test]
 fn cancelled_requests_are_checked_quickly() {
     let acquire = |holder| LockOp::Acquire { holder, lease: 100, permits: 1 };

@@ -215,7 +215,7 @@ impl World {
         self.arm(machine);
     }
 
-    /// Version of a machine's copy of a shard.
+    /// Version of a machine's replica of a shard.
     fn version(&self, machine: usize, origin: NodeId, kind: RecordKind) -> u64 {
         let digest = self.node(machine).map(covey_core::Node::digest).unwrap_or_default();
         let held = digest.holdings.into_iter().find(|held| held.origin == origin);

@@ -1,4 +1,4 @@
-//! Vector clocks against the sets of writes that they stand for.
+//! Vector clocks, compared with the sets of writes that they represent.
 
 use std::collections::BTreeSet;
 

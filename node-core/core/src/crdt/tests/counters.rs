@@ -34,8 +34,7 @@ fn unsynced_change_is_visible_to_its_writer_only() {
     assert_eq!((one.counter(), two.counter()), (4, 0));
 }
 
-/// C2: others heard nothing that a power cut takes back, so what is counted afterwards is counted
-/// once.
+/// C2: a change that a power cut undoes was never published, so later changes are counted once.
 #[test]
 fn power_cut_loses_only_unpublished_changes() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
@@ -73,7 +72,7 @@ fn node_with_an_empty_disk_adds_to_its_lost_counts() {
     assert_eq!((later.counter(), two.counter()), (12, 12));
 }
 
-/// C1: also if it comes back within one life, and hears what it said before from the others.
+/// C1 also holds if the node rejoins within one incarnation and gets its earlier counts from peers.
 #[test]
 fn rejoined_node_adds_to_its_earlier_counts() {
     let (mut one, mut two) = (Site::new(1), Site::new(2));

@@ -1,5 +1,4 @@
-//! Nodes write, sync, lose their power and hear of each other at random: what they come to is what
-//! a plain record of who knew what says.
+//! Nodes write, sync, lose power and gossip at random. The result must equal a simple causal model.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +13,8 @@ const SEEDS: u64 = 1_000;
 const STEPS: usize = 80;
 const SITES: usize = 3;
 
-/// With lost, doubled and late messages, and lost power or disks, an acknowledged change counts once,
-/// and any other change at most once.
+/// Under lost, duplicated and late messages, and lost power or disks, an acknowledged change counts
+/// exactly once. Any other change counts at most once.
 #[test]
 fn counter_contains_every_acknowledged_change_for_every_seed() {
     for seed in 0..SEEDS {
@@ -33,7 +32,8 @@ fn counter_contains_every_acknowledged_change_for_every_seed() {
                     counted[at].push(i128::from(by));
                 }
                 3..=4 => {
-                    // One append is one change, unless it is the first, which says since when.
+                    // Each append is one change, except for the first, which also records the
+                    // writer's start.
                     sites[at].sync();
                     let done: i128 = counted[at].drain(..).sum();
                     (least, most) = (least + done, most + done);
@@ -61,8 +61,8 @@ fn counter_contains_every_acknowledged_change_for_every_seed() {
     }
 }
 
-/// Some of the writes in flight reach the disk, or the disk is lost as well after all of it was told:
-/// the changes in flight may count or not.
+/// Cuts the power. Some pending writes reach the disk, or the disk is lost after its content was
+/// published. Pending changes may or may not count.
 fn lose_power(
     site: &mut Site,
     counted: &mut Vec<i128>,
@@ -79,14 +79,14 @@ fn lose_power(
     counted.drain(..).sum()
 }
 
-/// C4, C5: each write that was acknowledged stands, or one that knew of it does.
+/// C4, C5: each acknowledged write is present, or superseded by a causally later one.
 #[test]
 fn write_is_superseded_only_by_a_causally_later_one_for_every_seed() {
     for seed in 0..SEEDS {
         let mut dice = dice(seed);
         let mut sites: Vec<_> = (1..=3).map(Site::new).collect();
         let mut told = Vec::new();
-        // Of each write, named by its value, the writes that its writer knew of.
+        // Causal predecessors of each write, which is named by its value.
         let mut knew: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for number in 0..STEPS {
             let at = dice(3);
@@ -118,7 +118,7 @@ fn write_is_superseded_only_by_a_causally_later_one_for_every_seed() {
                 _ => sites[at].lose_power(),
             }
         }
-        // What a node that lost its disk told before reaches everyone in the end.
+        // Changes that a node published before it lost its disk eventually reach every node.
         for piece in told {
             sites[0].hear(piece);
         }
@@ -133,7 +133,7 @@ fn write_is_superseded_only_by_a_causally_later_one_for_every_seed() {
     }
 }
 
-/// Everything reaches every disk and every node, with what follows from it.
+/// Syncs all disks and exchanges all changes until nothing is pending.
 fn settle(sites: &mut [Site]) {
     for _ in 0..4 {
         sites.iter_mut().for_each(Site::sync);

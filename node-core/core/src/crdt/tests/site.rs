@@ -1,4 +1,4 @@
-//! One node with a disk that takes writes when it is told to.
+//! One node with a disk that the test syncs explicitly.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ impl Site {
         Self::on(number, Disk::default(), 1_000)
     }
 
-    /// A node as its disk left it.
+    /// Restores a node from its disk.
     pub(super) fn on(number: u8, disk: Disk, wall: u64) -> Self {
         let me = NodeId([number; 32]);
         let heard = disk.shared.values().map(|(stamp, _)| stamp.wall).max().unwrap_or_default();
@@ -55,7 +55,7 @@ impl Site {
         Self { me, wall, disk, merged, gossip, out, appends: Vec::new() }
     }
 
-    /// Loses its power: what was not on disk is gone.
+    /// Cuts the power, which drops all unsynced writes.
     pub(super) fn lose_power(&mut self) {
         let [number, ..] = self.me.0;
         *self = Self::on(number, self.disk.clone(), self.wall);
@@ -104,7 +104,7 @@ impl Site {
         self.merged.local(&name("own"))
     }
 
-    /// The oldest write in flight is on disk: others may hear of it.
+    /// Syncs the oldest pending write, which may then be published.
     pub(super) fn sync_one(&mut self) -> bool {
         if self.appends.is_empty() {
             return false;
@@ -123,7 +123,7 @@ impl Site {
         while self.sync_one() {}
     }
 
-    /// What others may hear, as the replica tells it.
+    /// Returns the published values.
     pub(super) fn told(&self) -> Vec<(SharedKey, Stamp, SharedValue)> {
         let entries = self.gossip.shared().entries();
         entries.map(|(key, stamp, value)| (key.clone(), stamp, value.clone())).collect()
@@ -136,7 +136,7 @@ impl Site {
         self.finish();
     }
 
-    /// What `other` may tell is heard here.
+    /// Merges the published values of `other`.
     pub(super) fn learn(&mut self, other: &Self) {
         self.hear(other.told());
     }
@@ -153,12 +153,12 @@ impl Site {
         self.merged.variable(&name("mode"), &self.gossip).map_or(0, |(_, version)| version)
     }
 
-    /// What the variable holds.
+    /// Returns the value of the variable.
     pub(super) fn value(&self) -> Option<String> {
         self.reading()?.value
     }
 
-    /// What stands beside each other, sorted.
+    /// Returns the concurrent values, sorted.
     pub(super) fn values(&self) -> Vec<String> {
         let writes = self.reading().map_or_else(Vec::new, |reading| reading.writes);
         let mut values: Vec<_> = writes.into_iter().filter_map(|(_, write)| write.value).collect();
@@ -166,7 +166,7 @@ impl Site {
         values
     }
 
-    /// This node as it enters another cluster.
+    /// Resets the node as when it joins another cluster.
     pub(super) fn reset_for_new_cluster(&mut self) {
         self.merged.reset_for_new_cluster();
         self.gossip.reset_for_new_cluster(&mut self.out);

@@ -1,4 +1,4 @@
-//! Variables that merge, and those of one node alone.
+//! CRDT variables, and local variables.
 
 use covey_state::coordination::{
     CoordinationError, MergeStrategy, ValueRule, Variable, VariableTerms,
@@ -123,8 +123,8 @@ fn superseded_write_is_withdrawn_by_its_writer() {
     assert_eq!((held(&one), held(&two)), (1, 1));
 }
 
-/// A writer continues its count after a withdrawal: with a count from zero, a remote write that had
-/// seen the first value would seem to have seen the next.
+/// A writer continues its count after a withdrawal. If it restarted at zero, a remote write that
+/// had seen the first value would seem to have seen the next.
 #[test]
 fn writer_keeps_its_sequence_after_a_withdrawal() {
     let (mut one, mut two) = pair(MergeStrategy::KeepAll);
@@ -251,7 +251,7 @@ fn name_has_one_scope_on_a_node() {
     assert_eq!(one.ask(ask("own", CrdtScope::Global)), other("own", ReplicationScope::Local));
 }
 
-/// Two nodes that know of one write of the first.
+/// Returns two nodes that both have one write of the first.
 fn pair(strategy: MergeStrategy) -> (Site, Site) {
     let (mut one, mut two) = (Site::new(1), Site::new(2));
     one.register(if strategy == MergeStrategy::Union { "[]" } else { "0" }, strategy);
@@ -260,7 +260,7 @@ fn pair(strategy: MergeStrategy) -> (Site, Site) {
     (one, two)
 }
 
-/// Everything reaches the disks and both nodes, with what follows from it.
+/// Syncs both disks and exchanges all changes until nothing is pending.
 fn exchange(one: &mut Site, two: &mut Site) {
     for _ in 0..3 {
         one.sync();

@@ -1,4 +1,4 @@
-//! What happens again and again takes few events, and none of it is lost.
+//! Aggregation of repeated events: few are stored, and no occurrence is lost.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -82,13 +82,13 @@ fn requested_actions_are_never_aggregated() {
 }
 
 impl Store {
-    /// Lets time pass, and what is due happen.
+    /// Advances the clock, and fires the timers that are due.
     fn tick(&mut self, span: Duration) {
         self.pass(span);
         self.events.on_timeout(self.now, &mut self.out);
     }
 
-    /// The facts recorded since the last look.
+    /// Returns the events recorded since the last call.
     fn facts(&mut self) -> Vec<EventKind> {
         self.sync().iter().map(|event| event.fact.clone()).collect()
     }

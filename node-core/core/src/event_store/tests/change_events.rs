@@ -1,4 +1,4 @@
-//! Events that follow from what the cluster agreed on.
+//! Events derived from changes of the cluster state.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,7 +13,7 @@ use crate::{
     message::{EventBatch, SeqRange},
 };
 
-/// Whose events they are: no node's.
+/// Origin of these events: the Raft group, not a node.
 const GROUP: NodeId = NodeId([7; 32]);
 
 #[test]

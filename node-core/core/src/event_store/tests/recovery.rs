@@ -1,4 +1,4 @@
-//! A node that lost its disk: its events come back from others, and no number is given twice.
+//! Recovery after the loss of a disk: events come back from peers, and no number is reused.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -11,7 +11,7 @@ use super::{
 };
 use crate::message::Digest;
 
-/// The numbers up to 32 may have been given; others hold those up to 3.
+/// Numbers up to 32 may have been used. Peers hold those up to 3.
 #[test]
 fn own_events_are_recovered_and_numbering_continues_above_them() {
     let mut store = store(33);
@@ -62,7 +62,7 @@ fn numbering_is_unchanged_if_nothing_was_lost() {
     assert_eq!(numbers(&store.sync()), [1]);
 }
 
-/// What others were told was on this disk before, so one that does not hold it lost its end.
+/// An event is published only after it is on disk. A disk without it has therefore lost its tail.
 #[test]
 fn disk_that_lost_its_latest_events_is_detected() {
     let mut store = store(1);
@@ -79,7 +79,7 @@ fn disk_that_lost_its_latest_events_is_detected() {
     assert_eq!(store.forgotten(), [3, 4], "each that is found, once");
 }
 
-/// A disk that is known to be lost is no news.
+/// A known loss of a disk is not reported again.
 #[test]
 fn own_events_under_recovery_are_not_reported_missing() {
     let mut store = store(33);

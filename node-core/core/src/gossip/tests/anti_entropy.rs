@@ -1,4 +1,4 @@
-//! Two nodes find what each lacks.
+//! Anti-entropy: two nodes find the data that each one lacks.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -91,8 +91,8 @@ fn empty_newer_incarnation_drops_the_names_of_the_older() {
     assert_eq!(reborn.digest(), b.digest());
 }
 
-/// A node that missed forgotten removals gets the whole shard; entries that both sides hold do not
-/// change for a moment.
+/// A node that missed removals whose tombstones are gone gets the whole shard. Entries that both
+/// sides hold never disappear in between.
 #[test]
 fn lagging_peer_gets_the_whole_shard_without_a_flap() {
     let (mut a, mut b) = (Copy::new(A), Copy::new(B));
@@ -144,7 +144,7 @@ fn new_node_receives_nodes_then_agents_then_names() {
     assert_eq!(c.digest(), a.digest());
 }
 
-/// Cost follows what changed: a difference in one of many nodes names that one alone.
+/// The cost is proportional to the change: if one of many nodes differs, only that node is listed.
 #[test]
 fn digest_exchange_lists_only_differing_groups() {
     let (mut a, mut b) = (Copy::new(A), Copy::new(B));

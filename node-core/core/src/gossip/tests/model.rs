@@ -1,5 +1,5 @@
-//! Three nodes write at random; whatever becomes of what they push, they end up with what a plain
-//! map would hold.
+//! Three nodes write at random. Regardless of lost or reordered pushes, they converge to a plain
+//! map.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -29,7 +29,7 @@ fn replicas_equal_the_model_after_any_interleaving() {
     }
 }
 
-/// A third of the pushes is lost, a third doubled, and any may come late.
+/// A third of the pushes is lost, a third is duplicated, and any may be delayed.
 #[test]
 fn replicas_equal_the_model_despite_lost_duplicated_and_late_pushes() {
     for seed in 0..SEEDS {
@@ -114,7 +114,7 @@ fn run(seed: u64, mut deliver: impl FnMut(Dice<'_>, &mut [Copy; 3], NodeId, Goss
     }
 }
 
-/// Pushes end, and everyone compares with everyone.
+/// Stops the pushes, and runs anti-entropy between all pairs.
 fn settle([a, b, c]: &mut [Copy; 3]) {
     for _ in 0..2 {
         meet(a, b);

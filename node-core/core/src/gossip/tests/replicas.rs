@@ -1,4 +1,4 @@
-//! One node's copies, with what it sends in a test's hands.
+//! Replicas of one node, whose outgoing messages the test delivers.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -62,7 +62,7 @@ impl Copy {
         self.gossip.on_delta(self.now, (from, delta), &|_| true, &mut self.out);
     }
 
-    /// What this node said under names after `version`, as a repair sends it.
+    /// Returns the name changes of this node after `version`, as a repair sends them.
     pub(super) fn changes_after(&mut self, version: u64) -> GossipDelta {
         let incarnation = self.gossip.incarnation(self.me).unwrap();
         let want = SyncMessage::WantShard {
@@ -78,7 +78,7 @@ impl Copy {
         delta
     }
 
-    /// Repairs sent since the last call, and to whom.
+    /// Returns the repairs sent since the last call, with their recipients.
     pub(super) fn sent(&mut self) -> Vec<(NodeId, SyncMessage)> {
         self.effects()
             .into_iter()
@@ -91,7 +91,7 @@ impl Copy {
             .collect()
     }
 
-    /// What is pushed since the last call.
+    /// Returns the deltas pushed since the last call.
     pub(super) fn pushed(&mut self) -> Vec<GossipDelta> {
         self.tick(10);
         self.effects()
@@ -126,7 +126,7 @@ impl Copy {
         }
     }
 
-    /// Lets time pass, with nobody connected.
+    /// Advances the clock, with no peer connected.
     pub(super) fn tick(&mut self, ms: u64) {
         self.now.at = Instant(self.now.at.0 + ms * 1_000);
         self.gossip.on_timeout(self.now, &[], &BTreeMap::new(), &mut self.out);
@@ -157,7 +157,7 @@ impl Copy {
     }
 }
 
-/// One whole conversation, begun by `a`; gives what was said.
+/// Runs a complete sync session that `a` starts, and returns its messages.
 pub(super) fn converse(a: &mut Copy, b: &mut Copy) -> Vec<(NodeId, SyncMessage)> {
     a.sent();
     b.sent();

@@ -1,4 +1,4 @@
-//! One shard and its copies, without anything between them.
+//! One shard and its replicas, without a network.
 
 use covey_types::{limits::PUSH_SIZE, wire};
 use rand_chacha::{
@@ -43,8 +43,8 @@ fn large_shard_is_split_into_contiguous_ranges() {
     assert_eq!(reached, 5_000);
 }
 
-/// 12,000 writes for one copy and 6,000 for two, in pieces of any size, of which any may be
-/// lost, doubled or late while the writer goes on.
+/// 12,000 writes for one replica and 6,000 for two. Deltas have any size, and may be lost,
+/// duplicated or delayed while the writer continues.
 #[test]
 fn no_entry_is_lost_at_any_split() {
     for (seed, (size, writes, copies)) in
@@ -85,7 +85,7 @@ fn no_entry_is_lost_at_any_split() {
     }
 }
 
-/// What a receiver does with a range: one that does not continue what it holds is left alone.
+/// Applies a range as a receiver does: a range that leaves a gap is ignored.
 fn offer(copy: &mut Shard, piece: ShardDelta) {
     let held = copy.digest().version;
     if piece.whole && piece.to > held {

@@ -1,4 +1,4 @@
-//! Signs of life, accusations and refutations.
+//! Heartbeats, accusations and refutations.
 
 use std::time::Duration;
 
@@ -145,7 +145,7 @@ fn peer_confirmed_by_another_member_stays_alive() {
     }
 }
 
-/// An old observation of another member is no sign of life.
+/// A stale observation by another member does not prove liveness.
 #[test]
 fn stale_confirmation_does_not_keep_a_peer_alive() {
     let mut watcher = Watcher::of(3);
@@ -158,7 +158,7 @@ fn stale_confirmation_does_not_keep_a_peer_alive() {
     assert_eq!(watcher.state(1), PeerState::Suspect);
 }
 
-/// The last heartbeats before a sleep arrive after the news of it.
+/// The last heartbeats before a sleep arrive after its announcement.
 #[test]
 fn heartbeat_from_before_a_sleep_does_not_revive_the_peer() {
     let mut watcher = Watcher::of(2);

@@ -1,4 +1,4 @@
-//! How surprising a silence is.
+//! Phi accrual: suspicion as a function of silence.
 
 use std::time::Duration;
 

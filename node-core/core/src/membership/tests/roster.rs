@@ -1,4 +1,4 @@
-//! The list of members as it is set.
+//! Updates of the member list.
 
 use covey_types::{
     certificate::{Certificate, Role},

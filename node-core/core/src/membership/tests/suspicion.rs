@@ -1,4 +1,4 @@
-//! How long a suspicion lasts.
+//! Timeout of a suspicion.
 
 use std::time::Duration;
 
@@ -40,7 +40,8 @@ fn independent_confirmations_count_and_duplicates_do_not() {
     assert_eq!(falls_after(&[2, 3, 4]), SILENCE_TIMEOUT);
 }
 
-/// The silence at which the first of five is down if these others accuse it, to a tenth of a second.
+/// Returns the silence after which the first of five peers is down if `accusers` accuse it, with a
+/// precision of 100 ms.
 fn falls_after(accusers: &[u8]) -> Duration {
     let mut watcher = Watcher::of(5);
     let (start, others) = (watcher.node.peers[&peer(1)].phi.clone(), [2, 3, 4, 5]);

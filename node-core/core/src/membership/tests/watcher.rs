@@ -1,4 +1,4 @@
-//! One node that watches others, who say what the test has them say.
+//! Failure detector of one node, with peers that the test scripts.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::{
     records::PeerState,
 };
 
-/// The node, its peers' words, and what it says.
+/// Detector under test, with its incoming and outgoing messages.
 pub(super) struct Watcher {
     pub(super) node: Membership,
     pub(super) out: Outbox,
@@ -30,13 +30,13 @@ pub(super) fn peer(number: u8) -> NodeId {
     NodeId([number; 32])
 }
 
-/// A sign of the first life of everyone here.
+/// Returns a liveness stamp of the first incarnation.
 pub(super) fn sign(refuted: u32) -> LivenessStamp {
     LivenessStamp { incarnation: Incarnation(5), refuted }
 }
 
 impl Watcher {
-    /// A node connected to `peers` others that are not alive yet.
+    /// Returns a node that is connected to `peers` peers, which are not alive yet.
     pub(super) fn connected(peers: u8) -> Self {
         let now = Now { at: Instant(1_000_000), wall: Wall(1_000_000) };
         let mut watcher = Self {
@@ -53,7 +53,7 @@ impl Watcher {
         watcher
     }
 
-    /// A node that holds `peers` others alive.
+    /// Returns a node with `peers` live peers.
     pub(super) fn of(peers: u8) -> Self {
         let mut watcher = Self::connected(peers);
         let all: Vec<u8> = (1..=peers).collect();
@@ -71,12 +71,12 @@ impl Watcher {
         self.hears(from, DetectorMessage::Heartbeat { sign, seq: self.seq, waking: false });
     }
 
-    /// Lets time pass, with timers on time and heartbeats of some peers alone.
+    /// Advances the clock with punctual timers. Only the peers in `alive` send heartbeats.
     pub(super) fn hears_for(&mut self, span: Duration, alive: &[u8]) {
         self.hears_late(span, alive, Duration::ZERO);
     }
 
-    /// The same, with each of our timers `late`.
+    /// Like the method above, but every local timer fires `late`.
     pub(super) fn hears_late(&mut self, span: Duration, alive: &[u8], late: Duration) {
         let end = self.now.at + span;
         let mut beat = self.now.at;
@@ -103,7 +103,7 @@ impl Watcher {
         self.node.state(peer(number))
     }
 
-    /// What it said since it was last asked.
+    /// Returns the messages sent since the last call.
     pub(super) fn sent(&mut self) -> Vec<(NodeId, DetectorMessage)> {
         let effects = std::iter::from_fn(|| self.out.poll_effect());
         effects
@@ -123,7 +123,7 @@ impl Watcher {
         effects.filter(|effect| matches!(effect, Effect::Dial { .. })).count()
     }
 
-    /// What happened since it was last asked.
+    /// Returns the events since the last call.
     pub(super) fn happened(&mut self) -> Vec<InternalEvent> {
         std::iter::from_fn(|| self.out.poll_internal_event()).collect()
     }

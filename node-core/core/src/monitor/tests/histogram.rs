@@ -1,4 +1,4 @@
-//! P1: percentiles against those of the recorded values themselves.
+//! P1: percentiles, compared with the exact ones of the recorded values.
 
 use covey_types::wire;
 use rand_chacha::{
@@ -78,7 +78,7 @@ fn encoding_is_compact_and_round_trips() {
 
 #[test]
 fn minute_of_one_agent_encodes_in_few_bytes() {
-    // A call each second that takes some 2 ms, spread over a tenth of that.
+    // One call per second of about 2 ms, with a spread of 10 %.
     let values: Vec<u64> = (0..60).map(|second| 2_000_000 + second * 3_333).collect();
 
     let bytes = wire::to_bytes(&of(&values)).unwrap();
@@ -112,7 +112,7 @@ fn counts_up_to_a_limit_follow_the_values() {
     assert_eq!(histogram.at_most(u64::MAX), 5);
 }
 
-/// Times of answers as they are: from a microsecond to minutes, with a tail.
+/// Returns realistic latencies: from a microsecond to minutes, with a long tail.
 fn recorded(seed: u64) -> Vec<u64> {
     let mut rng = ChaCha8Rng::from_seed([u8::try_from(seed % 251).unwrap(); 32]);
     let count = 1 + rng.next_u64() % 3_000;

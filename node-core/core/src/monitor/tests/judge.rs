@@ -1,4 +1,4 @@
-//! Each rule of measures, from the measures to the breach and back.
+//! Each alert rule, from metrics to a breach and its end.
 
 use covey_state::settings::Values;
 use covey_types::{
@@ -66,9 +66,9 @@ fn failing_calls_raise_and_clear() {
     let raised = (0..200).find(|second| fails(*second, 5));
     let cleared = (32..300).find(|second| !fails(*second, 0));
 
-    // Ten calls are there after a second, and half of them failed from then on.
+    // After a second there are ten calls, and half of all calls fail from then on.
     assert_eq!(raised, Some(31));
-    // Below nine of a hundred once 49 s of the window have no failure, and then for 30 s.
+    // The rate is below 9 % once 49 s of the window have no failure, and must stay there for 30 s.
     assert!(cleared.is_some_and(|second| (108..=114).contains(&second)), "{cleared:?}");
 }
 
@@ -97,7 +97,7 @@ fn repeated_exits_raise_and_clear() {
     assert_eq!(found(21, 10), raised, "it is the same breach");
 
     let cleared = (22..1_000).find(|second| found(*second, 10).is_empty());
-    // The last end was at 20 s: five minutes, and half a minute.
+    // The last exit was at 20 s. Add the window of five minutes, and the delay of 30 s.
     assert_eq!(cleared, Some(20 + 301 + 30));
 }
 
@@ -160,7 +160,7 @@ fn rule_of_a_user_raises_beyond_its_limit_and_clears_with_a_margin() {
     assert_eq!(found(237, 9.5), [("idle".to_owned(), 9_500)]);
 }
 
-/// After how many seconds of each the rule raised and cleared.
+/// Returns the seconds until the rule was raised, and until it was cleared.
 fn spans(rule: AlertRule, high: impl Fn() -> Vitals, low: impl Fn() -> Vitals) -> (u64, u64) {
     let mut judge = AlertEvaluator::new(ME);
     let values = Values::default();

@@ -1,4 +1,4 @@
-//! Series: kept by the second, given by the minute, read at any step.
+//! Series: recorded by the second, emitted by the minute, and read at any step.
 
 use covey_types::{alert::Subject, ids::NodeId, wire};
 

@@ -1,4 +1,4 @@
-//! A2: an alert begins and ends after its spans, and does not flutter in between.
+//! A2: an alert is raised and cleared after its delays, and does not flap in between.
 
 use std::time::Duration;
 
@@ -103,7 +103,7 @@ const BAND: AlertThresholds = AlertThresholds {
     inverted: false,
 };
 
-/// Judges a value each second, and tells in which second the watch turned.
+/// Evaluates a value once per second, and returns the second in which the state changed.
 fn feed(watch: &mut Watch, from: u64, value: f32, band: &AlertThresholds) -> Option<u64> {
     let turned = value >= band.raise;
     (from..from + 100).find(|second| watch.judge(at(*second), Some(value), band) == turned)

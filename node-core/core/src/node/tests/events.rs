@@ -18,7 +18,7 @@ use crate::{
 /// First number that no event had before the loss of the disk.
 const UNUSED: u64 = 33;
 
-/// The refusal once blamed the disk, which was sound.
+/// Regression: the error blamed the disk, which was intact.
 #[test]
 fn report_is_refused_while_the_node_fetches_its_own_events() {
     let mut node = Alone::start();

@@ -1,4 +1,4 @@
-//! Facts of which there may be many.
+//! Rate limits for frequent events.
 
 use covey_types::{
     event::{BreakerTransition, EventBudget, EventKind, Excerpt},
@@ -68,7 +68,7 @@ fn changes_without_consensus_are_recorded_where_they_are_made() {
 }
 
 impl Alone {
-    /// Every fact that is on disk.
+    /// Returns all events on disk.
     fn told(&mut self) -> Vec<EventKind> {
         self.sync();
         let fact = |record: &StoreRecord| {

@@ -1,4 +1,4 @@
-//! What a node does otherwise once a setting is changed: it needs no new start.
+//! Changed settings take effect without a restart.
 
 use std::time::Duration;
 

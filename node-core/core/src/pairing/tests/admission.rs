@@ -1,4 +1,4 @@
-//! Members that prove themselves in the lobby, and who is turned away.
+//! Admission in the lobby: valid certificates are accepted, all others refused.
 
 use std::{sync::Arc, time::Duration};
 
@@ -69,7 +69,7 @@ fn certificate_of_another_node_is_refused() {
     assert!(world.nodes[0].met.is_empty());
 }
 
-/// In the lobby, the only door that a stranger finds; nothing is met, nothing is kept.
+/// The lobby is the only endpoint that a non-member reaches. The attempt leaves no state behind.
 #[test]
 fn certificate_of_another_cluster_is_refused() {
     let mut world = pair(4);
@@ -144,7 +144,7 @@ fn only_an_admin_below_the_chain_limit_admits() {
     assert_eq!(world.nodes[0].replies, [refused]);
 }
 
-/// Two nodes of one cluster; the second is an admin that the first let in.
+/// Returns two nodes of one cluster. The second is an admin that the first admitted.
 fn pair(seed: u64) -> World {
     let mut world = World::new(seed, 2, &PairingSettings::default());
     let host = world.nodes[0].standing.clone();

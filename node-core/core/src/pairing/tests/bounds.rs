@@ -1,4 +1,4 @@
-//! What ten thousand strangers cost.
+//! Resource use under ten thousand non-members.
 
 use std::time::Duration;
 
@@ -41,7 +41,7 @@ fn request_slots_are_freed_when_requests_end() {
         world.put(0, stranger, LobbyRequest::Ask { hello, commitment });
     }
 
-    // The unrevealed requests end after ten seconds; no place is held for longer.
+    // Unrevealed requests expire after ten seconds, which frees their slots.
     world.run(11 * SECOND);
     let (last, hello) = stranger(200);
     let commitment = Commitment([0; 32]);
@@ -67,7 +67,7 @@ fn all_pairing_state_expires() {
     assert_eq!(world.nodes[0].pairing.next_timeout(), None);
 }
 
-/// `put` itself asserts that each request has one answer, in the same step.
+/// `put` asserts that each request gets exactly one response, in the same step.
 #[test]
 fn every_request_gets_one_response_in_every_state() {
     let mut world = World::new(4, 2, &PairingSettings::default());

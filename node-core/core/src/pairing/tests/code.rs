@@ -1,4 +1,4 @@
-//! The code on both screens, and who cannot make two of them equal.
+//! The confirmation code on both screens, which an attacker cannot make equal.
 
 use std::collections::BTreeSet;
 
@@ -69,8 +69,8 @@ fn both_screens_show_one_code() {
     assert_eq!(ask.words, host.requests[0].words);
 }
 
-/// Mallory, who has a key of his own, is a host to the joiner and a joiner to the host. He says
-/// that he is of the host's cluster, and passes the host's nonce on as his.
+/// Mallory has his own key, and acts as host to the joiner and as joiner to the host. He claims the
+/// host's cluster, and relays the host's nonce as his own.
 #[test]
 fn codes_differ_with_a_man_in_the_middle() {
     let mut world = World::new(2, 2, &PairingSettings::default());
@@ -93,7 +93,7 @@ fn codes_differ_with_a_man_in_the_middle() {
     assert_ne!(at_joiner.words, at_host.words);
 }
 
-/// Mallory says that he is of the host's cluster, and lets the joiner into one of his own.
+/// Mallory claims the host's cluster, and admits the joiner to his own.
 #[test]
 fn host_in_another_cluster_than_the_chosen_one_is_refused() {
     let mut world = World::new(6, 2, &PairingSettings::default());
@@ -129,7 +129,7 @@ fn committed_nonce_cannot_be_chosen_again() {
     assert_eq!(open(&mut world, 50, Nonce([0; 32])), Err(Refusal::Busy));
 }
 
-/// To try nonces he must throw requests away; each still takes its place for a while.
+/// To try nonces, he must abandon requests. Each still occupies a slot for a while.
 #[test]
 fn thousand_attempts_at_a_code_are_limited_to_sixteen() {
     let mut world = World::new(4, 1, &PairingSettings::default());

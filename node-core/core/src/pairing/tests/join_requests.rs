@@ -1,4 +1,4 @@
-//! Ask and accept, refuse, withdraw, and time running out.
+//! Join requests: acceptance, refusal, withdrawal and expiry.
 
 use std::time::Duration;
 
@@ -232,7 +232,7 @@ fn pair_and_lone_node(seed: u64) -> World {
     world
 }
 
-/// Two lone nodes, the younger of which waits for the elder.
+/// Returns two lone nodes. The younger has a pending request to the older.
 fn waiting(seed: u64) -> World {
     let mut world = World::new(seed, 2, &PairingSettings::default());
     world.all_find_all(SECOND);

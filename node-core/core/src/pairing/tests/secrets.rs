@@ -105,7 +105,7 @@ fn lost_acceptance_is_sent_again() {
     assert_eq!(world.put(0, id(9), LobbyRequest::Wait), LobbyAnswer::Refused(Refusal::NoRequest));
 }
 
-/// With one admin its loss would leave a computer that can only leave the cluster.
+/// With a single admin, its loss would leave a computer that can only leave the cluster.
 #[test]
 fn join_key_admits_with_the_default_role() {
     let mut world = found(7, 3, &with_key(KEY));
@@ -130,8 +130,8 @@ fn node_with_another_join_key_is_ignored() {
     assert!(world.nodes.iter().all(|node| node.asked.is_empty()));
 }
 
-/// The liar copies the hash of the key from a hello, lets everyone in, and for a proof sends back
-/// the one it was given.
+/// The attacker copies the key's hash from a hello, admits every node, and echoes the proof that it
+/// received.
 #[test]
 fn host_without_the_key_cannot_forge_its_proof() {
     let mut world = World::new(9, 2, &with_key(KEY));

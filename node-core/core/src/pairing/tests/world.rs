@@ -1,4 +1,4 @@
-//! A few nodes in one lobby, on virtual time, with messages that take their time.
+//! A few nodes in one lobby, on virtual time, with delayed messages.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -32,11 +32,11 @@ pub(super) struct World {
     pub(super) now: Now,
     pub(super) nodes: Vec<TestNode>,
     pub(super) rng: ChaCha20Rng,
-    /// How long a message may take.
+    /// Maximum delay of a message.
     pub(super) latency: Duration,
-    /// Of a hundred messages, how many are lost.
+    /// Message loss, in percent.
     pub(super) loss: u64,
-    /// Someone who plays a host by rules of its own.
+    /// Malicious host.
     pub(super) liar: Option<Liar>,
     wire: BTreeMap<(Instant, u64), (usize, Delivery)>,
     asked: BTreeMap<Ticket, (usize, Ticket)>,
@@ -108,7 +108,7 @@ impl World {
         self.nodes.len() - 1
     }
 
-    /// Each node finds each other one, within `within`.
+    /// Lets every node discover every other node within `within`.
     pub(super) fn all_find_all(&mut self, within: Duration) {
         let ids: Vec<NodeId> = self.nodes.iter().map(|node| node.id).collect();
         for to in 0..ids.len() {
@@ -120,7 +120,7 @@ impl World {
         }
     }
 
-    /// One node finds one other, and is not found by it.
+    /// Lets `finder` discover `found`, but not the reverse.
     pub(super) fn found_by(&mut self, finder: usize, found: usize) {
         let node = self.nodes[found].id;
         self.post(
@@ -130,7 +130,7 @@ impl World {
         );
     }
 
-    /// One node finds every other, and is found by none.
+    /// Lets `finder` discover every other node, while no node discovers it.
     pub(super) fn find_only(&mut self, finder: usize) {
         let ids: Vec<NodeId> = self.nodes.iter().map(|node| node.id).collect();
         for node in ids.iter().filter(|node| **node != ids[finder]) {
@@ -156,7 +156,7 @@ impl World {
         result
     }
 
-    /// Puts a request to a node as if it came from anyone, and gives its one answer.
+    /// Sends a request to a node from an arbitrary sender, and returns the single response.
     pub(super) fn put(&mut self, to: usize, from: NodeId, request: LobbyRequest) -> LobbyAnswer {
         let ticket = self.ticket();
         let admins = self.admins_beside(to);
@@ -180,7 +180,7 @@ impl World {
         answer
     }
 
-    /// The other admins that a node knows, as its cluster would tell it.
+    /// Returns the other admins in the node's cluster.
     fn admins_beside(&self, node: usize) -> Vec<Referral> {
         let cluster = self.nodes[node].standing.certificate.cluster;
         let others = self.nodes.iter().filter(|other| other.id != self.nodes[node].id);
@@ -330,7 +330,7 @@ impl World {
         self.now = Now { at, wall };
     }
 
-    /// How many clusters there are.
+    /// Returns the distinct clusters.
     pub(super) fn clusters(&self) -> Vec<ClusterId> {
         let mut clusters: Vec<ClusterId> =
             self.nodes.iter().map(|node| node.standing.certificate.cluster).collect();
@@ -367,7 +367,7 @@ impl World {
         self.act(joiner, |pairing, now| pairing.use_invite(now, ticket, host, secret));
     }
 
-    /// How the ask of a node stands.
+    /// Returns the phase of the node's own join request.
     pub(super) fn phase(&self, node: usize) -> Option<crate::pairing::OwnRequestPhase> {
         self.nodes[node].pairing.view().own_request.map(|ask| ask.phase)
     }
@@ -378,11 +378,11 @@ impl World {
     }
 }
 
-/// A host that lets everyone in, and says that its cluster is the oldest of all.
+/// Malicious host that admits every node, and claims that its cluster is the oldest.
 pub(super) struct Liar {
     number: u8,
     join_key: Option<SecretId>,
-    /// Whose cluster it says to be of, and whose nonce it passes on, rather than let anyone in.
+    /// Cluster to claim and nonce to relay, instead of admitting nodes.
     relay: Option<(ClusterId, Nonce)>,
     pub(super) asks: usize,
 }
@@ -434,7 +434,7 @@ impl Liar {
     }
 }
 
-/// A second, in which every message of an exchange arrives.
+/// Long enough for every message of an exchange to arrive.
 pub(super) const SECOND: Duration = Duration::from_secs(1);
 
 pub(super) fn key(number: u8) -> SigningKey {
@@ -445,7 +445,7 @@ pub(super) fn id(number: u8) -> NodeId {
     NodeId(key(number).verifying_key().to_bytes())
 }
 
-/// The standing of a node that founded a cluster of its own.
+/// Returns the identity of a node that founded its own cluster.
 pub(super) fn lone(number: u8, founded: Wall) -> LocalIdentity {
     let cluster_key = SigningKey::from_bytes(&[number + 101; 32]);
     LocalIdentity {

@@ -1,4 +1,4 @@
-//! The contract of every backend, on each.
+//! The common contract, tested on each backend.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::{
 const BACKENDS: [NameBackend; 3] =
     [NameBackend::Local, NameBackend::Replicated, NameBackend::Consensus];
 
-/// A world whose default namespace is kept so.
+/// Returns a world whose default namespace uses `backend`.
 fn kept(backend: NameBackend) -> World {
     let mut world = World::new();
     world.share(SharedKey::Namespace("default".to_owned()), SharedValue::Namespace(backend));
@@ -148,7 +148,8 @@ fn only_the_replicated_backend_publishes_names() {
     }
 }
 
-/// Names of agents are replicated whatever the namespace says: all nodes agree on who runs one.
+/// Agent names are replicated regardless of the namespace's backend, because all nodes must agree
+/// where an agent runs.
 #[test]
 fn agent_name_is_always_published() {
     let mut world = kept(NameBackend::Local);

@@ -1,4 +1,4 @@
-//! What a registry costs after much has come and gone.
+//! Memory of a registry after heavy churn.
 
 use covey_types::{metadata::MetadataError, name_claim::NameClaimRecord, time::Wall};
 
@@ -9,7 +9,7 @@ use crate::{
     registry::Registry,
 };
 
-/// A node that comes back a thousand times leaves nothing of its earlier lives.
+/// A node that restarts a thousand times leaves no state of earlier incarnations.
 #[test]
 fn thousand_instances_use_the_memory_of_one() {
     let mut world = World::new();

@@ -1,4 +1,4 @@
-//! What watchers and waiters are told.
+//! Notifications of watchers and waiters.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::{
     registry::{ChangeKind, RecentChanges, changes::MAX_CHANGES_PAGE},
 };
 
-/// A conflict has its own kind, before the change of owner that follows from it.
+/// A conflict is a separate kind of change, and precedes the resulting change of owner.
 #[test]
 fn conflict_is_reported_once_and_before_its_consequence() {
     let mut world = World::new();

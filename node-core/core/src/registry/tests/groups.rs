@@ -14,7 +14,7 @@ use crate::{
     records::{GroupMembership, NodeRecordKey},
 };
 
-/// Members of several nodes, gone with their node or agent.
+/// Members on several nodes are removed with their node or agent.
 #[test]
 fn members_leave_with_their_node_and_their_agent() {
     let mut world = World::new();
@@ -38,8 +38,8 @@ fn members_leave_with_their_node_and_their_agent() {
     assert_eq!(members(&world), [(SMALL, None), (ME, None)]);
 }
 
-/// Who wants something of everyone under a key finds each holder with what it tells; a key that
-/// nobody holds has no holders, whether as a name or as a group, and there is nothing to do.
+/// A lookup by key returns each holder with its metadata. An unused key has no holders, as a name
+/// or as a group.
 #[test]
 fn holders_of_a_key_are_found_with_their_metadata() {
     let mut world = World::new();

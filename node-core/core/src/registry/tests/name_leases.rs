@@ -1,4 +1,4 @@
-//! Names that the group grants: the registry beside the true state machine, over one log.
+//! Names granted by consensus: the registry with the real state machine, over one log.
 
 use std::time::Duration;
 
@@ -51,7 +51,7 @@ fn taken_name_is_refused_and_granted_once_it_is_free() {
     assert!(world.owner().unwrap().token > Some(token));
 }
 
-/// Another node may have given it up, and this one not heard so.
+/// Another node may have released the name without this node knowing yet.
 #[test]
 fn raft_group_decides_instead_of_the_local_view() {
     let mut world = agreed();
@@ -94,7 +94,7 @@ fn renewal_keeps_the_names() {
     assert_eq!(world.owner().map(|owner| owner.node), Some(ME));
 }
 
-/// What is renewed is another lease: nothing that was held under the first is held under it.
+/// The renewal creates a new lease, which inherits no names from the first.
 #[test]
 fn second_lease_holds_no_names_of_the_first() {
     let mut world = agreed();
@@ -152,7 +152,7 @@ fn many_names_are_claimed_by_few_proposals() {
     assert_eq!(wishes, 4, "a lease, and three of 128 names at most");
 }
 
-/// The first in the log wins, whatever the claims say of themselves.
+/// The first claim in the log wins, regardless of the claims' own stamps.
 #[test]
 fn first_claim_in_the_log_wins_a_switch_to_consensus() {
     let mut world = World::new();
@@ -193,7 +193,7 @@ fn loser_of_a_backend_switch_is_notified_and_withdraws() {
     assert!(lost, "{:?}", world.facts);
 }
 
-/// While the majority is away the names stay where they were, and are nobody's alone.
+/// Without a majority the names stay with their owners, but are not exclusive.
 #[test]
 fn backend_switch_waits_for_the_majority() {
     let mut world = World::new();
@@ -226,7 +226,8 @@ fn names_that_leave_consensus_are_gossiped_and_released_in_the_log() {
     assert_eq!(world.group.holder(&name()), None);
 }
 
-/// Once the group has heard so, another may be granted it before this node hears of that.
+/// Once the release is in the log, the name may be granted to another node before this one learns
+/// of it.
 #[test]
 fn name_is_not_held_once_its_release_is_proposed() {
     let mut world = agreed();
@@ -245,7 +246,7 @@ fn name_is_not_held_once_its_release_is_proposed() {
     assert_eq!(world.owner().and_then(|owner| owner.token), token, "nothing came of it");
 }
 
-/// The agent ended while the group was asked.
+/// The agent exited while its proposal was pending.
 #[test]
 fn name_granted_to_an_exited_agent_is_released() {
     let mut world = agreed();
@@ -280,7 +281,7 @@ fn empty_lease_is_released() {
     assert_eq!(world.owner().map(|owner| owner.node), Some(ME));
 }
 
-/// A world whose default namespace the group keeps.
+/// Returns a world whose default namespace uses the consensus backend.
 fn agreed() -> World {
     let mut world = World::new();
     world.share(
@@ -290,23 +291,23 @@ fn agreed() -> World {
     world
 }
 
-/// What stands in for the group: one log.
+/// Stand-in for the Raft group: a single log.
 #[derive(Default)]
 pub(super) struct Group {
     agreed: ClusterState,
-    /// The claim of the node on its lease, and how long that lasts.
+    /// The node's claim on its lease, and the lease's duration.
     claim: Option<(Epoch, Duration)>,
-    /// How far the node was told.
+    /// Last revision delivered to the node.
     told: u64,
-    /// Whether the node is told nothing.
+    /// Suppresses all updates to the node.
     silent: bool,
-    /// Whether what the node asks is on its way for now, and what is.
+    /// Holds the node's requests back.
     slow: bool,
     held_back: Vec<Effect>,
 }
 
 impl Group {
-    /// What the node hears of an effect.
+    /// Executes an effect, and returns the resulting inputs.
     pub(super) fn execute(&mut self, now: Now, effect: Effect) -> Vec<Input> {
         let asks =
             matches!(effect, Effect::Claim { .. } | Effect::Release { .. } | Effect::Agree { .. });
@@ -336,7 +337,7 @@ impl Group {
             }
             _ => None,
         };
-        // In either order they may come.
+        // The two may arrive in either order.
         answer.into_iter().chain(self.news()).collect()
     }
 
@@ -354,7 +355,7 @@ impl Group {
         input.into_iter().collect()
     }
 
-    /// What changed since the node was told last.
+    /// Returns the changes since the last update of the node.
     fn news(&mut self) -> Option<Input> {
         let holdings = self.agreed.name_leases();
         let index = holdings.changed();
@@ -426,7 +427,7 @@ impl World {
         }
     }
 
-    /// Another node claims a name; its token.
+    /// Lets another node claim a name, and returns its token.
     fn another_claims(&mut self, name: &Name) -> u64 {
         let lease = self.group.take_lease(SMALL, NameGrants::LEASE);
         let wanted = NameClaim {
@@ -463,7 +464,7 @@ impl World {
         self.settle();
     }
 
-    /// Lets what nobody waits for be told.
+    /// Sends the requests that no caller awaits.
     fn send_background_requests(&mut self) {
         for _ in 0..3 {
             self.now.at = self.now.at + Duration::from_millis(1_001);

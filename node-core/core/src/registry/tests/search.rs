@@ -1,4 +1,4 @@
-//! What a search finds, against reading every name.
+//! Search results, compared with a full scan.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ use crate::{
     registry::{NameIndex, NameQuery, NameState, NameTerm, NameView, index::NameIndex as Fresh},
 };
 
-/// After any mixture of changes, every query finds what reading every name finds.
+/// After any sequence of changes, every query returns the same as a full scan.
 #[test]
 fn search_equals_the_model_under_random_changes() {
     for seed in 0..100 {
@@ -34,7 +34,7 @@ fn search_equals_the_model_under_random_changes() {
     }
 }
 
-/// By capability (all of), type, state, node, namespace and the items of a list.
+/// Searches by capabilities, type, state, node, namespace and list items.
 #[test]
 fn agent_is_found_by_all_its_metadata() {
     let mut world = World::new();
@@ -72,7 +72,7 @@ fn agent_is_found_by_all_its_metadata() {
     }
 }
 
-/// Queries that cannot be answered are typed errors.
+/// Invalid queries return typed errors.
 #[test]
 fn invalid_query_is_refused() {
     let index = NameIndex::default();
@@ -93,7 +93,7 @@ fn invalid_query_is_refused() {
     assert_eq!(index.search(&none), Err(QueryError::Limit { limit: 0, max: 1_000 }));
 }
 
-/// Only own names that fit are given up.
+/// Only matching names of this node are released.
 #[test]
 fn release_by_pattern_affects_only_local_names() {
     let mut world = World::new();
@@ -178,7 +178,7 @@ fn term(dice: &mut ChaCha8Rng, negate: bool) -> NameTerm {
     }
 }
 
-/// All pages together are what the model finds, in order, and as many as are counted.
+/// Checks that all pages together equal the model's result, in order and in count.
 fn check(world: &World, query: &NameQuery) {
     let index = world.registry.index();
     let model: Vec<NameView> = index
@@ -203,7 +203,7 @@ fn check(world: &World, query: &NameQuery) {
     assert_eq!(usize::try_from(count.count), Ok(model.len()), "{query:?}");
 }
 
-/// A term on the view that people see, written a second time.
+/// Evaluates a search term on the public view, independently of the index.
 fn holds(term: &NameTerm, name: &Name, row: &crate::registry::index::IndexEntry) -> bool {
     let view = row.view(name);
     let values = |field: &str| view.metadata.get(field).map_or(Vec::new(), |v| v.0.clone());

@@ -53,7 +53,7 @@ impl World {
             facts: Vec::new(),
             now: NOW,
             group: Group::default(),
-            // Far from the tickets of those who wait.
+            // Far from the tickets of waiters.
             asked: 1_000_000,
             answers: Vec::new(),
             versions: BTreeMap::new(),
@@ -85,7 +85,7 @@ impl World {
         self.others_say((node, 1), key(), Some(claim));
     }
 
-    /// Another node, in one of its lives, says something of itself.
+    /// Delivers a record from one incarnation of another node.
     pub(super) fn others_say(
         &mut self,
         (node, life): (NodeId, u64),
@@ -165,7 +165,7 @@ impl World {
         }
     }
 
-    /// How many were given up.
+    /// Returns the number of released names.
     pub(super) fn deregister_matching(&mut self, query: &NameQuery) -> Result<u32, CommandError> {
         let asked = self.ask();
         let outcome = self.registry.deregister_matching(asked, query, &mut self.out);
@@ -197,7 +197,7 @@ impl World {
         (self.now, Ticket(self.asked))
     }
 
-    /// What came of a command, at once or once the group has answered.
+    /// Returns the outcome of a command, after the Raft group's response if it needs one.
     fn outcome(
         &mut self,
         ticket: Ticket,
@@ -217,7 +217,7 @@ impl World {
         }
     }
 
-    /// What waits came to.
+    /// Returns the outcomes of the waits.
     pub(super) fn answers(&mut self) -> Vec<(Ticket, Result<CommandOutcome, CommandError>)> {
         let mut answers = std::mem::take(&mut self.answers);
         answers.append(&mut self.registry.take_answers());
@@ -265,7 +265,7 @@ impl World {
         }
     }
 
-    /// The node hears of the group.
+    /// Delivers an input from the Raft group.
     pub(super) fn hear(&mut self, input: Input) {
         let (now, gossip, out) = (self.now, &self.gossip, &mut self.out);
         let registry = &mut self.registry;
@@ -305,7 +305,7 @@ impl World {
         self.registry.owner(&name())
     }
 
-    /// What changed after `seq`.
+    /// Returns the changes after `seq`.
     pub(super) fn changes(&self, seq: u64) -> Vec<ChangeView> {
         self.registry.changes().after(seq, "").0
     }

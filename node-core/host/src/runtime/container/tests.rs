@@ -1,4 +1,4 @@
-//! Requests to an engine whose answers are given.
+//! Requests to an engine with scripted responses.
 
 use covey_types::{Name, NodeId, Wall};
 use tempfile::TempDir;

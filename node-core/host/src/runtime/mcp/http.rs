@@ -430,7 +430,8 @@ mod tests {
         assert_eq!(found, [r#"{"a":1}"#, "2"]);
     }
 
-    /// A server once waited for the answer to its ping, and its client for the server.
+    /// Regression: the server waited for the response to its ping, while the client waited for the
+    /// server.
     #[tokio::test]
     async fn ping_within_a_response_is_answered() {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();

@@ -1,4 +1,4 @@
-//! Which options hold, and where a profile keeps its data.
+//! Precedence of options, and the data folder of a profile.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What holds for commands: roles, arguments, bounds, defaults and refusals.
+//! Roles, arguments, limits, defaults and errors of commands.
 
 use std::sync::Arc;
 
@@ -27,14 +27,14 @@ async fn insufficient_role_is_refused_before_any_effect() {
     join(&observer, &host, "observer").await;
 
     for entry in COMMANDS.iter().filter(|entry| entry.role > Role::Observer) {
-        // The arguments are read after the role, and nothing is done without them.
+        // The role is checked before the arguments, and the command has no effect without them.
         let refusal = refused(&observer, entry.name, json!({ "no_such": 1 })).await;
 
         assert_eq!(refusal, ErrorCode::Forbidden { required_role: entry.role }, "{}", entry.name);
     }
 }
 
-/// A worker once could not cancel a task that it had submitted.
+/// Regression: a worker could not cancel a task that it had submitted.
 #[tokio::test]
 async fn worker_may_cancel_its_work_and_not_revoke_leases() {
     let site = Site::new();
@@ -121,7 +121,7 @@ async fn only_one_open_invite_admits_an_admin_unless_chosen() {
 
 #[tokio::test]
 async fn join_waits_until_the_host_of_the_invite_is_nearby() {
-    // Each looks for others in a folder of its own.
+    // Each node uses a separate discovery folder.
     let ((_site, host), (_other, joiner)) = (alone().await, alone().await);
     let begun = clock::wall().0;
     let made = host.call("invite.create", json!({ "ttl_ms": 60_000 })).await.unwrap();
@@ -195,7 +195,7 @@ async fn names_for_an_agent_are_registered_for_it() {
     assert_eq!(names["names"][0]["id"], "queue");
 }
 
-/// Giving up whatever fits takes a word about what fits.
+/// Releasing by pattern requires at least one search term.
 #[tokio::test]
 async fn release_by_pattern_requires_a_search_term() {
     let (_site, control) = alone().await;
@@ -207,7 +207,7 @@ async fn release_by_pattern_requires_a_search_term() {
     assert_ne!(control.call("name.lookup", json!({ "name": "a" })).await.unwrap(), Value::Null);
 }
 
-/// A counter may pass what a number of JavaScript holds, and a lease has a default.
+/// A counter may exceed JavaScript's safe integers, and a lease has a default duration.
 #[tokio::test]
 async fn large_counter_is_a_string_and_lease_has_a_default() {
     let (_site, control) = alone().await;
@@ -224,14 +224,14 @@ async fn large_counter_is_a_string_and_lease_has_a_default() {
     assert_eq!(ask("variable.get", json!({ "variable": "mode" })).await["found"], Value::Null);
 }
 
-/// A name is of one kind: it is used as what it is, and as nothing else.
+/// A name has one kind, and cannot be used as another.
 #[tokio::test]
 async fn omitted_scope_defaults_to_that_of_the_existing_name() {
     let (_site, control) = alone().await;
     let ask = async |command, arguments| control.call(command, arguments).await.unwrap();
     let name = |text| Name::new(text).unwrap();
     scopes(&control).await;
-    // What two sides of a partition may do, one of them in each scope.
+    // Simulates the two sides of a partition, each of which uses another scope.
     let (primitives, counter) = (&control.caller.primitives, name("split"));
     let alone = CrdtCommand::Count { counter: counter.clone(), by: 1 };
     primitives.change(alone).await.unwrap();
@@ -257,7 +257,7 @@ async fn omitted_scope_defaults_to_that_of_the_existing_name() {
     assert_eq!(both, ErrorCode::CoordinationRejected { reason });
 }
 
-/// What takes agreement is refused where there is none, and not ignored.
+/// Options that need consensus are refused in other scopes, not ignored.
 #[tokio::test]
 async fn guarantees_that_need_a_majority_are_refused_in_other_scopes() {
     let (_site, control) = alone().await;
@@ -309,7 +309,7 @@ async fn raft_errors_keep_their_causes() {
     assert_eq!(refusal, ErrorCode::CoordinationRejected { reason });
 }
 
-/// What is wrong with a value is told by its cause, and nothing changes.
+/// The error names why a value is invalid, and nothing changes.
 #[tokio::test]
 async fn settings_are_changed_compared_and_rolled_back() {
     let (_site, control) = alone().await;
@@ -339,7 +339,7 @@ async fn settings_are_changed_compared_and_rolled_back() {
     assert_eq!([&lease["value"], &lease["layer"]], ["1m", "cluster"]);
 }
 
-/// Who asks too often is refused before anything is done, and can still see and change the rule.
+/// A rate-limited caller is refused before any effect, but can still read and change the rule.
 #[tokio::test]
 async fn rate_limit_spares_only_settings_and_guard_commands() {
     let (_site, control) = alone().await;
@@ -418,7 +418,7 @@ fn agent(control: &Control, name: &str) -> Caller {
     control.caller.for_agent(AgentIdentity { name, epoch: covey_types::Epoch(1), capabilities })
 }
 
-/// Makes the counter `visits` without a quorum, and the variable `note` of this node alone.
+/// Creates the global counter `visits` and the local variable `note`.
 async fn scopes(control: &Control) {
     let visits = json!({ "counter": "visits", "by": 9, "scope": "global" });
     control.call("counter.add", visits).await.unwrap();

@@ -1,4 +1,4 @@
-//! Each command does what its name says, which other commands show.
+//! Effect of each command, observed through other commands.
 
 mod agents;
 mod cluster;
@@ -16,7 +16,7 @@ use super::{
 };
 use crate::control::{COMMANDS, Control, ErrorCode, http::HttpEndpoint};
 
-/// Executes commands on one of the nodes, as the command line does, and remembers which.
+/// Executes commands on one node as the command line does, and records their names.
 struct Person<'a> {
     control: Control,
     door: HttpEndpoint,
@@ -74,7 +74,7 @@ impl Person<'_> {
         reply
     }
 
-    /// A command that cannot be done here, because nothing is wrong.
+    /// Executes a command that must be refused on a healthy node.
     async fn refuses(&self, command: &str, arguments: Value) -> ErrorCode {
         self.done.borrow_mut().insert(command.to_owned());
         refused(&self.control, command, arguments).await

@@ -1,4 +1,4 @@
-//! Both doors, with real sockets on loopback.
+//! The in-process endpoint and the HTTP endpoint, with real sockets on loopback.
 
 use std::{net::Ipv6Addr, time::Duration};
 
@@ -28,15 +28,14 @@ use crate::control::{
 
 const TOKEN: [u8; 32] = [0xab; 32];
 
-/// Those that only read are done if they take no arguments; all others are refused, each for the
-/// arguments that it takes.
+/// Read-only commands without arguments succeed. All others are refused because of their arguments.
 #[tokio::test]
 async fn every_command_responds_alike_over_http_and_in_process() {
     let (_site, control, door) = opened().await;
     let local = Local::new(control.clone(), Handle::current());
     let mut done = 0;
     for entry in COMMANDS {
-        // The doctor says how many milliseconds ago it looked.
+        // The doctor's response contains the age of its checks, which differs between calls.
         let reads = (entry.role, entry.tier) == (Role::Observer, ConfirmationLevel::T0)
             && entry.name != "doctor.run";
         let arguments = if reads { json!({}) } else { json!({ "no_such": 1 }) };
@@ -45,7 +44,7 @@ async fn every_command_responds_alike_over_http_and_in_process() {
             answer.map_or_else(|error| (false, to_json(&error)), |reply| (true, reply))
         };
 
-        // Between two equal answers, the node had nothing else to say.
+        // Two equal local responses show that the state did not change in between.
         let (expected, answer) = eventually(&control, async || {
             let before = here().await;
             let (status, there) = post(&door, entry.name, &arguments).await;
@@ -100,7 +99,7 @@ async fn hidden_rows_are_deferred_over_http_and_in_process() {
 
     watching.viewport().set_visible(Some(vec!["agent-4".to_owned()]));
     say(&mut there, &json!({ "see": { "id": 1, "rows": ["agent-4"] } })).await;
-    // What is answered was read after it.
+    // A response proves that the earlier messages were read.
     say(&mut there, &json!({ "subscribe": { "id": 2, "topic": "weather" } })).await;
     frame(&mut there).await;
     views.change(|views| views.agents.iter_mut().for_each(|agent| agent.restarts += 1));
@@ -361,7 +360,7 @@ async fn topics_that_change_together_share_one_message() {
     frame(&mut socket).await;
     say(&mut socket, &json!({ "subscribe": { "id": 2, "topic": "nodes" } })).await;
     frame(&mut socket).await;
-    // Then either may tell the next change at once.
+    // Afterwards either endpoint may send the next change at once.
     sleep(Subscription::FRAME_INTERVAL).await;
 
     views.change(|views| {
@@ -445,14 +444,14 @@ pub(super) async fn open(control: &Control) -> HttpEndpoint {
     HttpEndpoint::open(control.clone(), local_address(), Token::new(TOKEN)).await.unwrap()
 }
 
-/// A node alone, with its door.
+/// Starts a lone node with its HTTP endpoint.
 async fn opened() -> (Site, Control, HttpEndpoint) {
     let (site, control) = alone().await;
     let door = open(&control).await;
     (site, control, door)
 }
 
-/// A node whose subscribers see what the test publishes.
+/// Starts a node whose subscribers see the views that the test publishes.
 async fn published() -> (Site, Published, Control, HttpEndpoint) {
     let ((site, control), views) = (alone().await, Published::new());
     let control = views.control(&control.node);
@@ -460,7 +459,7 @@ async fn published() -> (Site, Published, Control, HttpEndpoint) {
     (site, views, control, door)
 }
 
-/// The frame as if it was made at the beginning of time.
+/// Returns the frame with its time reset to zero.
 fn timeless(mut frame: Frame) -> Frame {
     if let Frame::Snapshot(rows) | Frame::Patch(rows) = &mut frame {
         rows.at = Wall(0);
@@ -478,12 +477,12 @@ pub(super) async fn post(door: &HttpEndpoint, command: &str, arguments: &Value) 
     (status, parsed(&answer))
 }
 
-/// Sends a request as it is and gives the status and the whole answer.
+/// Sends a raw request, and returns the status and the whole response.
 async fn exchange(door: &HttpEndpoint, head: &str, body: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(door.address()).await.unwrap();
     let request =
         format!("{head}Content-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
-    // The server may answer and close before it has read all.
+    // The server may respond and close before it has read the whole request.
     drop(stream.write_all(request.as_bytes()).await);
     let mut answer = Vec::new();
     drop(stream.read_to_end(&mut answer).await);

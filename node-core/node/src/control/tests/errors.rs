@@ -1,4 +1,4 @@
-//! Every refusal that a node can write is read back as the same refusal.
+//! Every error that a node can serialize is deserialized to the same error.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -49,7 +49,7 @@ fn types() -> Types {
     declared.collect()
 }
 
-/// Words and strings whole, all else by the character; without comments.
+/// Splits into whole words, whole strings and single other characters, without comments.
 fn tokenise(text: &str) -> Vec<String> {
     let mut tokens = Vec::new();
     let mut rest = text.trim_start();
@@ -128,7 +128,7 @@ impl<'a> Maker<'a> {
         all
     }
 
-    /// One object with the first value of each field, and one more for each other value.
+    /// Returns one object with the first value of each field, and one more for each other value.
     fn object(&mut self) -> Vec<Value> {
         let mut all = vec![Map::new()];
         while !self.skip("}") {
@@ -170,7 +170,8 @@ impl<'a> Maker<'a> {
     }
 }
 
-/// A text that the field takes: most are names or ids of nodes, and these digits are both.
+/// Returns a valid text for the field. Most fields are names or node ids, and these digits are
+/// valid as both.
 fn text(field: &str) -> String {
     let id = "ab".repeat(32);
     match field {

@@ -29,7 +29,7 @@ use crate::{
     },
 };
 
-/// What a reader sees: the rows by id, as the frames say.
+/// State of a reader: the rows by id, built from the frames.
 #[derive(Debug, Default, PartialEq)]
 struct Reader {
     picture: TopicView,
@@ -114,7 +114,7 @@ async fn slow_reader_gets_one_coalesced_patch_for_a_thousand_changes() {
     assert!(more.is_err(), "{more:?}");
 }
 
-/// A thousand agents that change each second cost a reader what changed of them, and no more.
+/// With a thousand agents that change each second, a reader receives only the changed fields.
 #[tokio::test(start_paused = true)]
 async fn changed_row_is_a_delta_unless_a_field_was_removed() {
     let views = Published::new();
@@ -264,7 +264,7 @@ async fn log_subscription_follows_its_agent_and_reports_errors() {
     assert_eq!(error.cause, ErrorCode::UnknownAgent { name: "nobody".parse().unwrap() });
 }
 
-/// Who watches names is told from the moment of the snapshot on.
+/// A name watcher receives every change after its snapshot.
 #[tokio::test]
 async fn name_watcher_gets_every_matching_change() {
     let (_site, control) = alone().await;
@@ -286,7 +286,7 @@ async fn name_watcher_gets_every_matching_change() {
     assert_eq!(told.rows[0]["id"], told.rows[0]["seq"].to_string());
 }
 
-/// And of a gap by a snapshot.
+/// A gap is reported by a new snapshot.
 #[test]
 fn name_watcher_is_notified_of_a_gap() {
     let gap = ChangeView { seq: 8, name: None, change: ChangeKind::Gap { missed: 5 } };
@@ -298,7 +298,7 @@ fn name_watcher_is_notified_of_a_gap() {
     assert_eq!(told, RowChanges { rows: vec![row], is_snapshot: true, ..RowChanges::default() });
 }
 
-/// Every version once and in order, after coming back too.
+/// Every version arrives once and in order, also after a reconnect.
 #[tokio::test]
 async fn watcher_of_settings_misses_no_version() {
     let (_site, control) = alone().await;

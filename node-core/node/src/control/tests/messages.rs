@@ -1,4 +1,4 @@
-//! Messages to many agents, on topics, and answers that are asked for later.
+//! Broadcasts, topics, and responses that are fetched later.
 
 use serde_json::{Value, json};
 
@@ -90,7 +90,7 @@ async fn too_many_recipients_are_refused() {
     assert!(matches!(refusal, ErrorCode::TooManyRequests { .. }), "{refusal:?}");
 }
 
-/// An open breaker keeps what was published from `late`; the node itself hears no messages.
+/// An open breaker keeps the publication from `late`. The node itself receives no messages.
 #[tokio::test]
 async fn failed_deliveries_of_a_publication_are_reported() {
     let (_site, control) = alone().await;

@@ -12,7 +12,7 @@ async fn cut_off() -> (Site, Control) {
     let (voter, left) = (site.start("otter").await, site.start("heron").await);
     join(&left, &voter, "admin").await;
     voter.call("counter.add", json!({ "counter": "hits", "by": 7 })).await.unwrap();
-    // What the voter agreed on is also here.
+    // Waits until this node has applied the voter's entries.
     let read = async || left.call("counter.get", json!({ "counter": "hits" })).await.ok();
     eventually(&left, async || read().await.filter(|read| read["found"]["value"] == "7")).await;
     voter.node.kill().await;
@@ -33,7 +33,7 @@ async fn exclusive_agent_is_started_only_if_a_majority_answers() {
     control.call("agent.start", builtin("new", "echo")).await.unwrap();
 }
 
-/// What is agreed on can be read as it was last, and goes on after a recovery.
+/// The last known cluster state stays readable, and writes resume after a recovery.
 #[tokio::test]
 async fn without_a_majority_only_stale_reads_are_answered() {
     let (_site, control) = cut_off().await;

@@ -22,7 +22,7 @@ use crate::{NodeHandle, Views, control::Control};
 const THIS: NodeId = NodeId([1; 32]);
 const OTHER: NodeId = NodeId([2; 32]);
 
-/// Views that change when the test says so.
+/// Views that the test publishes.
 pub(super) struct Published(pub(super) watch::Sender<Arc<Views>>);
 
 impl Published {

@@ -1,4 +1,4 @@
-//! Each cause is named, and nothing is called well that was not seen.
+//! Each cause is named, and no check passes without evidence.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -20,7 +20,7 @@ use crate::{Views, base::options::UnusableSetting};
 const OTHER: NodeId = NodeId([2; 32]);
 const LAN: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 
-/// What is known of a healthy pair; each test breaks one thing.
+/// Evidence of a healthy pair of nodes. Each test breaks one thing.
 struct Case {
     evidence: Evidence,
     views: Views,
@@ -34,11 +34,11 @@ impl Case {
         examine(&DoctorFacts { evidence, views, config: asked, machine })
     }
 
-    /// The check that a broken thing must show in; all others are as well as before.
+    /// Returns the check that must report the fault. All other checks must be unchanged.
     #[track_caller]
     fn only(&self, kind: CheckKind, verdict: Verdict) -> CheckView {
         let report = self.examine();
-        // Copies of the identity are noticed by multicast.
+        // Duplicate identities are detected by multicast.
         let deaf = !self.evidence.multicast.iter().flatten().any(|check| check.received);
         for check in &report.checks {
             let expected = if check.kind == kind {
@@ -68,7 +68,7 @@ impl Case {
     }
 }
 
-/// Commands of Covey and settings that an advice quotes are understood as they stand.
+/// Commands and settings that the advice quotes must be valid.
 #[track_caller]
 fn assert_usable(advice: &str) {
     for quoted in advice.split('`').skip(1).step_by(2) {
@@ -228,7 +228,7 @@ fn one_way_path_is_named() {
     );
 }
 
-/// All other computers lost power: what they announced before says nothing of a firewall.
+/// All other computers lost power. Their earlier announcements are no evidence of a firewall.
 #[test]
 fn silent_member_is_reported_as_gone_and_not_as_firewalled() {
     for failure in [CheckFailure::Unreachable, CheckFailure::Silent] {
@@ -257,7 +257,8 @@ fn member_that_announces_itself_and_is_not_reached_is_behind_a_firewall() {
     assert!(check.fix.as_ref().unwrap().contains("firewalls"), "{check:?}");
 }
 
-/// A machine with many bridges is heard at its LAN address, and was tried at those of the bridges.
+/// A machine with many bridges announces itself from its LAN address, but was dialled at the
+/// bridges' addresses.
 #[test]
 fn node_dialled_only_at_other_addresses_is_not_reported_as_firewalled() {
     for failure in [CheckFailure::Unreachable, CheckFailure::Silent] {
@@ -280,7 +281,7 @@ fn node_dialled_only_at_other_addresses_is_not_reported_as_firewalled() {
     }
 }
 
-/// With `--listen ::`, a node that is connected by IPv4 is refused there, and hears no question.
+/// With `--listen ::`, a node that is connected by IPv4 is refused there, and receives no request.
 #[test]
 fn address_family_left_out_of_listen_is_named_and_neither_firewall_nor_access_point_blamed() {
     let mut case = healthy();
@@ -346,7 +347,7 @@ fn member_behind_a_closed_fabric_port_is_named() {
     assert!(check.evidence[0].contains("“heron” responds in the lobby"));
 }
 
-/// Who is in another cluster, or has another key, is not connected, and is told why.
+/// A node with another cluster or another key is not connected, and the reason is reported.
 #[test]
 fn other_clusters_and_other_keys_are_named() {
     let mut case = healthy();
@@ -450,7 +451,7 @@ fn ignored_setting_is_reported() {
     case.only(CheckKind::Settings, Verdict::Warn);
 }
 
-/// A seed that leads nowhere is told of.
+/// An unreachable seed is reported.
 #[test]
 fn unreachable_seed_is_reported() {
     let mut case = healthy();

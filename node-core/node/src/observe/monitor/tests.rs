@@ -1,4 +1,4 @@
-//! What is kept of what was measured, and how it is told.
+//! Storage and export of metrics.
 
 mod history;
 mod prometheus;

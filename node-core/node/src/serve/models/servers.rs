@@ -233,7 +233,7 @@ mod tests {
 
         assert_eq!(servers.look(&ports).await, []);
         answered.await.unwrap();
-        // Later than an answer with models would be valid.
+        // Waits longer than a list of models would stay valid.
         servers.0.values_mut().for_each(|answer| answer.asked -= REFRESH);
         assert_eq!(servers.look(&ports).await, []);
 

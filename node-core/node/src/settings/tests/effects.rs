@@ -19,12 +19,12 @@ async fn change_of_each_setting_has_an_effect_without_a_restart() {
     node.node.stop("test").await;
 }
 
-/// Changes one setting and sees what differs.
+/// Changes one setting, and checks its effect.
 async fn observe(node: &Alone, key: &str) {
     match key {
         "calls.timeout" => call_ends_in_time(node).await,
         "drains.deadline" => drain_ends_in_time(node).await,
-        // What an age does: `covey_core::event_store::tests`.
+        // `covey_core::event_store::tests` covers the effect of the age.
         "events.age" => {
             node.set(key, "1h").await;
             assert_eq!(kept(node).await["max_age_ms"], 3_600_000);
@@ -51,7 +51,7 @@ async fn observe(node: &Alone, key: &str) {
             assert_eq!(agreed["locks"][0]["leases"][0]["lease_ms"], 90_000);
         }
         "alerts.notify" => {
-            // Nothing listens there.
+            // No server listens at this port.
             node.set(key, "http://127.0.0.1:1/hook").await;
             let outcomes = node.ask("alert.test", json!({})).await.unwrap();
             assert_eq!(outcomes[0]["target"], "http://127.0.0.1:1/hook");
@@ -84,7 +84,8 @@ async fn observe(node: &Alone, key: &str) {
         "loads.per_second" | "placement.weight" |
         // `covey_node::base::logging`.
         "log.level" |
-        // `tests/cluster/settings.rs`: here is nobody else to vote, and no program to write a log.
+        // See `tests/cluster/settings.rs`. This test has no other voter, and no program that writes
+        // a log.
         "logs.lines" | "voters.absence" | "voters.probation" |
         // `tests/cluster/traces.rs`.
         "traces.endpoint" => {}
@@ -92,7 +93,7 @@ async fn observe(node: &Alone, key: &str) {
     }
 }
 
-/// What a busy processor and a full memory add is measured: three halves at most.
+/// The measured CPU and memory load raise the price by at most three halves.
 async fn ask_follows(node: &Alone, key: &str) {
     let asks = async || {
         let nodes = node.ask("node.list", json!({})).await.unwrap();
@@ -105,7 +106,7 @@ async fn ask_follows(node: &Alone, key: &str) {
     eventually("it takes no work", async || asks().await.is_none().then_some(())).await;
 }
 
-/// What a rule does by its thresholds: `covey_core::monitor::tests::judge`, and below.
+/// `covey_core::monitor::tests::judge` and the test below cover the effect of thresholds.
 async fn rule_follows(node: &Alone, key: &str) {
     let (value, rule, field, expected) = match key {
         "alerts.after" => ("45s", "cpu", "raise_after_ms", 45_000.0),
@@ -125,7 +126,7 @@ async fn rule_follows(node: &Alone, key: &str) {
     node.change(json!([{ "key": key, "value": null }])).await;
 }
 
-/// Some memory of any machine is taken.
+/// Relies on every machine using some memory.
 async fn rule_of_a_user_raises(node: &Alone, key: &str) {
     let named = |rows: &Value| {
         rows.as_array().unwrap().iter().find(|row| row["rule"]["own"] == "used").cloned()
@@ -142,7 +143,7 @@ async fn rule_of_a_user_raises(node: &Alone, key: &str) {
     node.change(json!([{ "key": key, "value": null }])).await;
 }
 
-/// More than a hundredth of any machine's memory is taken: measured, raised, shown and cleared.
+/// Every machine uses more than 1 % of its memory. The alert is raised, shown and cleared.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn alert_of_this_machine_is_raised_and_cleared() {
     let node = Alone::start().await;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{Alone, effects::echo, eventually};
 use crate::control::{ApiError, ErrorCode};
 
-/// Changes a setting of guards and sees what differs; whether it is one.
+/// Changes a guard setting, and checks its effect. Returns `false` for other settings.
 pub(super) async fn observe(node: &Alone, key: &str) -> bool {
     if !["breakers.", "calls.concurrency", "calls.queue", "rates."]
         .iter()
@@ -35,10 +35,10 @@ pub(super) async fn observe(node: &Alone, key: &str) -> bool {
     true
 }
 
-/// What a case changed.
+/// Keys that a case changed.
 type Changed = &'static [&'static str];
 
-/// An agent that answers well, late, or never, as it is asked.
+/// Agent that responds at once, late or never, on request.
 struct Case<'a> {
     node: &'a Alone,
     agent: &'a str,
@@ -57,7 +57,7 @@ impl Case<'_> {
         &["breakers.failures"]
     }
 
-    /// Half of two calls failed, which is not all of them.
+    /// One of two calls fails, which is below 100 %.
     async fn percent(&self) -> Changed {
         self.node.set("breakers.failures", "1").await;
         self.node.set("breakers.percent", "100").await;
@@ -76,7 +76,7 @@ impl Case<'_> {
         self.node.set("breakers.window", "1s").await;
         self.fail().await;
 
-        // A gate of which nothing is known is not listed.
+        // A guard without state is not listed.
         let forgotten =
             async || (self.gate().await["failed"].as_u64().unwrap_or(0) == 0).then_some(());
         eventually("the failure is out of the window", forgotten).await;
@@ -124,7 +124,7 @@ impl Case<'_> {
         let mut phases = Vec::new();
         for _ in 0..3 {
             self.well().await.unwrap();
-            // What is closed, and has counted nothing since, is not listed.
+            // A closed breaker without counted calls is not listed.
             let phase = self.gate().await["breaker"]["phase"].clone();
             phases.push(phase.as_str().unwrap_or("closed").to_owned());
         }
@@ -141,7 +141,7 @@ impl Case<'_> {
         &["calls.queue", "calls.concurrency"]
     }
 
-    /// One waits, and the next is refused.
+    /// One call is queued, and the next is refused.
     async fn queue(&self) -> Changed {
         self.node.set("calls.concurrency", "1").await;
         self.node.set("calls.queue", "1").await;
@@ -183,7 +183,7 @@ impl Case<'_> {
         &["rates.rules"]
     }
 
-    /// Has the breaker open and let probes through.
+    /// Opens the breaker, and lets it admit probes.
     async fn trial(&self) {
         self.node.set("breakers.failures", "1").await;
         self.node.set("breakers.recovery", "100ms").await;
@@ -192,7 +192,7 @@ impl Case<'_> {
         eventually("its time is over", half).await;
     }
 
-    /// Does something while one call goes on.
+    /// Runs a future while one call is in flight.
     async fn beside_one<T>(&self, what: impl Future<Output = T>) -> T {
         let look = async {
             let runs = async || (self.gate().await["running"] == 1).then_some(());
@@ -210,7 +210,7 @@ impl Case<'_> {
         self.node.ask("agent.call", call).await
     }
 
-    /// A call that is not answered in time.
+    /// Makes a call that times out.
     async fn fail(&self) {
         assert_eq!(self.sleep(600_000, 20).await.unwrap_err().cause, ErrorCode::NoAnswer);
     }
@@ -229,7 +229,7 @@ impl Case<'_> {
         refused["reason"]["guard"].as_str().unwrap_or_else(|| panic!("{refused}")).to_owned()
     }
 
-    /// What is known of the agent.
+    /// Returns the guard state of the agent.
     async fn gate(&self) -> Value {
         let view = self.node.ask("guard.get", json!({})).await.unwrap();
         let gates = view["gates"].as_array().unwrap();

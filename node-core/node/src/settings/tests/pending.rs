@@ -1,4 +1,4 @@
-//! Layers, events, and changes that wait.
+//! Layers, events, and pending changes.
 
 use covey_state::{
     request_key::IdempotencyKey,
@@ -27,7 +27,7 @@ async fn cluster_setting_survives_a_restart_and_local_override_does_not() {
 
     let node = node.restart().await;
 
-    // At once: nobody waits for the group here.
+    // Reads at once, without waiting for the Raft group.
     let there = node.setting("locks.lease").await;
     assert_eq!([&there["value"], &there["layer"]], ["1m", "cluster"]);
     node.node.stop("test").await;
@@ -52,7 +52,7 @@ async fn cluster_layer_overrides_the_file() {
     node.node.stop("test").await;
 }
 
-/// Who, old, new and version, once.
+/// One event has the author, the old value, the new value and the version.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_change_is_one_event() {
     let node = Alone::start().await;
@@ -119,7 +119,7 @@ async fn invalid_change_is_refused_with_its_reason_and_changes_nothing() {
     node.node.stop("test").await;
 }
 
-/// Changes that wait are on disk in their order, and one that is too many is refused.
+/// Pending changes are on disk in order, and a change above the limit is refused.
 #[tokio::test]
 async fn pending_changes_survive_a_restart_in_order() {
     let folder = tempfile::tempdir().unwrap();
@@ -195,7 +195,8 @@ async fn unreadable_file_is_quarantined() {
     assert!(!path.exists());
 }
 
-/// What another cluster agreed on does not count, and what waited for it is told to be dropped.
+/// Settings of the previous cluster no longer apply, and its pending changes are reported as
+/// dropped.
 #[tokio::test]
 async fn node_that_joins_another_cluster_adopts_its_settings() {
     let me = NodeId([1; 32]);
@@ -229,7 +230,7 @@ async fn cached_settings_apply_until_the_log_catches_up() {
     assert_eq!(settings.values().log_lines, 20);
 }
 
-/// Another node set that twenty lines are kept.
+/// Returns settings in which another node has set the log to twenty lines.
 fn agreed(version: u64) -> Settings {
     let mut agreed = Settings::default();
     let key = "logs.lines".parse().unwrap();

@@ -1,5 +1,5 @@
-//! Planned times over changes of the clock, against an independent calculation, and with seeded
-//! stewards.
+//! Planned times across daylight saving changes, compared with an independent calculation, and with
+//! seeded stewards.
 
 use std::{collections::BTreeMap, iter::successors};
 
@@ -165,7 +165,7 @@ fn schedule_follows_a_corrected_clock() {
     assert_eq!(realign(&mut log, Wall(5_000)), None, "a clock in 1970");
     assert_eq!(realign(&mut log, Wall(night(1).0 - 5_000)), None, "a clock that lags a little");
 
-    // The clock was behind: the run is not made up for.
+    // The clock was behind, and the missed run is not repeated.
     assert_eq!(realign(&mut log, early), Some(early));
     assert_eq!(realign(&mut log, noon), Some(night(1)));
     assert_eq!(log.act(&calendar, night(1), noon), None);
@@ -188,7 +188,7 @@ impl Change {
         (time, Calendar::new(&line, self.zone).unwrap())
     }
 
-    /// The first moment of each whole day at which the clock shows `time` or more.
+    /// Returns for each whole day the first moment at which the clock shows `time` or later.
     fn planned(&self, time: NaiveTime) -> Vec<Wall> {
         let mut days: BTreeMap<NaiveDate, Wall> = BTreeMap::new();
         for (at, local) in self.quarters.iter().filter(|(_, local)| local.time() >= time) {

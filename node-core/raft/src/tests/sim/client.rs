@@ -24,10 +24,10 @@ use super::{
 };
 use crate::{ProposeError, RaftGroup, RaftRole};
 
-/// A client; its machine drops it when its power goes.
+/// Client, which its machine drops at a power cut.
 pub(super) struct Client {
     pub(super) node: usize,
-    /// Tells its life from those before, for keys and values.
+    /// Incarnation of the client, which makes its keys and values unique.
     pub(super) life: u64,
     pub(super) group: Arc<RaftGroup>,
     pub(super) clock: Clock,
@@ -39,15 +39,15 @@ pub(super) struct Client {
     pub(super) versions: BTreeMap<u8, u64>,
 }
 
-/// Objects of each kind: few, so that many want the same.
+/// Number of objects of each kind: few, to cause contention.
 pub(super) const OBJECTS: u8 = 2;
 
 impl Client {
-    /// How long a lease lasts: the shortest, so that some end.
+    /// Duration of a lease: the minimum, so that some expire.
     const LEASE: Duration = Duration::from_secs(1);
-    /// Between two wishes, in milliseconds.
+    /// Pause between two requests, in milliseconds.
     const PAUSE: (u64, u64) = (5, 400);
-    /// Times that a wish is repeated under its key when its outcome is unknown.
+    /// Retries of a request under its key while its outcome is unknown.
     const REPEATS: u32 = 2;
 
     pub(super) async fn run(mut self) {
@@ -147,7 +147,7 @@ impl Client {
         })
     }
 
-    /// What came of it; nothing if that is unknown.
+    /// Returns the outcome; `None` if it is unknown.
     async fn propose(
         &mut self,
         asked: &Asked,
@@ -160,7 +160,7 @@ impl Client {
         let mut handed_in = false;
         for _ in 0..=repeats {
             match self.group.propose(act.clone(), key.clone(), timeout).await {
-                // It was granted, and is over: nobody held it.
+                // The lease was granted and has expired, so the client never held it.
                 Err(ProposeError::Refused(ApplyError::Coordination(
                     CoordinationError::Fenced { .. },
                 ))) if matches!(asked, Asked::Lock(LockOp::Acquire { .. })) => {
@@ -168,13 +168,13 @@ impl Client {
                 }
                 Ok(ApplyResponse::Coordination(done)) => return Some(granted(asked, &done)),
                 Ok(other) => panic!("{asked:?}: {other:?}"),
-                // An earlier try may still be done.
+                // An earlier attempt may still be applied.
                 Err(ProposeError::Refused(_)) if handed_in => return None,
                 Err(ProposeError::Refused(ApplyError::Coordination(refused))) => {
                     return Some(denied(asked, &refused));
                 }
                 Err(ProposeError::Unknown | ProposeError::Stopped { .. }) => handed_in = true,
-                // Of this time; an earlier one may still be done.
+                // Only this attempt failed. An earlier one may still be applied.
                 Err(_) if handed_in => {}
                 Err(_) => return Some(Said::Undone),
             }
@@ -196,7 +196,7 @@ impl Client {
     fn learn(&mut self, object: u8, said: &Said) {
         match said {
             Said::Lock(LockRet::Held(token)) => drop(self.tokens.insert(object, *token)),
-            // A token that is over is shown once more at times: it must be refused for ever.
+            // Sometimes reuses an expired token, which must always be refused.
             Said::Lock(LockRet::Freed | LockRet::Fenced) if self.dice.chance(700) => {
                 self.tokens.remove(&object);
             }

@@ -1,4 +1,4 @@
-//! What time it is in the world, as a machine's runtime counts on from when it was last told.
+//! World time as seen by a machine: the last synchronization plus the time of its runtime.
 
 use std::{
     sync::{Arc, Mutex},
@@ -7,24 +7,24 @@ use std::{
 
 use tokio::time::Instant;
 
-/// The world's time, in microseconds, asked inside a machine; a clone is the same clock.
+/// World time in microseconds, read from inside a machine. Clones share the clock.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Clock(Arc<Mutex<Told>>);
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Told {
     world: u64,
-    /// When that was, if time goes on.
+    /// Instant of the last synchronization; `None` while the clock is stopped.
     at: Option<Instant>,
 }
 
 impl Clock {
-    /// It is this time in the world now, and time goes on.
+    /// Sets the world time, and lets it advance.
     pub(super) fn set(&self, world: u64) {
         *self.0.lock().unwrap() = Told { world, at: Some(Instant::now()) };
     }
 
-    /// It is this time in the world, whatever the machine's own clock does.
+    /// Fixes the world time, regardless of the machine's clock.
     pub(super) fn stop(&self, world: u64) {
         *self.0.lock().unwrap() = Told { world, at: None };
     }

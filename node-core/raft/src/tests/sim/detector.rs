@@ -1,10 +1,10 @@
-//! Who holds whom to be up: what is so, a while later.
+//! Simulated failure detector: reports the true reachability after a delay.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_sim::dice::Dice;
 
-/// What each machine thinks of each other.
+/// Each machine's view of every other machine.
 #[derive(Debug)]
 pub(super) struct Detector {
     dice: Dice,
@@ -14,17 +14,17 @@ pub(super) struct Detector {
 #[derive(Debug, Default)]
 struct Sight {
     up: bool,
-    /// When it will think otherwise.
+    /// Time at which the view changes.
     turns: Option<u64>,
 }
 
-/// How a machine can be reached by another.
+/// Reachability of one machine from another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reach {
     Whole,
     /// Its kernel refuses.
     Refused,
-    /// Nothing comes back.
+    /// Messages are dropped without an error.
     Silent,
 }
 
@@ -38,7 +38,7 @@ impl Detector {
         Self { dice, sees: BTreeMap::new() }
     }
 
-    /// Looks at how one can reach another.
+    /// Updates one machine's view of another from their actual reachability.
     pub(super) fn look(&mut self, now: u64, pair: (usize, usize), reach: Reach) {
         let sight = self.sees.entry(pair).or_default();
         if sight.up == (reach == Reach::Whole) {
@@ -56,12 +56,12 @@ impl Detector {
         }
     }
 
-    /// A machine that starts sees nobody.
+    /// Resets the view of a starting machine, which sees no peers.
     pub(super) fn forget(&mut self, machine: usize) {
         self.sees.retain(|(one, _), _| *one != machine);
     }
 
-    /// Whom a machine holds to be up.
+    /// Returns the peers that a machine considers alive.
     pub(super) fn alive(&self, machine: usize) -> BTreeSet<usize> {
         let up = self.sees.iter().filter(|((one, _), sight)| *one == machine && sight.up);
         up.map(|((_, other), _)| *other).collect()

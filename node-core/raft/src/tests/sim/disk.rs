@@ -1,4 +1,4 @@
-//! A disk whose writes take time, and what a power cut leaves of it.
+//! Simulated disk with write latency and power cuts.
 
 use std::{
     collections::BTreeMap,
@@ -21,7 +21,7 @@ use crate::{
     types::{LogEntry, RaftId},
 };
 
-/// What a machine's disk holds, and what is on its way there; a clone is the same disk.
+/// Durable content and pending writes of a machine's disk. Clones share the disk.
 #[derive(Clone, Debug)]
 pub(super) struct Drive {
     kept: Arc<Mutex<Kept>>,
@@ -35,12 +35,12 @@ pub(super) struct Drive {
 struct Kept {
     entries: BTreeMap<u64, Vec<u8>>,
     facts: BTreeMap<&'static str, Vec<u8>>,
-    /// The writes of each job that is not on disk yet, in order, and when they will be.
+    /// Pending writes of each job, in order, with the time at which they become durable.
     flying: Vec<(u64, Vec<LogWrite>)>,
     dice: Dice,
-    /// Every write takes so much longer.
+    /// Extra latency of every write.
     slow: Duration,
-    /// It takes no writes.
+    /// Rejects all writes.
     refuses: bool,
 }
 
@@ -56,7 +56,7 @@ impl Drive {
         Self { kept: Arc::new(Mutex::new(kept)), machine, clock, rules, planted }
     }
 
-    /// The power goes: of what was not acknowledged a part stays, in the order of asking.
+    /// Cuts the power. A prefix of the unacknowledged writes survives.
     pub(super) fn cut(&self, now: u64) {
         self.settle(now);
         let flying = std::mem::take(&mut self.kept().flying);
@@ -70,12 +70,12 @@ impl Drive {
         self.kept().slow = more;
     }
 
-    /// It takes no writes from here on, or takes them again.
+    /// Starts or stops rejecting writes.
     pub(super) fn refuse(&self, refuses: bool) {
         self.kept().refuses = refuses;
     }
 
-    /// What a file would hold.
+    /// Returns the content as a store would load it.
     pub(super) fn load(&self, id: RaftId) -> LoadedLog {
         let kept = self.kept();
         let fact = |key| kept.facts.get(key).map(Vec::as_slice);
@@ -96,7 +96,7 @@ impl Drive {
         self.kept.lock().unwrap()
     }
 
-    /// What is due by now is on disk.
+    /// Completes the writes that are due.
     fn settle(&self, now: u64) {
         let (due, flying): (Vec<_>, Vec<_>) =
             std::mem::take(&mut self.kept().flying).into_iter().partition(|(at, _)| *at <= now);

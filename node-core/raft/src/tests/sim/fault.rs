@@ -1,40 +1,40 @@
-//! What goes wrong.
+//! Injected faults.
 
 use std::time::Duration;
 
 use covey_sim::dice::Dice;
 
-/// Something that goes wrong on one machine, or between some.
+/// Fault of one machine, or between machines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
-    /// The power goes and comes back.
+    /// A machine loses power and restarts.
     PowerCut { machine: usize, off: Duration },
-    /// The power of all goes at once; each comes back in its own time.
+    /// All machines lose power at once, and restart at different times.
     PowerCutOfAll,
-    /// A process is stopped and goes on.
+    /// A process is paused and resumed.
     Stop { machine: usize, span: Duration },
-    /// A machine sleeps: its monotonic clock does not go on.
+    /// A machine sleeps, and its monotonic clock pauses.
     Sleep { machine: usize, span: Duration },
-    /// A monotonic clock leaps ahead of all others.
+    /// A monotonic clock jumps ahead of all others.
     Leap { machine: usize, ahead: Duration },
-    /// Nothing passes between one and the others.
+    /// One machine is cut off from all others.
     Isolate { machine: usize },
-    /// What the first sends does not reach the second.
+    /// Messages from `from` to `to` are dropped.
     OneWay { from: usize, to: usize },
-    /// Nothing passes between those before and those from here on.
+    /// Machines below `at` are cut off from the rest.
     Split { at: usize },
-    /// Of a thousand messages, so many are lost.
+    /// Random message loss.
     Loss { permille: u32 },
     /// A disk is slow.
     Slow { machine: usize, by: Duration },
-    /// A disk takes no writes, and its node stays reachable.
+    /// A disk rejects writes, while its node stays reachable.
     Refuse { machine: usize, span: Duration },
-    /// Everything but the power is as it should be.
+    /// All faults end, except for power cuts.
     Heal,
 }
 
 impl Fault {
-    /// Which fault strikes next.
+    /// Draws the next fault.
     pub(super) fn draw(dice: &mut Dice, machines: usize) -> Self {
         let machine = dice.index(machines);
         let span = dice.duration(Duration::from_millis(100), Duration::from_secs(7));
@@ -53,13 +53,13 @@ impl Fault {
         }
     }
 
-    /// A disk takes no writes: that of the leader as often as not.
+    /// Returns a write failure of a disk, half of the time that of the leader.
     pub(super) fn of_a_disk(dice: &mut Dice, (machines, leader): (usize, Option<usize>)) -> Self {
         let machine = leader.filter(|_| dice.chance(500)).unwrap_or(dice.index(machines));
         Self::Refuse { machine, span: dice.duration(Duration::ZERO, Duration::from_secs(5)) }
     }
 
-    /// Whether a lease may seem over to one while it is not to another.
+    /// Returns `true` if the fault lets machines disagree on the expiry of a lease.
     pub(super) fn parts_clocks(self) -> bool {
         matches!(self, Self::Sleep { .. } | Self::Leap { .. })
     }

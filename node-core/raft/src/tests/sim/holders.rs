@@ -1,7 +1,8 @@
-//! Shells and agents of a node that take locks, elections and permits, one after the other.
+//! Shells and agents that acquire locks, elections and permits in turn.
 //!
-//! A shell is another session with each command, and keeps the token that it was told; an agent is
-//! itself. Both repeat some requests under their keys, and try what is for others alone.
+//! A shell uses a new session for each command, and keeps the token that it received. An agent
+//! keeps its identity. Both retry some requests under their keys, and try to use the leases of
+//! others.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -28,17 +29,17 @@ use super::{
 };
 use crate::{Acquire, Freshness, Primitives, ProposeError};
 
-/// A shell or an agent; its machine drops it when its power goes.
+/// Shell or agent, which its machine drops at a power cut.
 pub(super) struct Caller {
     pub(super) node: usize,
-    /// Tells it from all others, and from its lives before.
+    /// Unique number of this client and incarnation.
     pub(super) life: u64,
     pub(super) primitives: Primitives,
     pub(super) is_agent: bool,
     pub(super) clock: Clock,
     pub(super) dice: Dice,
     pub(super) history: Shared<History>,
-    /// The last request of anybody that was granted under a key, by what it was for.
+    /// Last request of any client that was granted under a key, by primitive.
     pub(super) granted: Shared<BTreeMap<usize, Request>>,
     pub(super) planted: Option<Planted>,
     pub(super) sessions: u64,
@@ -57,11 +58,11 @@ pub(super) struct Request {
 type Answer = Result<LockRet, ProposeError>;
 
 impl Caller {
-    /// How long a lease lasts: the shortest, so that some end.
+    /// Duration of a lease: the minimum, so that some expire.
     const LEASE: Duration = Duration::from_secs(1);
     /// Between two commands, in milliseconds.
     const PAUSE: (u64, u64) = (20, 800);
-    /// Times that a request is repeated under its key when its outcome is unknown.
+    /// Retries of a request under its key while its outcome is unknown.
     const REPEATS: u32 = 3;
     /// A lock, an election and a semaphore of two permits.
     const PLACES: usize = 3;
@@ -117,7 +118,7 @@ impl Caller {
         }
     }
 
-    /// Asks again under its own key, late: only a lease that is still valid is renewed.
+    /// Retries late under its own key. Only a lease that is still valid is renewed.
     async fn repeat(&mut self, at: usize, (token, request): (u64, Request)) {
         if request.key.is_none() {
             return;
@@ -127,7 +128,7 @@ impl Caller {
         self.end(answer);
     }
 
-    /// Asks under the key of another, as if it were its own.
+    /// Sends a request under the key of another client.
     async fn take_for_its_own(&mut self, at: usize) {
         let Some(other) = self.granted.lock().get(&at).cloned() else { return };
         let session = if self.is_agent { number_of_agent(self.node) } else { self.session() };
@@ -157,10 +158,10 @@ impl Caller {
         self.forget_at(at, answer);
     }
 
-    /// Renews or gives up a lease that another holder was seen to have.
+    /// Tries to renew or release the lease of another holder.
     async fn meddle(&mut self, at: usize) {
         let Some(Lease { holder, token, .. }) = self.seen.get(&at).cloned() else { return };
-        // The shells of a node are one user's: a token is all that they show.
+        // All shells of a node belong to one user, so the token alone identifies the holder.
         if holder.node == id(self.node) && holder.agent == self.is_agent {
             return;
         }
@@ -212,7 +213,7 @@ impl Caller {
         Ok(LockRet::Freed)
     }
 
-    /// A client that waits for a command may give up.
+    /// Runs a command with a timeout, as a client may cancel its wait.
     async fn within<T>(
         &self,
         asked: impl Future<Output = Result<T, ProposeError>>,
@@ -228,7 +229,7 @@ impl Caller {
         Pending { asked, place, said: None, open: false }
     }
 
-    /// Notes what came of it; nothing if that is unknown.
+    /// Records the outcome; `None` if it is unknown.
     fn end(&self, pending: Pending) -> Option<LockRet> {
         let Pending { asked, place, said, .. } = pending;
         let said = said?;
@@ -238,7 +239,7 @@ impl Caller {
 
     fn forget_at(&mut self, at: usize, pending: Pending) {
         let over = matches!(self.end(pending), Some(LockRet::Freed | LockRet::Fenced));
-        // A token that is over is shown once more at times: it must be refused for ever.
+        // Sometimes reuses an expired token, which must always be refused.
         if over && self.dice.chance(700) {
             self.held.remove(&at);
         }
@@ -249,7 +250,7 @@ impl Caller {
         LockOp::Acquire { holder, lease: lease(), permits: permits(at) }
     }
 
-    /// A session that nobody else has.
+    /// Returns a unique session.
     fn session(&self) -> u64 {
         self.life * 100_000 + self.sessions
     }
@@ -260,12 +261,12 @@ struct Pending {
     asked: Asked,
     place: covey_sim::linear::Place,
     said: Option<Said>,
-    /// Whether an earlier try of it may still be done.
+    /// Set while an earlier attempt may still be applied.
     open: bool,
 }
 
 impl Pending {
-    /// Takes in what one try came to.
+    /// Records the result of one attempt.
     fn add(&mut self, answer: Answer) {
         let acquires = matches!(self.asked, Asked::Lock(LockOp::Acquire { .. }));
         self.said = match answer {
@@ -279,7 +280,7 @@ impl Pending {
                     (CoordinationError::NotHolder { .. }, _) => {
                         Some(Said::Lock(LockRet::NotHolder))
                     }
-                    // It was granted, and is over: nobody held it.
+                    // The lease was granted and has expired, so the client never held it.
                     (CoordinationError::Fenced { .. }, true) => None,
                     (CoordinationError::Fenced { .. }, false) => Some(Said::Lock(LockRet::Fenced)),
                     other => panic!("a refusal of something else: {other:?}"),
@@ -315,7 +316,7 @@ fn number_of(holder: &LeaseHolder) -> u64 {
     holder.session.as_str().trim_start_matches('s').parse().unwrap()
 }
 
-/// Agents are told apart by their nodes: all have one name.
+/// All agents have the same name, so their nodes identify them.
 fn number_of_agent(node: usize) -> u64 {
     node.try_into().unwrap()
 }

@@ -1,4 +1,4 @@
-//! One machine: its disk, and while it has power a runtime with a group and clients on it.
+//! One machine: its disk and, while it has power, a runtime with a Raft member and clients.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -28,7 +28,7 @@ use crate::{
     types::RaftId,
 };
 
-/// What the machines share.
+/// State that all machines share.
 #[derive(Clone, Debug)]
 pub(super) struct Site {
     pub(super) seed: u64,
@@ -36,7 +36,7 @@ pub(super) struct Site {
     pub(super) rules: Shared<Rules>,
     pub(super) history: Shared<History>,
     pub(super) planted: Option<Planted>,
-    /// Whether shells and agents want locks and the like, and what was granted to them under keys.
+    /// Requests granted under keys; `None` if the run has no shells and agents.
     pub(super) holders: Option<Shared<BTreeMap<usize, Request>>>,
 }
 
@@ -52,22 +52,21 @@ pub(super) struct Machine {
     pub(super) waking_until: u64,
 }
 
-/// What runs on a machine that has power.
+/// Runtime and tasks of a machine that has power.
 pub(super) struct Running {
     runtime: Runtime,
     pub(super) group: Arc<RaftGroup>,
     pub(super) around: watch::Sender<MembershipSnapshot>,
-    /// The index of the last entry that it took in, as was last seen.
+    /// Last observed index of the machine's applied entries.
     seen: u64,
 }
 
-/// A machine that stands still.
+/// State of a frozen machine.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Frozen {
     pub(super) since: u64,
     pub(super) until: u64,
-    /// Whether its monotonic clock goes on meanwhile, as that of a stopped process does and that of
-    /// a sleeping machine does not.
+    /// The monotonic clock keeps running for a stopped process, but not for a sleeping machine.
     pub(super) clock_runs: bool,
 }
 
@@ -83,7 +82,7 @@ impl Machine {
         Self { number, raft_id, drive, clock, site, lives, running, frozen, waking_until }
     }
 
-    /// Its clients want locks and the like from here on, and nothing else.
+    /// Switches the machine's clients to locks, elections and semaphores only.
     pub(super) fn hold_places(&mut self, granted: Shared<BTreeMap<usize, Request>>) {
         self.site.holders = Some(granted);
     }
@@ -132,7 +131,7 @@ impl Machine {
         }
     }
 
-    /// A client of this node, which lasts as long as its power.
+    /// Returns a client of this node, which lasts until the next power cut.
     pub(super) fn client(&mut self, stream: u64) -> Option<Client> {
         let running = self.running.as_ref()?;
         let number = u64::try_from(self.number).unwrap();
@@ -233,7 +232,7 @@ impl Machine {
         self.drive.cut(now);
     }
 
-    /// Lets what runs here run from `now` on, for so long.
+    /// Runs the machine's tasks for `span`, starting at `now`.
     pub(super) fn run(&mut self, now: u64, span: Duration) {
         let Some(running) = &self.running else { return };
         if self.frozen.is_some() {
@@ -255,11 +254,11 @@ impl Machine {
         });
     }
 
-    /// A machine that stood still goes on.
+    /// Resumes a frozen machine.
     pub(super) fn thaw(&mut self, now: u64) {
         let Some(frozen) = self.frozen.take() else { return };
         let stood = Duration::from_micros(now - frozen.since);
-        // As the node does: see `membership`.
+        // Same threshold as in the node's `membership`.
         if stood >= Duration::from_millis(5_500) {
             self.waking_until = now + 7_000_000;
         }
@@ -278,7 +277,7 @@ impl Machine {
         });
     }
 
-    /// What must hold of what this node took in.
+    /// Checks the safety rules against the entries that this node applied.
     pub(super) fn judge(&mut self) {
         let number = self.number;
         let Some(running) = &mut self.running else { return };

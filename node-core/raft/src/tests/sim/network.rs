@@ -1,4 +1,4 @@
-//! A network that delays, reorders, loses and doubles messages, and can be cut one way.
+//! Network that delays, reorders, drops and duplicates messages, and can be cut in one direction.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,14 +26,14 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct Network {
     dice: Dice,
-    /// By when they arrive, and the order of sending.
+    /// Messages by arrival time and send order.
     flying: BTreeMap<(u64, u64), Message>,
     sent: u64,
     /// From whom nothing reaches whom.
     cut: BTreeSet<(usize, usize)>,
     /// Machines without power.
     off: BTreeSet<usize>,
-    /// Of a thousand messages, so many are lost.
+    /// Random message loss.
     pub(super) loss: u32,
     /// Additional time of every message, in microseconds.
     pub(super) delay: u64,
@@ -47,9 +47,9 @@ pub(super) struct Message {
 }
 
 impl Network {
-    /// One of a hundred on a network at rest.
+    /// Message loss without faults: one percent.
     pub(super) const LOSS: u32 = 10;
-    /// Messages of a thousand that are late, or come twice.
+    /// Share of messages that are delayed or duplicated, per thousand.
     const LATE: u32 = 30;
     const TWICE: u32 = 20;
 
@@ -58,12 +58,12 @@ impl Network {
         Self { dice, flying, sent, cut, off, loss: 0, delay: 0 }
     }
 
-    /// Whether the receiver is connected.
+    /// Sends a message. Returns `true` if the receiver is connected.
     fn send(&mut self, now: u64, (from, to): (usize, usize), bytes: &Bytes) -> bool {
         if self.off.contains(&to) {
             return false;
         }
-        // A cut cable says nothing.
+        // A cut cable drops the message without an error.
         if self.cut.contains(&(from, to)) || self.dice.chance(self.loss) {
             return true;
         }
@@ -75,13 +75,13 @@ impl Network {
 
     fn deliver(&mut self, now: u64, (from, to): (usize, usize), bytes: &Bytes) {
         let most = if self.dice.chance(Self::LATE) { 40 * STEP } else { 2 * STEP };
-        // No sooner than the next step, in which the receiver is run.
+        // The message arrives no earlier than the receiver's next step.
         let due = now + self.delay + self.dice.micros(STEP, most);
         self.sent += 1;
         self.flying.insert((due, self.sent), Message { from, to, bytes: bytes.clone() });
     }
 
-    /// What arrives at a machine before `end`, in order.
+    /// Returns the messages that arrive at a machine before `end`, in order.
     pub(super) fn arrivals(&mut self, machine: usize, end: u64) -> Vec<(u64, Message)> {
         let due: Vec<_> = self
             .flying
@@ -101,7 +101,7 @@ impl Network {
         }
     }
 
-    /// From here on nothing of `from` reaches `to`; what is on its way is lost, too.
+    /// Drops all messages from `from` to `to`, including those in flight.
     pub(super) fn cut(&mut self, from: usize, to: usize) {
         self.cut.insert((from, to));
         self.flying.retain(|_, message| (message.from, message.to) != (from, to));
@@ -112,14 +112,14 @@ impl Network {
         self.loss = Self::LOSS;
     }
 
-    /// Whether heartbeats between the two would pass.
+    /// Returns `true` if heartbeats between the two machines would pass.
     pub(super) fn joins(&self, one: usize, other: usize) -> bool {
         let cut = |from, to| self.cut.contains(&(from, to));
         !cut(one, other) && !cut(other, one)
     }
 }
 
-/// One machine's plug.
+/// Network port of one machine.
 pub(super) struct Port {
     pub(super) machine: usize,
     pub(super) clock: Clock,

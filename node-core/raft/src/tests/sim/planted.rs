@@ -3,12 +3,12 @@
 /// A bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::tests) enum Planted {
-    /// The disk acknowledges what it writes a while later.
+    /// The disk acknowledges a write before it is durable.
     EarlyAcknowledgement,
-    /// Who believes to lead answers a read from what it holds, and asks nobody.
+    /// A leader answers reads locally, without confirming its leadership.
     StaleLeader,
-    /// A wish that the leader has on its own disk is taken for done.
+    /// A proposal is acknowledged once it is on the leader's disk alone.
     LeaderAlone,
-    /// All shells of a node ask as one session.
+    /// All shells of a node share one session.
     OneSession,
 }

@@ -1,7 +1,7 @@
-//! What must hold at every moment, on every machine (Ongaro and Ousterhout, 2014, figure 3).
+//! Safety properties of Raft, checked at every step (Ongaro and Ousterhout, 2014, figure 3).
 //!
-//! openraft orders leaders by term and number, so that two may lead in one term, the second in
-//! place of the first; what the paper asks of terms is asked of these pairs here.
+//! openraft orders leaders by term and node id, so a second leader may replace the first within one
+//! term. The paper's properties of terms are therefore checked for these pairs.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,7 +19,7 @@ use crate::{
     types::{LogEntry, LogId, Vote},
 };
 
-/// Something that all machines and the world share; a clone is the same.
+/// State that all machines and the world share. Clones refer to the same state.
 #[derive(Debug, Default)]
 pub(super) struct Shared<T>(Arc<Mutex<T>>);
 
@@ -39,28 +39,28 @@ impl<T> Shared<T> {
     }
 }
 
-/// A term, and the number of who leads in it.
+/// Term and node id of a leader.
 type Leader = (u64, u64);
 
-/// What was seen so far, and the first thing that must not be.
+/// Observations so far, and the first violation.
 #[derive(Debug, Default)]
 pub(super) struct Rules {
     /// A hash of all that happened.
     pub(super) trace: DefaultHasher,
     /// Leaders that sent something.
     leaders: BTreeSet<Leader>,
-    /// What leaders wrote, by leader and index.
+    /// Entries that leaders wrote, by leader and index.
     written: BTreeMap<(Leader, u64), u64>,
-    /// What was taken in anywhere, by index, and a leader by which it was committed, or a later one.
+    /// Entries applied on any machine, by index, each with the committing leader or a later one.
     taken_in: BTreeMap<u64, (u64, Leader)>,
-    /// What followed from it.
+    /// Resulting states, by index.
     states: BTreeMap<u64, u64>,
     /// The last vote of each machine.
     votes: BTreeMap<usize, Vote>,
     /// The log of each machine that runs.
     pub(super) logs: BTreeMap<usize, RaftLog>,
     pub(super) broken: Option<String>,
-    /// Whether to say what happens.
+    /// Prints a trace.
     told: bool,
 }
 
@@ -81,7 +81,7 @@ impl Rules {
         }
     }
 
-    /// Log matching: what a leader wrote at an index is the same wherever it lies.
+    /// Log matching: an entry of one leader and index is equal on all machines.
     pub(super) fn wrote(&mut self, machine: usize, id: LogId, bytes: &[u8]) {
         self.tell(|| format!("n{machine} has {id}"));
         let leader = (id.leader_id.term, id.leader_id.node_id);
@@ -90,7 +90,7 @@ impl Rules {
         self.demand(first == hash, || format!("log matching: {id} differs on n{machine}"));
     }
 
-    /// What was taken in anywhere is taken back nowhere.
+    /// An entry that any machine applied is never truncated.
     pub(super) fn truncated<'a>(
         &mut self,
         machine: usize,
@@ -102,7 +102,7 @@ impl Rules {
         }
     }
 
-    /// A vote is kept, and never goes back.
+    /// A vote is durable, and never decreases.
     pub(super) fn voted(&mut self, machine: usize, vote: Vote) {
         self.tell(|| format!("n{machine} votes {vote}"));
         let last = self.votes.insert(machine, vote);
@@ -110,7 +110,7 @@ impl Rules {
         self.demand(grows, || format!("n{machine} voted {vote} after {last:?}"));
     }
 
-    /// Leader completeness: who leads has everything that leaders before it committed.
+    /// Leader completeness: a leader has all entries that earlier leaders committed.
     pub(super) fn leads(&mut self, machine: usize, vote: Vote) {
         let leader = (vote.leader_id.term, vote.leader_id.node_id);
         if !self.leaders.insert(leader) {
@@ -122,7 +122,7 @@ impl Rules {
             .iter()
             .map(|entry| (entry.log_id.index, hashed(entry)))
             .collect();
-        // What is before its first entry is in its snapshot.
+        // Entries before its first one are in its snapshot.
         let first = has.first_key_value().map_or(u64::MAX, |(index, _)| *index);
         let lacks = self.taken_in.range(first..).find(|(index, (hash, by))| {
             *by < leader && has.get(index).is_none_or(|has| has != hash)
@@ -133,7 +133,7 @@ impl Rules {
         });
     }
 
-    /// State machine safety: all take in the same, and the same follows.
+    /// State machine safety: all machines apply the same entries, and reach the same state.
     pub(super) fn took_in(
         &mut self,
         machine: usize,

@@ -1,4 +1,4 @@
-//! The machines, what goes wrong with them, and what must hold at the end.
+//! The machines, their faults, and the final checks.
 
 use std::{collections::BTreeMap, hash::Hasher as _, time::Duration};
 
@@ -18,7 +18,7 @@ use crate::{
 };
 
 pub(super) const CLUSTER: RaftGroupId = RaftGroupId { cluster: ClusterId([9; 32]), number: 0 };
-/// Machines run one after the other for so long: the shortest time that a message takes.
+/// Time slice of each machine: the minimum latency of a message.
 pub(super) const STEP: u64 = 5_000;
 
 /// A group and its clients.
@@ -28,19 +28,19 @@ pub(in crate::tests) struct World {
     site: Site,
     detector: Detector,
     faults: Dice,
-    /// When which machine has power again.
+    /// Time at which each machine gets power again.
     power: BTreeMap<usize, u64>,
-    /// Until when which disk takes no writes, where some do.
+    /// End of the write failure of each affected disk.
     refusing: BTreeMap<usize, u64>,
     disks: Disks,
-    /// Whether the monotonic clocks did not all go alike.
+    /// Set if the monotonic clocks ran at different rates.
     early: bool,
     told: bool,
-    /// Time that a condition may take.
+    /// Timeout of a wait for a condition.
     patience: u64,
 }
 
-/// Whether disks take no writes for a while, besides what goes wrong otherwise.
+/// Adds temporary write failures of disks to the other faults.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Disks {
     #[default]
@@ -48,36 +48,36 @@ enum Disks {
     Bad,
 }
 
-/// What became of a run.
+/// Result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::tests) struct Report {
     /// A hash of all that happened.
     pub(in crate::tests) trace: u64,
     /// Calls that were answered.
     pub(in crate::tests) answered: usize,
-    /// Calls that were not done, as the callers were told.
+    /// Calls that were reported as not applied.
     pub(in crate::tests) undone: usize,
 }
 
 impl World {
-    /// How long things go wrong.
+    /// Duration of the fault phase.
     const TROUBLE: u64 = 20_000_000;
-    /// How long a group may take until it serves once all is well: a detector's longest word, a
-    /// node that wakes, and some elections.
+    /// Timeout of the recovery after the faults. It covers the longest detector delay, a resuming
+    /// node, and a few elections.
     const PATIENCE: u64 = 40_000_000;
     const JUDGE_INTERVAL: u64 = 50_000;
 
-    /// Runs one seed: what failed, or what there was.
+    /// Runs one seed, and returns its report or the violation.
     pub(in crate::tests) fn run(seed: u64, planted: Option<Planted>) -> Result<Report, String> {
         Self::new(seed, planted).live()
     }
 
-    /// The same, and disks take no writes for a while besides.
+    /// Runs one seed with temporary write failures of disks as well.
     pub(in crate::tests) fn run_on_bad_disks(seed: u64) -> Result<Report, String> {
         Self { disks: Disks::Bad, ..Self::new(seed, None) }.live()
     }
 
-    /// The same, where shells and agents want locks, elections and permits.
+    /// Runs one seed in which shells and agents contend for locks, elections and permits.
     pub(in crate::tests) fn run_holders(
         seed: u64,
         planted: Option<Planted>,
@@ -180,7 +180,7 @@ impl World {
         }
     }
 
-    /// Until as many vote as should.
+    /// Runs until the group has all its voters.
     fn form(&mut self) -> Result<(), String> {
         for machine in 0..self.machines.len() {
             self.start(machine);
@@ -191,13 +191,13 @@ impl World {
         })
     }
 
-    /// Things go wrong while clients want things.
+    /// Injects faults while clients send requests.
     fn trouble(&mut self) -> Result<(), String> {
         for machine in &mut self.machines {
             machine.run_client(1);
         }
         self.site.network.lock().loss = Network::LOSS;
-        // Many at a time want few things: half the time shows as much.
+        // Contention is high, so half the duration finds as many faults.
         let share = if self.site.holders.is_some() { 2 } else { 1 };
         let end = self.now + Self::TROUBLE / share;
         let mut next = self.now;
@@ -218,7 +218,7 @@ impl World {
         Ok(())
     }
 
-    /// All is well again: the group serves, and everybody has the same.
+    /// Ends all faults, and checks that the group serves requests and all machines converge.
     fn recover(mut self) -> Result<Report, String> {
         self.strike(Fault::Heal);
         self.site.network.lock().loss = 0;
@@ -270,7 +270,7 @@ impl World {
         Ok(())
     }
 
-    /// All machines, for as long as no message needs less.
+    /// Advances all machines by the minimum latency of a message.
     fn step(&mut self) -> Result<(), String> {
         let now = self.now;
         let due: Vec<usize> =
@@ -300,7 +300,7 @@ impl World {
         }
     }
 
-    /// Disks accept writes again; a stopped part of the group is reopened, as by the node.
+    /// Ends the write failures, and reopens stopped members as the node would.
     fn mend_disks(&mut self) {
         let now = self.now;
         for (number, _) in self.refusing.extract_if(.., |_, at| *at <= now) {
@@ -393,7 +393,7 @@ impl World {
         }
     }
 
-    /// What the detector of each says.
+    /// Delivers each machine's detector view.
     fn update_membership(&mut self) {
         let now = self.now;
         for one in 0..self.machines.len() {

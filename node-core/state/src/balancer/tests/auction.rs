@@ -1,4 +1,4 @@
-//! Who wins a task by auction, and what it is paid.
+//! Winner and price of a task auction.
 
 use covey_types::{
     credits::{Ask, Credits},
@@ -87,7 +87,7 @@ fn underpaid_task_waits_and_blocks_no_other() {
     apply(&mut tasks, mark(0), by_auction).unwrap();
     let paying =
         |most| NewTask { pay: Some(Pay { max: credits(most), by: None }), ..new_task("a") };
-    // The first measures the agent: two seconds for one.
+    // The first task measures the agent's pace: two seconds per task.
     let measured = super::accept(&mut tasks, vec![paying(50)])[0];
     let round = run_round(&tasks, 0);
     assert_eq!(round.choices[0].price, Some(price(50)));
@@ -108,12 +108,12 @@ fn underpaid_task_waits_and_blocks_no_other() {
 fn pace_is_measured_between_completions_without_queueing() {
     let mut pace = CompletionInterval::default();
     assert_eq!(pace.value(0), None);
-    // Ten that it had at once, each of which took ten milliseconds, told by two entries.
+    // Ten concurrent tasks of ten milliseconds each, reported by two entries.
     for clock in [50, 100] {
         (0..5).for_each(|_| pace.done(0, clock * MS));
     }
     assert_eq!(pace.value(0), Some(10_000));
-    // The time without any counts for nothing.
+    // Idle time does not count.
     pace.done(900 * MS, 910 * MS);
     assert_eq!(pace.value(0), Some(10_000));
 
@@ -151,7 +151,8 @@ fn run_round(tasks: &Tasks, clock: u64) -> DispatchRound {
     Dispatcher::new(1).round(tasks, clock, &mine, LoadLimits::default())
 }
 
-/// Agents by their nodes, what these ask a second, and how many seconds they take.
+/// Returns a pool of agents, each given by its node, its price per second, and its seconds per
+/// task.
 fn pool(agents: &[(u8, u32, u64)]) -> Pool {
     let mut pool = Pool::new(StrategyKind::Auction, LoadLimits::default());
     for (number, (node, ask, seconds)) in agents.iter().enumerate() {

@@ -1,5 +1,5 @@
-//! A burst of slow tasks over agents that handle one message at a time, while some of the tasks end
-//! their agents, a node is lost, and an urgent task comes in between.
+//! A burst of slow tasks on agents that handle one message at a time. Some tasks crash their
+//! agents, a node is lost, and an urgent task arrives.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -53,7 +53,7 @@ fn burst_completes_once_except_for_tasks_that_crash_agents_for_every_seed() {
 /// An instance of an agent.
 struct Program {
     queue: MessageQueue<u64>,
-    /// The task that it handles, and until when.
+    /// Current task, and its completion time.
     handles: Option<(u64, u64)>,
     runs_from: u64,
     ends: Vec<Wall>,
@@ -64,10 +64,10 @@ struct World {
     clock: u64,
     tasks: Tasks,
     dispatcher: Dispatcher,
-    /// `None` for those of the node that was lost.
+    /// `None` for agents of the lost node.
     agents: Vec<Option<Program>>,
     lengths: BTreeMap<u64, u64>,
-    /// Tasks that every agent can complete.
+    /// Tasks that crash any agent that handles them.
     bad: BTreeSet<u64>,
     /// Every beginning of a task, and the agent.
     begun: Vec<(u64, usize)>,
@@ -100,7 +100,7 @@ impl World {
         }
     }
 
-    /// Goes on to when something happens next, at `at` the latest if that is to come.
+    /// Advances to the next event, but not beyond `at` if that is in the future.
     fn go(&mut self, at: u64) {
         for number in 0..AGENTS {
             self.begin(number);
@@ -117,7 +117,7 @@ impl World {
         }
     }
 
-    /// The steward looks until nothing is left to do.
+    /// Runs the steward until it has nothing left to assign.
     fn assign(&mut self) {
         loop {
             let runs = |(number, program): (usize, &Option<Program>)| {
@@ -161,7 +161,7 @@ impl World {
         }
     }
 
-    /// An agent ends what it is at, or ends by it.
+    /// An agent completes its current task, or crashes on it.
     fn end(&mut self, number: usize) {
         let Some(program) = &mut self.agents[number] else { return };
         let Some((task, _)) = program.handles.take_if(|(_, ends)| *ends <= self.clock) else {
@@ -190,7 +190,7 @@ impl World {
         apply(&mut self.tasks, mark(self.clock), TaskCommand::Settle(vec![settlement])).unwrap();
     }
 
-    /// The first node is lost with what its agents are at.
+    /// Loses the first node, with the current tasks of its agents.
     fn lose_node(&mut self) {
         for number in 0..2 {
             let handles = self.agents[number].take().and_then(|program| program.handles);

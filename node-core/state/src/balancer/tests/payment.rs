@@ -1,4 +1,4 @@
-//! What tasks pay: held, paid once, and given back.
+//! Payments for tasks: hold, single capture, and refund.
 
 use covey_types::{
     account::Account,
@@ -59,7 +59,7 @@ fn payment_is_refunded_on_any_other_outcome() {
             }
 
             end(&mut log, task);
-            // Whatever came of it, it is over once it is cancelled.
+            // Cancelling ends the task in any state.
             log.ok(TaskCommand::Cancel(vec![task]));
             log.end(task, 1, done());
 
@@ -69,7 +69,7 @@ fn payment_is_refunded_on_any_other_outcome() {
     }
 }
 
-/// Two agents did it; the first that was heard is paid what was agreed on with it.
+/// Two agents completed the task. The first one reported is paid the price of its attempt.
 #[test]
 fn price_is_that_of_the_successful_attempt() {
     let mut log = Log::new();
@@ -228,14 +228,14 @@ fn postings_name_the_task() {
     assert_eq!(words, [("held", 10), ("captured", 7), ("released", 3)]);
 }
 
-/// The value after a log; its books are right after every entry.
+/// State after a log. The ledger is audited after every entry.
 struct Log {
     value: ClusterState,
     clock: u64,
 }
 
 impl Log {
-    /// All agents are chosen by auction, and the submitting node has some credits.
+    /// Returns a log with the auction strategy, in which the submitting node has credits.
     fn new() -> Self {
         let mut log = Self { value: ClusterState::default(), clock: 0 };
         log.issue(Account::Owner(NODE));

@@ -1,4 +1,4 @@
-//! Acts by chance: what must hold of tasks after each.
+//! Random commands, with a check of the task invariants after each.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ fn task_invariants_hold_after_random_commands_for_every_seed() {
     }
 }
 
-/// One of all acts, on tasks and attempts that there are, were, or never will be.
+/// Returns a random command for current, past or nonexistent tasks and attempts.
 fn act(chance: &mut RandomSource, tasks: &Tasks) -> TaskCommand {
     let id = |chance: &mut RandomSource| 1 + chance.draw() % (tasks.last + 2);
     let attempt = |chance: &mut RandomSource, id: u64| {
@@ -63,7 +63,7 @@ fn act(chance: &mut RandomSource, tasks: &Tasks) -> TaskCommand {
                 .map(|_| {
                     let task = id(chance);
                     let attempt = attempt(chance, task);
-                    // At times a price that nobody agreed to.
+                    // Sometimes uses an invalid price.
                     let paid = tasks.get(task).is_some_and(|task| task.wanted.pay.is_some());
                     let amount = credits(chance.draw() % 9);
                     let price =
@@ -118,7 +118,7 @@ fn entry(clock: u64, proposal: Proposal) -> ProposalEntry {
     ProposalEntry { clock, ..ProposalEntry::new(mark.by, mark.at, proposal) }
 }
 
-/// W6, and that no credit is made or lost.
+/// Checks W6, and that credits are conserved.
 fn check_books(agreed: &ClusterState, seed: u64) {
     let ledger = agreed.economics().ledger();
     assert_eq!(ledger.audit().faults, [], "seed {seed}");
@@ -138,7 +138,7 @@ fn check_books(agreed: &ClusterState, seed: u64) {
     }
 }
 
-/// W2 and W3: what is over stays so, and attempts only grow.
+/// W2 and W3: a finished task stays finished, and attempts only grow.
 fn check_steps(before: &BTreeMap<u64, Task>, tasks: &Tasks, seed: u64) {
     for (id, was) in before {
         let Some(is) = tasks.get(*id) else { continue };
@@ -152,7 +152,7 @@ fn check_steps(before: &BTreeMap<u64, Task>, tasks: &Tasks, seed: u64) {
     }
 }
 
-/// W1, W4 and W5: what is counted is what there is.
+/// W1, W4 and W5: the counters match the actual tasks.
 fn check(tasks: &Tasks, ended: &mut BTreeMap<u64, TaskState>, seed: u64) {
     let mut in_flight = BTreeMap::new();
     let (mut waiting, mut running) = (0, 0);

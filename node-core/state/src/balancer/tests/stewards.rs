@@ -1,7 +1,7 @@
-//! Stewards that are lost, doubled and late, and agents that die: what the log makes of it.
+//! Task log under lost, duplicated and lagging stewards, and agents that die.
 //!
-//! The log stands in for the group. Each steward has taken in a part of it; agents remember calls
-//! by their keys as nodes do, and write effects under them.
+//! A single log replaces the Raft group, and each steward has applied a prefix of it. Agents
+//! deduplicate calls by key as nodes do, and store effects under these keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,20 +41,20 @@ fn every_task_ends_once_despite_crashes_for_every_seed() {
         doubled += usize::from(world.begun.values().any(|times| *times > 1));
         assert!(kept > 0, "seed {seed}");
     }
-    // The faults are real: without the keys effects would have been doubled.
+    // Confirms that the faults matter: without the keys, effects would have been duplicated.
     assert!(doubled > 50, "{doubled}");
 }
 
-/// One part of the cluster that may be steward.
+/// Node that may act as steward.
 struct Steward {
     dispatcher: Dispatcher,
-    /// What it took in, and how many entries that is.
+    /// Applied state, and the number of its entries.
     agreed: ClusterState,
     known: usize,
     believes: bool,
-    /// The calls whose answers it waits for.
+    /// Calls whose responses the steward awaits.
     waits: Vec<TaskCall>,
-    /// What it has not told yet.
+    /// Results that are not reported yet.
     ends: Vec<Settlement>,
 }
 
@@ -68,12 +68,12 @@ struct World {
     chance: RandomSource,
     clock: u64,
     log: Vec<ProposalEntry>,
-    /// All of the log.
+    /// State after the whole log.
     truth: ClusterState,
     stewards: Vec<Steward>,
     calls: BTreeMap<(Name, String), Call>,
     effects: BTreeMap<String, String>,
-    /// How often each was begun to be done.
+    /// Number of starts of each task.
     begun: BTreeMap<String, u32>,
     accepted: BTreeSet<u64>,
 }
@@ -106,7 +106,7 @@ impl World {
             }
             let one = self.chance.below(3);
             match self.chance.below(12) {
-                // Lost with all it waits for; its successor knows what the log says.
+                // The steward is lost with its pending calls. Its successor knows only the log.
                 0 => {
                     let seed = self.chance.draw();
                     self.stewards[one] = Steward::new(seed);
@@ -156,7 +156,7 @@ impl World {
         done
     }
 
-    /// A steward takes in what it heard, and does what follows.
+    /// Lets a steward apply new entries, and act on them.
     fn go(&mut self, number: usize, hears: bool) {
         if hears {
             let known = self.stewards[number].known;
@@ -184,7 +184,7 @@ impl World {
             self.call(&task_call);
             self.stewards[number].waits.push(task_call);
         }
-        // What is proposed may be lost on its way, and then it is proposed again.
+        // A proposal may be lost, and is then repeated.
         if self.chance.below(5) > 0 && !round.choices.is_empty() {
             self.propose(TaskCommand::Assign { choices: round.choices, most: 3 }.into());
         }
@@ -193,7 +193,7 @@ impl World {
             if !ends.is_empty() {
                 self.propose(TaskCommand::Settle(ends).into());
             }
-            // Told twice at times.
+            // Results are sometimes reported twice.
             if self.chance.below(3) > 0 {
                 self.stewards[number].ends.clear();
             }
@@ -210,7 +210,7 @@ impl World {
         }
     }
 
-    /// What a steward hears of its calls.
+    /// Delivers the outcomes of a steward's calls.
     fn listen(&mut self, number: usize) {
         let waits = std::mem::take(&mut self.stewards[number].waits);
         for task_call in waits {
@@ -229,7 +229,7 @@ impl World {
         }
     }
 
-    /// An agent dies with what it has, and lives again; some of it had its effect.
+    /// Kills and restarts an agent. Some of its tasks have had their effect.
     fn kill_agent(&mut self) {
         let name = agent(self.chance.below(AGENTS));
         let running = |((at, _), call): (&(Name, String), &Call)| {
@@ -245,7 +245,7 @@ impl World {
         }
     }
 
-    /// As `docs/tasks.md` asks of an agent: under the key, if nothing is there.
+    /// Stores the effect under the key unless one exists, as `docs/tasks.md` requires of an agent.
     fn effect(&mut self, (name, key): &(Name, String)) -> String {
         let effect = self.effects.entry(key.clone()).or_insert_with(|| format!("\"{name}\""));
         effect.clone()
@@ -262,7 +262,7 @@ impl World {
         }
     }
 
-    /// How many tasks were done: all of them, each with the effect that stands.
+    /// Checks that every task is done with its stored effect, and returns their number.
     fn check(&self, seed: u64) -> usize {
         let tasks = self.truth.tasks();
         assert_eq!(tasks.open_count(), 0, "seed {seed}: {:?}", tasks.lines().next());
@@ -279,7 +279,7 @@ impl World {
         self.accepted.len()
     }
 
-    /// Every task that pays was paid for once, its price and no more; nothing is held any more.
+    /// Checks that every paid task was paid exactly its price, once, and that no hold remains.
     fn check_pay(&self, seed: u64) {
         let ledger = self.truth.economics().ledger();
         let mut paid: BTreeMap<u64, (u32, Credits)> = BTreeMap::new();
@@ -318,7 +318,7 @@ impl Steward {
     }
 }
 
-/// Whose node an agent runs on.
+/// Returns the node of an agent.
 fn owner(number: usize) -> NodeId {
     NodeId([2 + u8::try_from(number).unwrap(); 32])
 }

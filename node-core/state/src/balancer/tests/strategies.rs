@@ -1,4 +1,4 @@
-//! Who gets a task, by each strategy.
+//! Choice of the agent by each strategy.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -12,8 +12,7 @@ use crate::balancer::{
 const OPEN: LoadLimits = LoadLimits { in_flight: u32::MAX, cpu_percent: 100, memory_percent: 100 };
 const SECOND: u64 = 1_000_000_000;
 
-/// Of tasks that take alike, none are over before the last was given, each is over before the next,
-/// or sixty are in flight at a time.
+/// Equal tasks in three patterns: all in flight at once, one at a time, or sixty at a time.
 #[test]
 fn equal_tasks_are_spread_within_a_tenth_for_every_seed() {
     for kind in StrategyKind::ALL {
@@ -234,7 +233,7 @@ fn pool(kind: StrategyKind, agents: usize, worker: AgentWorker) -> Pool {
     pool
 }
 
-/// One on a node that asks what all ask.
+/// Returns an agent on a node with the common price.
 fn bidder() -> AgentWorker {
     let bid = Ask::new(1_000).map(|ask| Bid { node: NODE, ask });
     AgentWorker { bid, ..AgentWorker::default() }

@@ -1,4 +1,4 @@
-//! What becomes of tasks.
+//! Life cycle of tasks.
 
 use covey_types::{
     agent::TaskPriority,
@@ -92,7 +92,7 @@ fn unaccepted_attempts_are_not_counted() {
     assert_eq!(tasks.record(&agent(1)).in_flight, 0);
 }
 
-/// A steward gave the first up too early; both agents answer.
+/// A steward abandoned the first attempt too early, so both agents respond.
 #[test]
 fn first_answer_of_two_attempts_is_the_result() {
     let (mut tasks, id) = one();
@@ -213,7 +213,7 @@ fn finished_tasks_are_retained_for_a_while() {
     assert_eq!(tasks.open_count(), 0);
 }
 
-/// A batch of large results costs its own queue the oldest of them, and no other queue any.
+/// A batch of large results evicts the oldest results of its own queue only.
 #[test]
 fn results_are_bounded_and_none_is_lost_to_another_queue() {
     let mut tasks = Tasks::default();
@@ -237,7 +237,7 @@ fn results_are_bounded_and_none_is_lost_to_another_queue() {
     assert_eq!(tasks.views(&[999], 0), Err(TaskError::UnknownTask { task: 999 }));
 }
 
-/// A small batch once evicted the results of the queue that held the most.
+/// Regression: a small batch evicted the results of the largest queue.
 #[test]
 fn small_batch_evicts_no_result_of_a_larger_queue() {
     let mut tasks = Tasks::default();
@@ -328,7 +328,7 @@ fn invalid_result_is_retried_under_a_new_key_on_another_agent() {
     assert_eq!(asked_next(&tasks, &[1]), Some(agent(1)), "there is no other");
 }
 
-/// What an agent may still handle is not begun by another, as long as it runs.
+/// While an agent runs and may still handle a task, no other agent starts that task.
 #[test]
 fn late_task_stays_with_its_agent() {
     let (mut tasks, id) = one();

@@ -1,4 +1,4 @@
-//! Changes of primitives, as they are told.
+//! Change events of primitives.
 
 use std::time::Duration;
 
@@ -206,7 +206,7 @@ fn changes_survive_encoding_and_each_generation_has_its_own() {
     assert!(origins[0] != origins[1] && origins[0] != origins[2]);
 }
 
-/// The value after a log, a millisecond an entry.
+/// State after a log with one entry per millisecond.
 struct Log {
     value: ClusterState,
     clock: u64,

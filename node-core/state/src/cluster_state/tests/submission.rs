@@ -13,7 +13,7 @@ use crate::{
     request_key::{IdempotencyKey, RequestKey},
 };
 
-/// Keys were once forgotten with their tasks: ten thousand tasks later one was done again.
+/// Regression: keys were evicted with their tasks, so a retry after ten thousand tasks ran again.
 #[test]
 fn task_key_is_kept_for_ten_minutes_regardless_of_other_submissions() {
     let mut log = Log::default();

@@ -1,4 +1,4 @@
-//! Assertions that the leader has to compare with what its node knows.
+//! Assertions that the leader checks against its node's view.
 
 use covey_types::{
     account::Account,
@@ -16,7 +16,8 @@ use crate::{
     sessions,
 };
 
-/// A worker once spent the credits of an agent that it did not run, in a later instance of its own.
+/// Regression: a worker spent the credits of an agent on another node, by claiming a later
+/// instance.
 #[test]
 fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
     let (agent, amount, epoch) = (name("planner"), credits(5), Epoch(9));
@@ -53,7 +54,7 @@ fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
     assert!(economics(own).hosts(ONE).is_empty());
 }
 
-/// A steward once named the node that is paid for a task.
+/// Regression: a steward could choose the node that is paid for a task.
 #[test]
 fn node_that_is_paid_for_a_task_runs_the_agent_that_is_chosen() {
     let choice = |agent, to: Option<NodeId>| {

@@ -1,4 +1,4 @@
-//! Barriers that open, break, and serve again.
+//! Barriers that open, break, and are reused.
 
 use covey_types::event::{BarrierBreak, BarrierOutcome};
 

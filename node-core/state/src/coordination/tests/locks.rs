@@ -1,4 +1,4 @@
-//! Locks, elections and semaphores: their holders, their lines, and what a token fences.
+//! Locks, elections and semaphores: holders, queues, and fencing tokens.
 
 use std::time::Duration;
 
@@ -150,7 +150,7 @@ fn cancelling_one_of_two_waits_keeps_the_other() {
     assert_eq!(log.hold().holder, holder);
 }
 
-/// A waiting client may be gone at its turn: the lock once stayed idle for the whole lease.
+/// Regression: if a waiting client was gone at its turn, the lock stayed idle for a whole lease.
 #[test]
 fn cancelled_wait_releases_its_unobserved_grant() {
     let waits = |log: &mut Log| {
@@ -171,7 +171,8 @@ fn cancelled_wait_releases_its_unobserved_grant() {
     assert_eq!(log.hold().holder, holder("b"));
 }
 
-/// A number that every member is shown proves nothing: an agent once freed the lock of another.
+/// Every member can read a token, so a token does not prove ownership. Regression: an agent
+/// released the lock of another.
 #[test]
 fn only_the_holder_renews_or_releases_a_lease() {
     let mut log = Log::default();

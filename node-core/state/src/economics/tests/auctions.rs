@@ -1,4 +1,4 @@
-//! English and Dutch auctions, and what all kinds share.
+//! English and Dutch auctions, and rules common to all kinds.
 
 use covey_types::wire;
 

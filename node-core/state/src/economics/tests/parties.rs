@@ -1,4 +1,4 @@
-//! Who may act in whose name.
+//! Authorization to act for an account.
 
 use super::{
     ADA, Account, AuctionOffer, AuctionPhase, BEN, CAL, EconomicsCommand, Log, Name, Party, agent,

@@ -1,4 +1,4 @@
-//! Any acts in any order, by seeds, against what must hold of them.
+//! Random commands by seeds, checked against the invariants.
 
 use std::collections::BTreeMap;
 
@@ -20,8 +20,8 @@ const SEEDS: u64 = 300;
 const ACTS: u64 = 400;
 const NODES: [NodeId; 3] = [ADA, BEN, CAL];
 
-/// $1 to $3 after every entry ([`Log::apply`] checks the first two), no amount from nowhere, every
-/// hold at an end once all is over; under second price nobody pays more than was bid.
+/// $1 to $3 hold after every entry; [`Log::apply`] checks the first two. No credits are created,
+/// every hold eventually ends, and a second price never exceeds the bid.
 #[test]
 fn credits_are_conserved_and_every_hold_ends_for_every_seed() {
     let (mut sold, mut refused) = (0, 0);
@@ -102,11 +102,11 @@ fn party(place: usize) -> Party {
     agent(&format!("bidder-{place}"), 1)
 }
 
-/// Nodes that do whatever comes to their mind.
+/// Nodes that send random commands.
 struct Play {
     log: Log,
     dice: ChaCha8Rng,
-    /// What was committed, to be opened: of which auction, by whom.
+    /// Committed bids that await their reveal, by auction and bidder.
     sealed: BTreeMap<(u64, NodeId), (Credits, [u8; 32])>,
     sold: u64,
     refused: u64,
@@ -243,7 +243,7 @@ impl Play {
         result.is_ok()
     }
 
-    /// Time passes until nothing is left to do.
+    /// Advances the clock until no deadline is left.
     fn finish(&mut self) {
         self.log.clock += 1_000_000_000_000;
         for _ in 0..2 {

@@ -1,4 +1,4 @@
-//! When calls are stopped, and when they go on.
+//! Opening and closing of the circuit breaker.
 
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ fn failures_out_of_the_window_are_forgotten() {
     assert_eq!(breaker.counts(at(60_000)), (0, 0));
 }
 
-/// An agent that serves thousands and fails a few is well.
+/// An agent that serves thousands of calls and fails a few is healthy.
 #[test]
 fn low_failure_rate_keeps_the_breaker_closed() {
     let mut breaker = Breaker::new(ME);
@@ -125,8 +125,8 @@ fn queued_calls_do_not_pass_an_open_breaker() {
     assert!(breaker.recheck(pass).is_err());
 }
 
-/// The node that opened the breaker probes first; the others wait half as long again, or for its
-/// report.
+/// The node that opened the breaker probes first. The others wait for its report, or one and a half
+/// times the recovery time.
 #[test]
 fn remotely_opened_breaker_waits_for_the_remote_probe() {
     let mut breaker = Breaker::new(ME);
@@ -175,8 +175,8 @@ fn disabled_breaker_admits_every_call() {
     assert_eq!(breaker.phase(at(3)), BreakerState::Closed);
 }
 
-/// Q3 by a model: whatever comes in whichever order, nothing passes before its time, and no more
-/// probes than the rule says go on.
+/// Q3 against a model: for any order of inputs, no call passes early, and probes stay within their
+/// limit.
 #[test]
 fn open_breaker_admits_no_call_early_for_every_seed() {
     for seed in 1..=200 {
@@ -229,7 +229,7 @@ fn open_breaker_admits_no_call_early_for_every_seed() {
     }
 }
 
-/// One that opened at 2 ms.
+/// Returns a breaker that opened at 2 ms.
 fn opened() -> Breaker {
     let mut breaker = Breaker::new(ME);
     for ms in 0..3 {
@@ -238,7 +238,7 @@ fn opened() -> Breaker {
     breaker
 }
 
-/// A call that ends as soon as it is let through.
+/// Runs a call that completes as soon as it is admitted.
 fn run(breaker: &mut Breaker, ms: u64, result: CallResult) -> Option<BreakerChange> {
     let now: Instant = at(ms);
     let (pass, _) = breaker.admit(now, &RULE).unwrap();

@@ -1,4 +1,4 @@
-//! Places, and the line for them.
+//! Slots of the bulkhead, and its queue.
 
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ fn cancelled_call_leaves_the_queue() {
     assert_eq!(bulkhead.counts(), (2, 2));
 }
 
-/// One that comes does not overtake those who wait, though a place was added.
+/// A new call does not overtake queued calls, even after a slot was added.
 #[test]
 fn wider_bulkhead_admits_queued_calls_first() {
     let wide = BulkheadRule { concurrency: 4, ..RULE };
@@ -58,7 +58,7 @@ fn wider_bulkhead_admits_queued_calls_first() {
     assert!(bulkhead.enter(&RULE, || 7).is_ok(), "the line is free again");
 }
 
-/// Q4 by a model, whatever comes in whichever order.
+/// Q4 against a model, for any order of inputs.
 #[test]
 fn bulkhead_never_exceeds_its_limit_for_every_seed() {
     for seed in 1..=200 {
@@ -95,7 +95,7 @@ fn bulkhead_never_exceeds_its_limit_for_every_seed() {
     }
 }
 
-/// Two that go on, and two that wait.
+/// Returns a bulkhead with two running and two queued calls.
 fn filled() -> Bulkhead<u32> {
     let mut bulkhead = Bulkhead::default();
     for number in 0..4 {
@@ -104,7 +104,7 @@ fn filled() -> Bulkhead<u32> {
     bulkhead
 }
 
-/// A ticket that was never in line.
+/// Returns a ticket that was never queued.
 fn ticket(bulkhead: &mut Bulkhead<u32>) -> crate::guard::QueueTicket {
     match bulkhead.enter(&BulkheadRule { queue: 9, ..RULE }, || 9) {
         Ok(BulkheadEntry::Waits(ticket)) => ticket,

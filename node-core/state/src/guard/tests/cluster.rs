@@ -1,4 +1,4 @@
-//! Q1 of several nodes: what they let through together, on simulated time.
+//! Q1 for several nodes: their combined rate, on simulated time.
 
 use std::collections::VecDeque;
 
@@ -25,15 +25,15 @@ fn all_nodes_together_keep_the_rate_for_every_seed() {
 
         let (count, burst) = (u64::from(cluster.quota().count), u64::from(cluster.quota().burst));
         assert_bound(&cluster.passed, (count, burst), seed);
-        // And it is of use: under load most of the rate is let through, with a node down for half
-        // of the time, and no leader for some.
+        // Liveness: under load most of the rate is admitted, although one node is down half of the
+        // time, and there is sometimes no leader.
         let whole = burst + count * SPAN / 1_000_000;
         let passed = cluster.passed.len() as u64;
         assert!(passed * 2 > whole, "seed {seed}: {passed} of {whole} passed");
     }
 }
 
-/// A node that cannot reach a majority lets its equal part through beside the others.
+/// A node without a majority admits its equal share, in addition to the other nodes.
 #[test]
 fn nodes_without_a_majority_add_at_most_their_share() {
     for seed in 1..=40 {
@@ -49,7 +49,8 @@ fn nodes_without_a_majority_add_at_most_their_share() {
     }
 }
 
-/// Within any span no more than the burst, and the rate times the span and a second more.
+/// Asserts that no interval has more than the burst plus the rate over the interval and one more
+/// second.
 fn assert_bound(passed: &[u64], (count, burst): (u64, u64), seed: u64) {
     let mut window = VecDeque::new();
     for span in [1_000, 100_000, 1_000_000, 5_000_000] {
@@ -65,19 +66,19 @@ fn assert_bound(passed: &[u64], (count, burst): (u64, u64), seed: u64) {
     }
 }
 
-/// Nodes with limiters of their own, and a log that takes a while.
+/// Nodes with separate limiters, and a log with latency.
 struct Cluster {
     dice: Dice,
     rule: RateRule,
     nodes: Vec<Limiter>,
     log: Quotas,
-    /// Draws on their way: when they are taken in, whose, since when, and how much.
+    /// Quota requests in flight: time of application, node, time of request, and amount.
     asked: Vec<(u64, usize, u64, u32)>,
     /// Answers on their way.
     answered: Vec<(u64, usize, u64, Option<TokenGrant>)>,
     /// The node that never reaches a majority.
     apart: Option<usize>,
-    /// The leader's clock: where it was when it began to lead, and when that was.
+    /// Value of the leader's clock when its term began, and the time of that moment.
     led: (u64, u64),
     passed: Vec<u64>,
     passed_by: Vec<u64>,
@@ -115,13 +116,13 @@ impl Cluster {
     fn run(&mut self) {
         for now in (0..SPAN).step_by(usize::try_from(STEP).unwrap()) {
             if self.dice.below(6_000) == 0 {
-                // Another leads: its clock goes on from what it has taken in.
+                // A new leader continues the clock from its last applied entry.
                 self.led = (self.log.clock(), now);
             }
             self.take_in(now);
             self.tell(now);
             for node in 0..self.nodes.len() {
-                // One node asks nearly all the time, the others less; the last is down at first.
+                // One node calls almost constantly, the others less. The last is down at first.
                 let asks = self.dice.below(1 + node as u64) == 0;
                 let down = node == 4 && now < SPAN / 2;
                 if asks && !down {
@@ -145,7 +146,7 @@ impl Cluster {
                 assert!(draw.want > 0);
             }
             TokenDecision::Draw(draw) => {
-                // Now and then it takes longer than a portion lasts.
+                // Sometimes the request takes longer than a grant is valid.
                 let slow = if self.dice.below(50) == 0 { 1_500_000 } else { 4_000 };
                 let at = now + 500 + self.dice.below(slow);
                 self.asked.push((at, node, now, draw.want));

@@ -1,4 +1,4 @@
-//! How rates are written, and what a node lets through of its own.
+//! Syntax of rates, and the local rate limit of a node.
 
 use std::time::Duration;
 
@@ -129,8 +129,7 @@ fn idle_callers_are_evicted_above_the_limit() {
     assert_eq!(later, TokenDecision::Passed);
 }
 
-/// Q1 of one node, whatever it is asked and however rates are: no span has more than its burst and
-/// its rate.
+/// Q1 for one node, with any calls and rates: no interval exceeds the burst plus the rate.
 #[test]
 fn no_interval_exceeds_burst_plus_rate_for_every_seed() {
     for seed in 1..=100 {
@@ -195,7 +194,7 @@ fn without_a_majority_a_rule_fails_open_or_closed() {
     }));
 }
 
-/// What a node drew and kept would come on top of what others draw later.
+/// Tokens that a node kept would add to those that other nodes draw later.
 #[test]
 fn token_grant_expires_a_second_after_its_request() {
     let scope = RateScope::Cluster(NoMajorityPolicy::Closed);

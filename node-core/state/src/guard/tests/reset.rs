@@ -35,7 +35,7 @@ fn reset_refills_the_rate_of_a_node_for_all_or_for_one() {
     }
 }
 
-/// A node that was told that nothing is left asks again at once.
+/// A node whose last quota request was denied asks again at once.
 #[test]
 fn reset_refills_the_rate_of_the_cluster_in_the_log_and_on_the_node() {
     let (mut log, mut limiter) = (Quotas::default(), Limiter::default());

@@ -1,4 +1,4 @@
-//! Allocation, against a model that fills in fractions.
+//! Allocation, compared with a fractional water-filling model.
 
 use rand_chacha::{
     ChaCha8Rng,
@@ -10,8 +10,9 @@ use super::{Log, NAMES, plan};
 
 const SEEDS: u64 = 1_000;
 
-/// K6: as much as there is, no more than wanted, within one unit of the fractional max–min fair
-/// share, and with equal weights nobody gains two units at the cost of a participant with fewer.
+/// K6: shares use all that is available, and exceed no demand. Each is within one unit of the
+/// fractional max–min fair share. With equal weights, no participant gains two units at the cost of
+/// one with fewer.
 #[test]
 fn shares_are_whole_and_max_min_fair_for_every_seed() {
     for seed in 0..SEEDS {
@@ -83,7 +84,7 @@ fn shares(there: u64, wanted: &[u64], weights: &[u64]) -> Vec<u64> {
     NAMES.iter().take(wanted.len()).map(of).collect()
 }
 
-/// Raises the level of all who want more, until there is nothing left.
+/// Water-filling: raises all unsatisfied shares until nothing is left.
 fn fluid(there: u64, wanted: &[u64], weights: &[u64]) -> Vec<f64> {
     let float = |number: u64| f64::from(u32::try_from(number).unwrap());
     let (mut low, mut high) = (0.0, 1_000.0);

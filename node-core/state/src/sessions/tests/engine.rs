@@ -1,4 +1,4 @@
-//! Rounds, failures, budgets and ends, whatever the protocol.
+//! Rounds, failures, budgets and outcomes, independent of the protocol.
 
 use covey_types::{
     event::{EventKind, SessionOutcome},
@@ -141,7 +141,7 @@ fn sessions_round_trip() {
     assert_eq!(wire::from_bytes::<Sessions>(&bytes).unwrap(), log.value);
 }
 
-/// What a form needs is said by each protocol itself.
+/// Each protocol describes the fields of its own form.
 #[test]
 fn every_protocol_option_has_a_description_and_a_valid_value() {
     for described in PROTOCOLS {

@@ -1,4 +1,4 @@
-//! What is refused, each with an error of its own.
+//! Invalid requests, each with a specific error.
 
 use serde_json::json;
 

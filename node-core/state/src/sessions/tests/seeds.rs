@@ -1,4 +1,5 @@
-//! Sessions of every protocol by seeds: two stewards at once, words that come twice and in any order.
+//! Sessions of every protocol by seeds, with two concurrent stewards and duplicated, reordered
+//! responses.
 
 use rand_chacha::{
     ChaCha8Rng,
@@ -14,7 +15,7 @@ use crate::sessions::{FailurePolicy, JournalEvent, SessionPlan};
 
 const SEEDS: u64 = 1_000;
 
-/// K1, K2: whatever stewards hand in, and however often, each word counts once in its round, and the
+/// K1, K2: each response counts once in its round, however often stewards submit it, and the
 /// session ends.
 #[test]
 fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
@@ -42,7 +43,7 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
             let round = log.session(session).round.saturating_sub(u32::from(throw(6) == 0));
             let heard = vec![ParticipantResponse { agent: name(agent), said }];
             let hear = SessionCommand::Hear { session, round, heard };
-            // Two stewards tell the same.
+            // Two stewards submit the same responses.
             drop(log.apply(STEWARD, hear.clone()));
             drop(log.apply(STEWARD, hear));
             if throw(15) == 0 {
@@ -74,7 +75,7 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
     assert!(settled > SEEDS / 20, "some settle: {settled}");
 }
 
-/// In whatever order words come, if all are waited for.
+/// The order of responses is irrelevant if the session waits for all of them.
 #[test]
 fn outcome_is_independent_of_the_response_order_for_every_seed() {
     let plans: [(&str, &[(&str, &str)]); 5] = [
@@ -121,7 +122,7 @@ const PLAYED: [(&str, &[(&str, &str)]); 8] = [
     ("panel", &[("judges", "d, e")]),
 ];
 
-/// An answer to what the session asks now.
+/// Returns a response to the current request of the session.
 fn word(log: &Log, session: u64, choice: usize) -> Value {
     let (method, params) = log.session(session).question();
     match method {

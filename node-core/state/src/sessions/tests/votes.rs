@@ -1,4 +1,4 @@
-//! Votes: who wins, and when it is certain.
+//! Votes: the winner, and early termination.
 
 use serde_json::json;
 
@@ -62,7 +62,7 @@ fn tie_has_no_winner_or_goes_to_the_first_option() {
     }
 }
 
-/// K4, by trying everything that those who have not answered may still say.
+/// K4, by trying all possible remaining ballots.
 #[test]
 fn vote_ends_early_only_when_the_winner_is_certain() {
     let words = [ballot("x"), ballot("y"), json!({ "abstain": true })];

@@ -1,4 +1,4 @@
-//! Weighted votes: weights, support, and when it is certain.
+//! Weighted votes: weights, support, and early termination.
 
 use serde_json::{Value, json};
 
@@ -15,7 +15,7 @@ fn weights_follow_earlier_sessions_and_none_exceeds_half() {
     let words = ["a", "b", "c"].map(|agent| (agent, word("approve", 100)));
     log.hear(vote, &words).unwrap();
 
-    // 2 · 1^0.7 is cut to what the others have: 0.1 at least, and 1.2 · 0.5.
+    // 2 · 1^0.7 is capped at the sum of the others: the minimum 0.1, and 1.2 · 0.5.
     let (settled, result) = log.result(vote);
     assert_eq!(result["weights_permille"], json!({ "a": 700, "b": 100, "c": 600 }));
     assert!(settled && result["support_permille"] == 1_000, "{result}");
@@ -76,7 +76,7 @@ fn support_is_weight_times_confidence_times_vote_over_total_weight() {
     );
 }
 
-/// K4, by trying everything that those who have not answered may still say, in coarse steps.
+/// K4, by trying all possible remaining ballots in coarse steps.
 #[test]
 fn weighted_vote_ends_early_only_when_the_verdict_is_certain() {
     let words = [("approve", 100), ("approve", 50), ("neutral", 100), ("reject", 100)];

@@ -1,4 +1,4 @@
-//! Rules for alerts, and where notifications go.
+//! Alert rules, and destinations of notifications.
 
 use covey_types::{
     alert::Subject,

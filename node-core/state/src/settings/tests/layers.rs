@@ -1,4 +1,4 @@
-//! Which layer counts.
+//! Precedence of layers.
 
 use std::{collections::BTreeMap, time::Duration};
 

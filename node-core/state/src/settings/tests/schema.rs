@@ -1,4 +1,4 @@
-//! The list of settings, and which values each takes.
+//! The list of settings, and their valid values.
 
 use std::{collections::BTreeSet, time::Duration};
 

@@ -1,4 +1,4 @@
-//! Changes, versions, and the way back.
+//! Changes, versions, and rollback.
 
 use covey_types::wire;
 
@@ -58,7 +58,7 @@ fn command_with_a_duplicate_key_or_without_changes_is_refused() {
     assert_eq!(many, Err(SettingsError::Full { capacity: Settings::CHANGES }));
 }
 
-/// A newer node set it: this one keeps it, and knows nothing of its kind.
+/// A newer node set the key. This node keeps it without knowing its type.
 #[test]
 fn unknown_key_is_refused_when_proposed_and_kept_when_applied() {
     let unknown = change(SettingTarget::Node(B), "market.fee", Some("3 %"));

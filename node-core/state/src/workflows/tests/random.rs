@@ -102,7 +102,7 @@ impl World {
             }
             _ => {
                 let (task, attempt, agent, end) = (*id, task.attempt, name(), self.run(*id));
-                // An end may be reported twice.
+                // A result may be reported twice.
                 TaskCommand::Settle(vec![Settlement { task, attempt, agent, end }; 2]).into()
             }
         };

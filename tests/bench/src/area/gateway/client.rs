@@ -1,4 +1,4 @@
-//! Small HTTP client, which leaves the processors to the measured servers.
+//! Small HTTP client, which leaves the CPUs to the measured servers.
 
 use std::net::SocketAddr;
 

@@ -28,10 +28,10 @@ const REQUESTS: usize = 300;
 const INTERVAL: Duration = Duration::from_millis(10);
 /// Time from the first request to the loss.
 const BEFORE: Duration = Duration::from_millis(500);
-/// Time for the nodes to learn where the copies run.
+/// Time for the nodes to learn where the replicas run.
 const SETTLE: Duration = Duration::from_secs(1);
 
-/// Services: name, copies, and names of the figures.
+/// Services: name, replicas, and names of the figures.
 const SERVICES: [(&str, &[&str], [&str; 2]); 2] = [
     ("single", &["single"], ["kill_failed", "kill_wait"]),
     ("double", &["double.1", "double.2"], ["kill_failed_two", "kill_wait_two"]),
@@ -70,7 +70,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     Ok(())
 }
 
-/// Moves the first copy to the node that is lost next, and the second to the one that stays.
+/// Moves the first replica to the node that is lost next, and the second to the one that stays.
 async fn place([gate, lost, stays]: &[Node; 3], copies: &[&str]) -> Result<(), BenchError> {
     for (copy, home) in copies.iter().zip([lost, stays]) {
         if runs_at(gate, copy, home).await.is_ok() {

@@ -7,8 +7,8 @@ use serde_json::json;
 use super::KEY;
 use crate::{backend::MODEL, error::BenchError, peer::PeerServer, site::Site};
 
-/// Starts `LiteLLM` at the port `from` before the server at the port `to`, with a worker for each processor;
-/// `None` if the virtual environment in `folder` lacks the program.
+/// Starts `LiteLLM` at the port `from` before the server at the port `to`, with a worker for each
+/// CPU; `None` if the virtual environment in `folder` lacks the program.
 pub(super) fn start(
     site: &Site,
     folder: &Path,

@@ -1,4 +1,4 @@
-//! Agents, and what they are sent.
+//! Commands for agents and their messages.
 
 use serde_json::{Value, json};
 
@@ -152,7 +152,7 @@ pub(super) async fn workflows(person: &Person<'_>) {
     person.sees(("workflow.get", name()), "/workflow/state", "failed").await;
 }
 
-/// An open breaker keeps the questions from `voter`, for whom a person speaks.
+/// An open breaker keeps the requests from `voter`, so a person can respond in its place.
 pub(super) async fn sessions(person: &Person<'_>) {
     start(&person.control, "voter", "echo").await;
     let voter = json!({ "name": "voter" });

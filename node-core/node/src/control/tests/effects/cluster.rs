@@ -1,4 +1,4 @@
-//! Names, events, measures, nodes and members.
+//! Commands for names, events, metrics, nodes and members.
 
 use covey_core::node::NodeState;
 use serde_json::{Value, json};
@@ -67,7 +67,7 @@ pub(super) async fn events(person: &Person<'_>) {
     let statistics = person.run("event.statistics", json!({})).await;
     assert!(statistics["events"].as_u64().is_some_and(|events| events > 0), "{statistics}");
     assert_eq!(person.run("event.check", json!({})).await["faults"], json!([]));
-    // What an agent is sent: `tests/cluster/messages.rs`.
+    // `tests/cluster/messages.rs` covers the delivery to an agent.
     let shop = json!({ "kinds": ["shop."], "agent": "adder" });
     person.run("event.subscribe", shop).await;
     person.run("event.unsubscribe", json!({ "agent": "adder" })).await;
@@ -112,7 +112,7 @@ pub(super) async fn traces(person: &Person<'_>) {
     assert_eq!(person.run("trace.list", json!({})).await["traces"][0]["trace"], trace);
 }
 
-/// More than a hundredth of any machine's memory is taken.
+/// Every machine uses more than 1 % of its memory, which raises the alert.
 pub(super) async fn alerts(person: &Person<'_>) {
     let soon = [("alerts.after", "1s"), ("alerts.memory", "1")];
     let soon = soon.map(|(key, value)| json!({ "key": key, "value": value }));
@@ -127,7 +127,7 @@ pub(super) async fn alerts(person: &Person<'_>) {
         person.run(command, of.clone()).await;
         person.lists("alert.list", "rule", "memory").await
     };
-    // There is no address yet: `settings/tests/effects.rs` has one.
+    // No address is configured here; `settings/tests/effects.rs` covers that case.
     assert_eq!(person.run("alert.test", json!({})).await, json!([]));
     assert_eq!(after("alert.mute").await["muted"]["by"], person.me());
     assert_eq!(after("alert.unmute").await["muted"], Value::Null);
@@ -183,8 +183,8 @@ pub(super) async fn nodes(person: &Person<'_>) {
     person.sees(("rebalance.get", json!({})), "/phase", "paused").await;
 }
 
-/// `heron` is refused by `wren`, enters the cluster of `otter` by an invite, and leaves it; `wren` is
-/// invited by a person, and put out.
+/// `heron` is refused by `wren`, joins the cluster of `otter` by an invite, and leaves it. `wren`
+/// is invited by a person, and then revoked.
 pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
     let at = |person: &Person<'_>| json!({ "node": person.me() });
     asks(heron, wren).await;
@@ -221,7 +221,7 @@ pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
     otter.run("pairing.accept", at(wren)).await;
     wren.sees(("pairing.get", json!({})), "/own_request/phase/kind", "waiting").await;
     wren.run("pairing.confirm", json!({})).await;
-    // There are two admins, so another member is an operator if nothing is said.
+    // There are two admins already, so a further member is an operator by default.
     assert_eq!(otter.lists("node.list", "name", "wren").await["role"], "operator");
     otter.run("member.role", json!({ "node": wren.me(), "role": "worker" })).await;
     wren.sees(("status.get", json!({})), "/role", "worker").await;
@@ -243,7 +243,7 @@ async fn finds_nearby(person: &Person<'_>, other: &Person<'_>, offers: bool) {
     person.finds(("pairing.get", json!({})), view).await;
 }
 
-/// One node asks another to be let in, and both show it.
+/// Sends a join request, and checks that both nodes show it.
 async fn asks(joiner: &Person<'_>, host: &Person<'_>) {
     let near = |view: &Value| {
         view["nearby"].as_array().unwrap().iter().any(|near| near["node"] == host.me())

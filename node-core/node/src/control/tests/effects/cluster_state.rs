@@ -1,4 +1,4 @@
-//! What the cluster agrees on.
+//! Commands that change the cluster state.
 
 use std::sync::Arc;
 
@@ -49,7 +49,7 @@ pub(super) async fn coordination(person: &Person<'_>) {
     person.run("decision.reopen", leader.clone()).await;
     person.sees(("decision.get", leader), "/found", Value::Null).await;
 
-    // What these do: `minority.rs`, and `tests/cluster/disk.rs` for the damaged group.
+    // `minority.rs` covers the effects of these, and `tests/cluster/disk.rs` a damaged Raft store.
     for command in ["coordination.recovery", "coordination.recover", "coordination.quarantine"] {
         let refusal = person.refuses(command, json!({})).await;
         assert!(matches!(refusal, ErrorCode::RecoveryImpossible { .. }), "{command}: {refusal:?}");
@@ -95,7 +95,7 @@ pub(super) async fn settings(person: &Person<'_>) {
     is("2m").await;
     person.run("setting.reset", json!({})).await;
     is("30s").await;
-    // What it does to a change that waits: `settings/tests/pending.rs`.
+    // `settings/tests/pending.rs` covers the effect on a pending change.
     let refusal = person.refuses("setting.withdraw", json!({ "id": "p1" })).await;
     assert!(matches!(refusal, ErrorCode::BadValue { field, .. } if field == "id"));
 }
@@ -125,7 +125,7 @@ async fn ask(agent: &Caller, command: &str, arguments: Value) -> Value {
     commands::dispatch_for(agent, command, arguments).await.unwrap().unwrap()
 }
 
-/// Leaves the owner and `adder` credits.
+/// Leaves the owner and `adder` with credits.
 pub(super) async fn credits(person: &Person<'_>) {
     let (adder, me) = (trader(person), format!("owner/{}", person.me()));
     let balance = async |account: &str, amount: i64| {

@@ -1,4 +1,4 @@
-//! A day on disk: what comes back, what a crash cuts off, and how much it takes.
+//! A day of metrics on disk: reading, torn writes, and size.
 
 use std::{fs, path::Path};
 
@@ -95,8 +95,8 @@ fn hours_are_deleted_after_a_day_or_above_the_size_limit() {
     assert!(left <= 4_000 + 4_000, "{left}");
 }
 
-/// A day of 50 nodes and 1,000 agents, that is 20 agents a node, with everything moving every
-/// minute, as it is on the disk: each node keeps its own.
+/// Disk usage of a day with 50 nodes and 1,000 agents. Each node stores its own 20 agents, and
+/// every metric changes every minute.
 #[test]
 fn day_of_50_nodes_and_1_000_busy_agents_stays_within_550_mb() {
     let folder = tempfile::tempdir().unwrap();
@@ -115,7 +115,8 @@ fn size(folder: &Path) -> u64 {
     fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().metadata().unwrap().len()).sum()
 }
 
-/// A minute in which every metric moved, and each agent answered 600 messages of 1 to 3 ms.
+/// Returns a minute in which every metric changed, and each agent handled 600 messages of 1 to 3
+/// ms.
 fn minute(at: u64, agents: u16) -> NodeMinute {
     let points = |of: Subject| {
         let kind = if of.node().is_some() { MetricSubject::Node } else { MetricSubject::Agent };

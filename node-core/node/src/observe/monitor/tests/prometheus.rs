@@ -51,7 +51,7 @@ fn unmeasured_metric_is_omitted() {
     assert!(!page.kinds.contains_key("covey_node_disk_read_bytes_per_second"));
 }
 
-/// Every name that can be told is in the guide.
+/// The guide lists every exported name.
 #[test]
 fn names_are_documented() {
     let guide = include_str!("../../../../../../docs/monitor.md");
@@ -120,7 +120,7 @@ impl Page {
     }
 }
 
-/// Reads the text format, and refuses what is not of it.
+/// Parses the text format, and panics on invalid input.
 fn parse(text: &str) -> Page {
     assert!(text.ends_with('\n'));
     let (mut page, mut seen) = (Page::default(), BTreeSet::new());

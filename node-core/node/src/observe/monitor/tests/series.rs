@@ -1,4 +1,4 @@
-//! What is asked of a node: seconds from memory, minutes from disk, and no more than a frame holds.
+//! Queries of series: seconds from memory, minutes from disk, and at most one frame per response.
 
 use covey_core::monitor::{Metric, Sample, SeriesQuery};
 use covey_types::{NodeId, alert::Subject};
@@ -84,7 +84,7 @@ fn measured(seconds: u64) -> (Monitor, tempfile::TempDir) {
     (monitor, folder)
 }
 
-/// How many steps have a point.
+/// Returns the number of steps with a sample.
 async fn known(monitor: &Monitor, which: SeriesSubjects, read: SeriesQuery) -> usize {
     let answer = monitor.answer(MetricQuestion::Series(which, read)).await.unwrap();
     let MetricAnswer::Series(series) = answer else { panic!("{answer:?}") };
