@@ -132,7 +132,7 @@ async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>)
     let deadline = Instant::now() + wait;
     for agent in &agents {
         // An instance that runs may continue; the end of any other is not the result of this start.
-        let before = Some(agent).filter(|agent| !is_running(agent));
+        let before = Some(agent).filter(|agent| agent.phase != Some(AgentPhase::Running));
         let remaining = deadline.saturating_duration_since(Instant::now());
         wait_for(client, out, (&agent.id, before), remaining, is_running).await?;
     }
