@@ -1,6 +1,7 @@
 // What the nodes of the made-up cluster measured, and the alerts that came of it.
 
 import { Refused } from "./refused.mjs";
+import { alertSentence, ruleTitle } from "./sentence.mjs";
 
 const MIB = 1_048_576;
 
@@ -74,6 +75,7 @@ export class Monitor {
       ...{ rule, subject, severity, state: "active", value: null },
       ...{ raised: Date.now() - 240_000, cleared: null },
       ...{ acknowledged: null, muted: null, times: 1 },
+      sentence: alertSentence(rule, subject),
       ...more,
     };
     this.alerts.set(keyOf(alert), alert);
@@ -100,6 +102,11 @@ export class Monitor {
         return RULES.map(([rule, of, severity, raise, after]) => ({
           ...{ rule, subject_kind: of, severity, raise },
           clear: raise === null ? null : rule === "restarts" ? 1 : raise * 0.9,
+          title: ruleTitle(rule),
+          condition:
+            rule === "cpu"
+              ? "Raised at 85 % for 30 s, resolved below 77 % for 30 s."
+              : "Immediately.",
           raise_after_ms: after,
           clear_after_ms: 30_000,
           enabled: true,

@@ -9,6 +9,7 @@ import { Market } from "./market.mjs";
 import { Monitor } from "./monitor.mjs";
 import { evenOut, planView } from "./moves.mjs";
 import { Refused } from "./refused.mjs";
+import { eventSentence } from "./sentence.mjs";
 import { Sessions } from "./sessions.mjs";
 import { Settings } from "./settings.mjs";
 import { Tasks } from "./tasks.mjs";
@@ -279,6 +280,7 @@ export class World {
       stamp: { wall: this.now() + shift, counter: this.seq, node: origin },
       actor,
       fact,
+      sentence: eventSentence(fact, origin),
     });
   }
 
