@@ -1,4 +1,4 @@
-//! The operating system as a node sees it: clocks, randomness, folders, volumes and limits.
+//! The operating system as a node sees it: clocks, randomness, folders, volumes, limits and tasks.
 //!
 //! Other crates of the node read neither the clock nor the random numbers of the system themselves.
 
@@ -6,4 +6,5 @@ pub mod clock;
 pub mod descriptors;
 pub mod entropy;
 pub mod folder;
+pub mod task;
 pub mod volume;
