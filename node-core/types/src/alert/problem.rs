@@ -113,6 +113,8 @@ kinds! {
     UnknownNetwork "unknown_network" Warning;
     /// The disk of this node has damaged a snapshot, and no reachable member can repair it.
     SnapshotDamaged "snapshot_damaged" Warning;
+    /// A background task of this node has panicked, and was restarted.
+    InternalError "internal_error" Critical;
 }
 
 impl ProblemKind {
