@@ -1,8 +1,9 @@
 //! Formats join plans and archives, and replays archives.
 
 use covey_node::{
-    archive::{Archive, ArchiveRow, ArchivedGroup, ArchivedKind, JoinPlan, Listed, Replayed},
+    archive::{Archive, ArchiveRow, ArchivedGroup, JoinPlan, Listed},
     control::{GetArchive, ListArchives, ReplayArchive},
+    handle::{ArchivedKind, Replayed},
 };
 use covey_types::{Wall, scope::ReplicationScope};
 

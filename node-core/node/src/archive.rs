@@ -7,9 +7,7 @@
 
 mod file;
 mod plan;
-mod replay;
 
 pub(crate) use file::Archives;
 pub use file::{Archive, ArchiveError, ArchiveRow, ArchivedGroup};
 pub use plan::{JoinPlan, Listed};
-pub use replay::{ArchivedKind, ReplayConflict, ReplayError, Replayed, ReplayedItem};

@@ -16,9 +16,9 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::{io::AsyncWriteExt as _, task::spawn_blocking};
 
-use crate::{
-    base::tunnel::{self, TunnelRequest},
-    handle::RequestQueue,
+use crate::base::{
+    requests::RequestQueue,
+    tunnel::{self, TunnelRequest},
 };
 
 pub(crate) use upkeep::keep_up;

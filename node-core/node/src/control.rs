@@ -70,8 +70,8 @@ mod workflow;
 mod tests;
 
 pub use self::core::Control;
+pub use crate::base::json::to_json;
 pub(crate) use agent_api::AgentApi;
-pub use command::write as to_json;
 pub use command::{CommandEntry, CommandRequest, ConfirmationLevel};
 pub use commands::COMMANDS;
 pub use error::{ApiError, ApiResult, ErrorCode};

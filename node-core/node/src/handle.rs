@@ -2,13 +2,11 @@
 
 mod archive;
 mod crdt;
-mod event_feeds;
 mod guard;
 mod jobs;
 mod logs;
-mod messages;
 mod monitor;
-mod requests;
+mod replay;
 mod sessions;
 mod settings;
 mod tasks;
@@ -17,11 +15,9 @@ mod workflows;
 use std::{sync::Arc, time::Duration};
 
 use covey_core::{
-    Command, CommandError, CommandOutcome, Node,
-    monitor::AlertView,
-    node::{AgentView, NodeView, PlacementView, StatusView},
+    Command, CommandOutcome, Node,
+    node::PlacementView,
     outbox::{NameOutcome, NameOwner, Route},
-    pairing::PairingView,
     registry::NameCommand,
 };
 use covey_net::MulticastFailure;
@@ -33,18 +29,21 @@ use tokio::{
 };
 
 use crate::{
-    driver::{DriverRequest, NodeParts, StopCause},
+    base::{
+        requests::{AskError, COMMAND_TIMEOUT, DriverRequest},
+        views::Views,
+    },
+    driver::{NodeParts, StopCause},
     observe::doctor::{self, DoctorReport},
     rpc::{AgentCallError, CallReply, RpcCall},
     serve::mcp::McpServers,
     settings::NodeSettings,
+    work::messages::Messages,
 };
 
 pub use covey_net::DialAddressError;
 pub use crdt::{Named, ScopedPrimitives};
-pub(crate) use event_feeds::EventFeed;
-pub use messages::{Messages, SendMessageError};
-pub(crate) use requests::RequestQueue;
+pub use replay::{ArchivedKind, ReplayConflict, ReplayError, Replayed, ReplayedItem};
 pub use sessions::Convener;
 pub use settings::{ChangeError, SettingRequest, SettingsChanged};
 pub use tasks::Workload;
@@ -67,59 +66,17 @@ pub struct NodeHandle {
     pub(crate) stopped: watch::Receiver<Option<Arc<StopCause>>>,
 }
 
-/// All views of the node after one step; replaced as a whole.
-#[derive(Clone, Debug)]
-pub struct Views {
-    /// This node and its cluster.
-    pub status: StatusView,
-    /// Every member.
-    pub nodes: Vec<NodeView>,
-    /// All agents, sorted by name.
-    pub agents: Vec<AgentView>,
-    /// Pairing with other clusters.
-    pub pairing: PairingView,
-    /// The newest events of all nodes, oldest first, at most 500.
-    pub events: Vec<Arc<covey_types::event::EventRecord>>,
-    /// Agent messages between this node and the others.
-    pub traffic: Vec<TrafficView>,
-    /// The latest alert of each rule and subject in the cluster.
-    pub alerts: Vec<AlertView>,
-}
-
-/// Agent messages between this node and another node in the last second.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, ts_rs::TS)]
-pub struct TrafficView {
-    /// Id of the other node.
-    pub id: NodeId,
-    /// Messages sent per second.
-    pub sent_per_s: u32,
-    /// Messages received per second.
-    pub received_per_s: u32,
-}
-
-/// Error of a request to a node.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum AskError {
-    /// The node refused the command; nothing changed.
-    #[error(transparent)]
-    Refused(#[from] CommandError),
-    /// The request timed out; the outcome is unknown.
-    #[error("the node did not answer in time")]
-    TimedOut,
-    /// The node has stopped; the outcome is unknown.
-    #[error("the node has stopped")]
-    Stopped,
-}
-
 impl NodeHandle {
-    /// Timeout of a command: the store writes within milliseconds, so a slower disk counts as
-    /// failed.
-    pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
-
     /// Returns the id of the node.
     #[must_use]
     pub fn id(&self) -> NodeId {
         self.id
+    }
+
+    /// Returns the messaging interface.
+    #[must_use]
+    pub fn messages(&self) -> Messages {
+        self.messages.clone()
     }
 
     /// Executes a command on behalf of `actor`'s user; all changes are durable on return.
@@ -181,7 +138,7 @@ impl NodeHandle {
         let command = Command::Name(wish);
         let request = |reply| DriverRequest::Command { actor, command, reply };
         let asked = self.messages.request_queue().request(request);
-        match timeout(limit.saturating_add(Self::COMMAND_TIMEOUT), asked).await {
+        match timeout(limit.saturating_add(COMMAND_TIMEOUT), asked).await {
             Ok(outcome) => match outcome?? {
                 CommandOutcome::Name(NameOutcome::Owner(owner)) => Ok(owner),
                 CommandOutcome::Done

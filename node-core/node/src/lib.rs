@@ -14,11 +14,10 @@ pub mod driver;
 mod guard;
 pub mod handle;
 pub mod observe;
-mod power;
 pub mod rpc;
 pub mod serve;
 pub mod settings;
 pub mod work;
 
-pub use base::options::StartOptions;
-pub use handle::{NodeHandle, Views};
+pub use base::{options::StartOptions, views::Views};
+pub use handle::NodeHandle;

@@ -2,6 +2,7 @@
 
 pub(crate) mod change_events;
 pub mod doctor;
+pub mod inspect;
 pub(crate) mod log_copies;
 pub mod monitor;
 pub mod sentence;

@@ -58,3 +58,6 @@ pub const MAX_BODY_LEN: usize = 1 << 20;
 
 /// Maximum number of log lines per request.
 pub const MAX_LOG_LINES: u32 = 1_000;
+
+/// Agent messages between this node's agents and the fabric.
+pub(crate) type NodeRpc = Rpc<covey_host::Host, covey_net::Net>;

@@ -3,5 +3,8 @@
 pub(crate) mod balancer;
 pub(crate) mod catalogs;
 pub(crate) mod data;
+pub(crate) mod event_feeds;
 pub(crate) mod jobs;
+pub mod messages;
+pub(crate) mod power;
 pub(crate) mod schedules;

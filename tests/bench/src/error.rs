@@ -3,7 +3,9 @@
 use std::{io, time::Duration};
 
 use covey_node::{
-    base::options::OptionsError, driver::StartError, handle::AskError, rpc::AgentCallError,
+    base::{options::OptionsError, requests::AskError},
+    driver::StartError,
+    rpc::AgentCallError,
 };
 
 /// Error that ends the measurement of an area.

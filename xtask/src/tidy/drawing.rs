@@ -107,14 +107,15 @@ mod tests {
 
     #[test]
     fn folder_missing_from_drawing_or_tree_is_found() {
-        let drawing = "node-core/\n  src/\n    rpc/\n    gone/\n";
-        let built = files(&["node-core/src/rpc/a.rs", "node-core/src/guard/a.rs", "ui/a.ts"]);
+        let drawing = "node-core/\n  node/src/\n    rpc/\n    gone/\n";
+        let built =
+            files(&["node-core/node/src/rpc/a.rs", "node-core/node/src/guard/a.rs", "ui/a.ts"]);
 
         assert_eq!(
             findings(&page(drawing), &built),
             [
-                "docs/internals/code-map.md:13: node-core/src/gone is drawn and does not exist",
-                "docs/internals/code-map.md: node-core/src/guard exists and is not drawn",
+                "docs/internals/code-map.md:13: node-core/node/src/gone is drawn and does not exist",
+                "docs/internals/code-map.md: node-core/node/src/guard exists and is not drawn",
                 "docs/internals/code-map.md: ui exists and is not drawn",
             ]
         );

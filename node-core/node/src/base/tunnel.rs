@@ -15,8 +15,8 @@ use tokio::{
 };
 
 use crate::{
+    base::requests::RequestQueue,
     content::ContentRequest,
-    handle::RequestQueue,
     serve::gateway::{self, AgentPort},
     work::{
         catalogs,

@@ -17,7 +17,10 @@ use covey_types::{
 use tokio::sync::mpsc;
 
 use super::Content;
-use crate::{base::ticks::Ticks, driver::NodeParts, handle::RequestQueue};
+use crate::{
+    base::{requests::RequestQueue, ticks::Ticks},
+    driver::NodeParts,
+};
 
 /// Interval between two comparisons with the specifications: the files of a new agent have a second
 /// copy after so much time.

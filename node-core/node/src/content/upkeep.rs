@@ -12,7 +12,10 @@ use tokio::{
 };
 
 use super::{Content, ContentFetchError, copies::keep_copies};
-use crate::{base::ticks::Ticks, driver::NodeParts, handle::RequestQueue};
+use crate::{
+    base::{requests::RequestQueue, ticks::Ticks},
+    driver::NodeParts,
+};
 
 /// Interval between two looks at the index in memory, for unused and for lost objects: half of that between
 /// two snapshots.

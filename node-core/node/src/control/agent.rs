@@ -24,7 +24,10 @@ use super::{
     requests::requests_with,
 };
 use crate::{
-    observe::monitor::{AgentStateText, MethodProfile, MetricAnswer, MetricQuestion},
+    observe::{
+        inspect::{AgentStateText, MethodProfile},
+        monitor::{MetricAnswer, MetricQuestion},
+    },
     rpc::MAX_LOG_LINES,
 };
 

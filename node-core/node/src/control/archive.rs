@@ -5,7 +5,10 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, GetJoinPlan, ListArchives};
-use crate::archive::{Archive, ArchiveRow, JoinPlan, Replayed};
+use crate::{
+    archive::{Archive, ArchiveRow, JoinPlan},
+    handle::Replayed,
+};
 
 /// Reads an archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

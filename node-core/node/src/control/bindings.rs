@@ -16,8 +16,8 @@ use covey_types::{
 };
 use ts_rs::{Config, TS, TypeVisitor};
 
-use super::{ApiError, COMMANDS, CommandEntry, Frame, command, commands};
-use crate::handle::TrafficView;
+use super::{ApiError, COMMANDS, CommandEntry, Frame, commands};
+use crate::base::{json::to_json, views::TrafficView};
 
 /// Path of the generated file in the repository.
 pub const FILE: &str = "ui/src/lib/ipc/bindings.ts";
@@ -68,7 +68,7 @@ pub fn generate() -> String {
         format!("  {name}: {{ params: {params}; row: {row} & {{ id: string }} }};")
     });
     let table: Vec<String> =
-        COMMANDS.iter().map(|entry| format!("  {},", command::write(entry))).collect();
+        COMMANDS.iter().map(|entry| format!("  {},", to_json(entry))).collect();
     format!(
         "// Generated from the list of commands in node-core/node/src/control. Do not edit; run
 // {GENERATE}

@@ -11,9 +11,10 @@ use super::{ApiResult, ErrorCode};
 use crate::{
     NodeHandle, Views,
     decide::market::{Market, TradingParty},
-    handle::{Convener, Messages, ScopedPrimitives, Workload},
+    handle::{Convener, ScopedPrimitives, Workload},
     observe::monitor::Monitor,
     settings::NodeSettings,
+    work::messages::Messages,
 };
 
 /// Client of the commands that people and agents share: the user of this node, or an agent that runs

@@ -7,6 +7,7 @@ use serde_json::Value;
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, caller::Caller, guard};
+use crate::base::json::to_json;
 
 /// Typed arguments of a command.
 pub trait CommandRequest: Serialize + DeserializeOwned {
@@ -139,7 +140,7 @@ pub(super) fn execute<'a, R: CommandRequest + Send + 'a>(
         let actor = actor(&arguments);
         let request = read(arguments)?;
         guard::admit(control, R::COMMAND, actor).await?;
-        Ok(write(&run(control, request).await?))
+        Ok(to_json(&run(control, request).await?))
     })
 }
 
@@ -149,7 +150,7 @@ pub(super) fn execute_for<'a, R: CommandRequest + Send + 'a>(
     arguments: Value,
     run: for<'b> fn(&'b Caller, R) -> Execution<'b, R::Reply>,
 ) -> Execution<'a, Value> {
-    Box::pin(async move { Ok(write(&run(agent, read(arguments)?).await?)) })
+    Box::pin(async move { Ok(to_json(&run(agent, read(arguments)?).await?)) })
 }
 
 /// Returns the session named in the arguments, to which rate limits apply.
@@ -161,12 +162,4 @@ pub(super) fn read<T: DeserializeOwned>(arguments: Value) -> ApiResult<T> {
     let arguments = if arguments.is_null() { serde_json::json!({}) } else { arguments };
     serde_json::from_value(arguments)
         .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() }.into())
-}
-
-/// # Panics
-///
-/// If a view does not serialise: a bug in this crate, as no view has a key that JSON lacks.
-#[expect(clippy::expect_used, reason = "a view that JSON cannot express is a fault to be seen")]
-pub fn write<T: Serialize>(reply: &T) -> Value {
-    serde_json::to_value(reply).expect("every reply is expressible in JSON")
 }

@@ -36,11 +36,11 @@ use super::{
     *,
 };
 use crate::{
-    archive::{Archive, ArchiveRow, JoinPlan, Replayed},
-    handle::SettingsChanged,
+    archive::{Archive, ArchiveRow, JoinPlan},
+    handle::{Replayed, SettingsChanged},
     observe::{
         doctor::DoctorReport,
-        monitor::{AgentStateText, MethodProfile},
+        inspect::{AgentStateText, MethodProfile},
     },
     settings::SettingsView,
 };

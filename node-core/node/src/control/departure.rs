@@ -7,7 +7,7 @@ use covey_types::{Name, NodeId, agent::AgentPhase};
 use tokio::time::{Instant, sleep};
 
 use super::{ApiResult, Control, ErrorCode};
-use crate::{driver::DriverRequest, handle::AskError};
+use crate::base::requests::{AskError, DriverRequest};
 
 /// Time for a hand-over: agents stop, and send the last changes of their data.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_mins(2);

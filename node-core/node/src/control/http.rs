@@ -14,7 +14,6 @@ mod socket;
 
 pub use content::StoredTree;
 pub use content::streamed;
-pub(crate) use guard::is_loopback;
 
 use std::{io, net::SocketAddr, ops::RangeInclusive, sync::Arc, time::Duration};
 

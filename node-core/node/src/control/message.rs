@@ -11,8 +11,8 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, ErrorCode, caller::Caller, core::wait_time};
 use crate::{
-    handle::{Messages, SendMessageError},
     rpc::{AgentCallError, AsyncHandle, CallReply, RpcCall},
+    work::messages::{Messages, SendMessageError},
 };
 
 pub use topic::*;

@@ -22,8 +22,11 @@ use covey_types::{
 };
 use serde_json::Value;
 
-use super::{AlertRow, EventView, Topic, command};
-use crate::{Views, handle::TrafficView};
+use super::{AlertRow, EventView, Topic};
+use crate::{
+    Views,
+    base::{json::to_json, views::TrafficView},
+};
 
 /// Difference between two views.
 #[derive(Debug, Default, PartialEq)]
@@ -171,7 +174,7 @@ macro_rules! keys {
             fn to_json(&self) -> Value {
                 let row = self;
                 $(let row = &<$sent>::from(row.clone());)?
-                command::write(row)
+                to_json(row)
             }
         }
     )*};

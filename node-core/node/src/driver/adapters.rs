@@ -26,13 +26,10 @@ use crate::{
     decide::market::SealedBidStore,
     guard::TokenSource,
     observe::monitor::Monitor,
-    rpc::{AgentMessage, Agents, FrameTransport, Rpc, RpcFault, UnsentReason},
+    rpc::{AgentMessage, Agents, FrameTransport, NodeRpc, RpcFault, UnsentReason},
     serve::wake::WakeOnLan,
     work::jobs::Jobs,
 };
-
-/// Agent messages between this node's agents and the fabric.
-pub(crate) type NodeRpc = Rpc<Host, Net>;
 
 /// Components of a node other than the event loop; cheap to clone.
 #[derive(Clone, Debug)]

@@ -24,7 +24,7 @@ use tokio::{
 };
 
 use super::{
-    DriverRequest, NodeParts, StopCause, adapters,
+    NodeParts, StopCause, adapters,
     inputs::{DriverInput, DriverInputs, InputSource},
     lease_tasks::LeaseTasks,
     names::NameLeaseFollower,
@@ -35,6 +35,7 @@ use super::{
 };
 use crate::{
     Views,
+    base::requests::DriverRequest,
     rpc::{RouteError, RouteRequest},
     serve::{
         gateway::{Gateway, LanServices, PortClients, TcpListeners},

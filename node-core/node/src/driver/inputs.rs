@@ -11,8 +11,7 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use super::DriverRequest;
-use crate::rpc::RouteRequest;
+use crate::{base::requests::DriverRequest, rpc::RouteRequest};
 
 /// Input queues of the event loop. Each is bounded: senders wait while their queue is full.
 #[derive(Debug)]

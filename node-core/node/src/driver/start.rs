@@ -37,7 +37,7 @@ use tokio::{
 };
 
 use super::{
-    DriverRequest, NameLeaseClock, NodeParts, NodeRpc, adapters, default_name,
+    NameLeaseClock, NodeParts, adapters, default_name,
     event_loop::Driver,
     identity::{self, IdentityError},
     inputs::DriverInputs,
@@ -49,7 +49,11 @@ use super::{
 use crate::{
     NodeHandle, StartOptions,
     archive::Archives,
-    base::{stewardship::Stewardship, tunnel},
+    base::{
+        requests::{DriverRequest, RequestQueue},
+        stewardship::Stewardship,
+        tunnel,
+    },
     content::{self, Content},
     control::AgentApi,
     decide::{
@@ -57,7 +61,6 @@ use crate::{
         questions, sessions,
     },
     guard::{self, Guard, Rules},
-    handle::{Messages, RequestQueue},
     observe::{
         change_events,
         doctor::DoctorConfig,
@@ -65,13 +68,14 @@ use crate::{
         monitor::{self, Monitor},
         traces,
     },
-    power::{self, PowerTargets},
-    rpc::Rpc,
+    rpc::{NodeRpc, Rpc},
     serve::{gateway::Gateway, mcp::McpServers, models, wake::WakeOnLan},
     settings::{NodeSettings, SettingsFile, SettingsFollower, SettingsTargets},
     work::{
         balancer,
         jobs::{JobExecution, JobRunner, Jobs, keep_inputs},
+        messages::Messages,
+        power::{self, PowerTargets},
         schedules,
     },
 };

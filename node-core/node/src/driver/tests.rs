@@ -3,12 +3,15 @@
 use std::{net::Ipv4Addr, path::PathBuf};
 
 use super::{
-    DriverRequest, StopCause,
+    StopCause,
     identity::{self, IdentityError},
     lock::{Holder, Lock, LockFailure},
     start,
 };
-use crate::{StartOptions, handle::AskError};
+use crate::{
+    StartOptions,
+    base::requests::{AskError, DriverRequest},
+};
 
 #[test]
 fn identity_is_the_same_at_every_start() {

@@ -10,7 +10,7 @@ use covey_types::{event::EventRecord, hlc::Stamp};
 use tokio::{sync::watch, time::Instant};
 
 use crate::{
-    handle::{TrafficView, Views},
+    base::views::{TrafficView, Views},
     rpc::MessageCounts,
 };
 

@@ -5,7 +5,7 @@ use covey_types::NodeId;
 use tokio::sync::{mpsc, oneshot};
 
 use super::Guard;
-use crate::driver::DriverRequest;
+use crate::base::requests::DriverRequest;
 
 /// Runs until the node ends.
 pub(crate) async fn publish_changes(

@@ -2,8 +2,11 @@
 
 use covey_core::Node;
 
-use super::{AskError, NodeHandle};
-use crate::archive::{ArchivedGroup, JoinPlan};
+use super::NodeHandle;
+use crate::{
+    archive::{ArchivedGroup, JoinPlan},
+    base::requests::AskError,
+};
 
 impl NodeHandle {
     /// Returns the state that this node would take to another cluster, and the state that would be

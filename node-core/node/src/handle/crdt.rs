@@ -12,7 +12,8 @@ use covey_raft::{CoordinationView, Primitives, RaftGroup};
 use covey_state::coordination::{CounterView, VariableRow, VariableView};
 use covey_types::{Name, scope::ReplicationScope};
 
-use super::{AskError, NodeHandle, requests::RequestQueue};
+use super::NodeHandle;
+use crate::base::requests::{AskError, RequestQueue};
 
 /// Kind of value whose name can exist in several scopes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

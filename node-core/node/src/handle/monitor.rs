@@ -6,8 +6,11 @@ use covey_core::monitor::AlertView;
 use covey_os::clock;
 use covey_types::NodeId;
 
-use super::{AskError, NodeHandle};
-use crate::observe::monitor::{MetricAnswer, MetricQuestion, decode, encode};
+use super::NodeHandle;
+use crate::{
+    base::requests::AskError,
+    observe::monitor::{MetricAnswer, MetricQuestion, decode, encode},
+};
 
 impl NodeHandle {
     /// Timeout for another node to read a day of metrics.

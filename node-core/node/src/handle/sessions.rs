@@ -14,7 +14,8 @@ use covey_state::{
 use covey_types::Name;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::{AskError, Messages, NodeHandle};
+use super::NodeHandle;
+use crate::{base::requests::AskError, work::messages::Messages};
 
 /// Starts and reads sessions through this node; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]

@@ -1,21 +1,20 @@
 //! Tasks of the cluster.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
-use covey_core::Node;
 use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
 use covey_state::{
     balancer::{
-        BalancerView, LoadLimits, NewTask, PreviewView, Queue, StrategyKind, TaskCandidate,
-        TaskCommand, TaskError, TaskFilter, TaskPage, TaskResponse, TaskView, Tasks, TasksWaited,
+        BalancerView, LoadLimits, NewTask, PreviewView, Queue, StrategyKind, TaskCommand,
+        TaskError, TaskFilter, TaskPage, TaskResponse, TaskView, Tasks, TasksWaited,
     },
     cluster_state::{ApplyError, ApplyResponse, ClusterState},
 };
 use covey_types::Name;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::{AskError, Messages, NodeHandle};
-use crate::settings::NodeSettings;
+use super::NodeHandle;
+use crate::{settings::NodeSettings, work::messages::Messages};
 
 /// Submits and reads tasks through this node; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
@@ -207,27 +206,6 @@ impl Workload {
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
         let clock = group.task_clock();
         Ok(group.read_tasks(|agreed| look(agreed.tasks(), clock)))
-    }
-}
-
-impl Messages {
-    /// Returns the candidates for the tasks of each queue.
-    ///
-    /// # Errors
-    ///
-    /// [`AskError::Stopped`].
-    pub(crate) async fn task_candidates(
-        &self,
-        queues: Vec<Queue>,
-    ) -> Result<BTreeMap<Queue, Vec<TaskCandidate>>, AskError> {
-        let able = |node: &Node| {
-            let of = |queue: Queue| {
-                let able = node.task_candidates(&queue);
-                (queue, able)
-            };
-            queues.into_iter().map(of).collect()
-        };
-        self.requests.read(able).await
     }
 }
 

@@ -18,9 +18,9 @@ use tokio::{
 };
 
 use crate::{
-    base::ticks::Ticks,
-    driver::{NodeParts, NodeRpc},
-    handle::RequestQueue,
+    base::{requests::RequestQueue, ticks::Ticks},
+    driver::NodeParts,
+    rpc::NodeRpc,
 };
 
 /// Interval between copies: the loss of a node costs so much of its logs.

@@ -19,7 +19,6 @@ mod clocks;
 mod delivery;
 mod gather;
 mod history;
-mod inspect;
 mod machine;
 mod message;
 mod notify;
@@ -31,7 +30,6 @@ mod tests;
 
 pub(crate) use delivery::deliver;
 pub use history::MAX_LEN;
-pub use inspect::{AgentStateText, MethodProfile};
 pub(crate) use machine::{Monitor, run};
 pub(crate) use message::AlertMessage;
 pub(crate) use notify::notify;

@@ -44,13 +44,13 @@ use tokio::time::{Instant, sleep};
 
 use self::connections::{Connections, InFlight, Instance};
 use crate::{
-    driver::{NodeParts, NodeRpc},
+    driver::NodeParts,
     observe::traces::Traces,
-    rpc::{AgentCallError, PreviousAttempt},
+    rpc::{AgentCallError, NodeRpc, PreviousAttempt},
     serve::{models::Models, wake::WakeOnLan},
 };
 
-pub(crate) use headers::agent_of;
+pub(crate) use headers::{agent_of, is_loopback};
 pub(crate) use lan::LanServices;
 pub(crate) use listeners::{PortClients, TcpListeners};
 pub(crate) use mcp::McpConnection;

@@ -23,7 +23,7 @@ use sysinfo::Networks;
 use tokio::{net::UdpSocket, sync::mpsc, task::spawn_blocking, time::Instant};
 use ts_rs::TS;
 
-use crate::handle::RequestQueue;
+use crate::base::requests::RequestQueue;
 
 /// Time after an attempt without a further one: most computers need less to start from their disk.
 const PAUSE: Duration = Duration::from_mins(1);

@@ -18,9 +18,8 @@ use tokio::{
 
 use super::{NodeSettings, PendingChange};
 use crate::{
-    base::logging,
+    base::{logging, requests::DriverRequest},
     content::Content,
-    driver::DriverRequest,
     guard::{Guard, Rules},
 };
 

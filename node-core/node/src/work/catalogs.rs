@@ -8,9 +8,11 @@ use covey_types::{Name, NodeId, agent::DataSnapshot};
 use tokio::time::timeout;
 
 use crate::{
-    base::tunnel::{self, TunnelRequest},
+    base::{
+        requests::RequestQueue,
+        tunnel::{self, TunnelRequest},
+    },
     driver::NodeParts,
-    handle::RequestQueue,
 };
 
 /// Time limit for the answer of a member, which it has in memory: some round trips on a slow network.

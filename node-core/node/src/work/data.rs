@@ -5,7 +5,7 @@ use std::io;
 use covey_core::{Node, data::DataError};
 use covey_types::{ContentId, Name, agent::SnapshotCause};
 
-use crate::{NodeHandle, handle::RequestQueue};
+use crate::{NodeHandle, base::requests::RequestQueue};
 
 /// Reason why files did not become the data of an agent, whose data is as before.
 #[derive(Debug, thiserror::Error)]

@@ -19,11 +19,13 @@ use covey_types::{agent::SpecError, certificate::Role, event::ReportError};
 
 use super::{ApiError, ErrorCode};
 use crate::{
-    archive::{ArchiveError, ReplayError},
+    archive::ArchiveError,
+    base::requests::AskError,
     decide::market::MarketError,
-    handle::{AskError, ChangeError, DialAddressError, SendMessageError},
+    handle::{ChangeError, DialAddressError, ReplayError},
     rpc::AgentCallError,
     settings::LocalSettingsError,
+    work::messages::SendMessageError,
 };
 
 /// Converts errors that have one cause each.

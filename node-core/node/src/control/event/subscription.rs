@@ -7,7 +7,7 @@ use ts_rs::TS;
 use super::check_kind;
 use crate::{
     control::{ApiResult, caller::Caller},
-    handle::EventFeed,
+    work::event_feeds::EventFeed,
 };
 
 /// Sends an agent of this node each later event as a notification; replaces an earlier subscription

@@ -1,9 +1,6 @@
 //! Access checks of the HTTP endpoint: host name, origin and token.
 
-use std::{
-    net::{IpAddr, SocketAddr},
-    sync::Arc,
-};
+use std::{net::SocketAddr, sync::Arc};
 
 use axum::{
     extract::{Request, State},
@@ -16,6 +13,7 @@ use super::{
     super::{ApiResult, ErrorCode},
     HttpState,
 };
+use crate::serve::gateway::is_loopback;
 
 /// Rejects requests with a foreign host name or origin.
 ///
@@ -54,16 +52,6 @@ fn access_help(address: SocketAddr) -> String {
          Then open the address that the node printed when it started.\n",
         port = address.port()
     )
-}
-
-/// Returns `true` if a `Host` header names loopback, with any port or none.
-pub(crate) fn is_loopback(host: &str) -> bool {
-    let name = match host.rsplit_once(':') {
-        Some((name, port)) if port.parse::<u16>().is_ok() => name,
-        Some(_) | None => host,
-    };
-    let ip = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(name);
-    name.eq_ignore_ascii_case("localhost") || ip.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 
 /// Rejects requests without the bearer token (RFC 6750, section 2.1).

@@ -24,7 +24,7 @@ use super::{
     },
     HttpState, socket,
 };
-use crate::work::jobs::OutputPart;
+use crate::{base::json::to_json, work::jobs::OutputPart};
 
 /// Maximum size of a client message in bytes: the jobs of a submission.
 const MAX_MESSAGE_LEN: usize = 256 << 10;
@@ -107,7 +107,7 @@ impl ClientJobs {
     async fn on_request(&mut self, request: JobRequest) -> Option<Message> {
         match request {
             JobRequest::Run(jobs) => {
-                let accepted = self.shared.control.call("job.run", command::write(&jobs)).await;
+                let accepted = self.shared.control.call("job.run", to_json(&jobs)).await;
                 let accepted = accepted.and_then(command::read::<TasksSubmitted>);
                 Some(to_text(&match accepted {
                     Ok(TasksSubmitted { tasks }) => {
@@ -198,5 +198,5 @@ async fn read(control: Control, job: (u64, OutputPart), to: mpsc::Sender<Message
 }
 
 fn to_text(reply: &JobReply) -> Message {
-    Message::Text(command::write(reply).to_string().into())
+    Message::Text(to_json(reply).to_string().into())
 }

@@ -18,9 +18,10 @@ use tokio::{
 };
 
 use super::{
-    super::{ApiResult, ErrorCode, Frame, Viewport, command},
+    super::{ApiResult, ErrorCode, Frame, Viewport},
     HttpState,
 };
+use crate::base::json::to_json;
 
 /// Maximum number of subscriptions per socket: every topic, and a log for each pane of a screen.
 const MAX_SUBSCRIPTIONS: usize = 64;
@@ -120,7 +121,7 @@ async fn run_socket(shared: Arc<HttpState>, mut socket: WebSocket) {
         let mut frames = vec![frame];
         sleep(MOMENT).await;
         frames.extend(std::iter::from_fn(|| queue.try_recv().ok()));
-        let text = command::write(&frames).to_string();
+        let text = to_json(&frames).to_string();
         if socket.send(Message::Text(text.into())).await.is_err() {
             break;
         }

@@ -11,7 +11,7 @@ use tokio::{
 };
 
 use super::steward::{SessionContext, run_session};
-use crate::{base::stewardship::Stewardship, driver::NodeRpc};
+use crate::{base::stewardship::Stewardship, rpc::NodeRpc};
 
 /// Interval between stewardship checks while sessions run.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);

@@ -23,10 +23,7 @@ use tokio::{
 };
 
 use super::follow::pause;
-use crate::{
-    driver::NodeRpc,
-    rpc::{AgentCallError, CallReply, RpcCall},
-};
+use crate::rpc::{AgentCallError, CallReply, NodeRpc, RpcCall};
 
 /// Delay that batches further responses into one proposal: a remote agent responds within half of
 /// it, and a commit takes as long.

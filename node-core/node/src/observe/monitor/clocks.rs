@@ -11,7 +11,7 @@ use covey_types::{NodeId, Wall};
 use futures::future::join_all;
 
 use super::{MetricAnswer, MetricQuestion, question};
-use crate::driver::NodeRpc;
+use crate::rpc::NodeRpc;
 
 /// Number of nodes queried in parallel.
 const ASKED: usize = 8;

@@ -40,12 +40,14 @@ use super::{
     MemberLink, MetricAnswer, MetricQuestion, MetricValue, SeriesSubjects, clocks,
     gather::{CollectedMetrics, MetricsCollector},
     history::MetricHistory,
-    inspect, prometheus, question,
+    prometheus, question,
     reported::{ReportedMetrics, TooManyMetrics},
 };
 use crate::{
-    base::logging::newest_lines, driver::NodeRpc, handle::RequestQueue, observe::traces::Traces,
-    rpc::PeerQueries, serve::models::Models,
+    base::{logging::newest_lines, requests::RequestQueue},
+    observe::{inspect, traces::Traces},
+    rpc::{NodeRpc, PeerQueries},
+    serve::models::Models,
 };
 
 /// Metrics of this node; cheap to clone.

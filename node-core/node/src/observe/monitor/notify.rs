@@ -16,7 +16,7 @@ use super::{
     delivery::deliver,
     message::{self, AlertMessage},
 };
-use crate::{Views, handle::RequestQueue};
+use crate::{Views, base::requests::RequestQueue};
 
 /// Interval between two looks at the alerts, which change as often as nodes measure.
 const INTERVAL: Duration = Duration::from_secs(1);

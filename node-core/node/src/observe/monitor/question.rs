@@ -11,9 +11,12 @@ use covey_types::{Name, NodeId, Wall, alert::Subject, certificate::Role, ids::Tr
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{AgentStateText, MethodProfile, clocks};
+use super::clocks;
 use crate::{
-    observe::traces::{TraceSpan, TraceSummary},
+    observe::{
+        inspect::{AgentStateText, MethodProfile},
+        traces::{TraceSpan, TraceSummary},
+    },
     serve::models::ModelReport,
 };
 

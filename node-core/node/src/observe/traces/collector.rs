@@ -12,7 +12,7 @@ use tokio::{
 };
 
 use super::{TraceSpan, Traces, otlp, recorder::OutgoingSpans};
-use crate::{base::http_client, handle::RequestQueue};
+use crate::base::{http_client, requests::RequestQueue};
 
 /// Time between two requests: people look for a trace some seconds after its end.
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -1,5 +1,7 @@
 //! Headers of requests to agents, and of their answers (RFC 9110, section 7.6: intermediaries).
 
+use std::net::IpAddr;
+
 use axum::{
     body::Body,
     http::{HeaderMap, HeaderName, HeaderValue, Method, Version, header, request::Parts},
@@ -159,7 +161,17 @@ fn host_of(url: &str) -> &str {
 
 /// Returns `true` for a host on this machine.
 fn is_local(host: &str) -> bool {
-    agent_of(host).is_some() || crate::control::http::is_loopback(host)
+    agent_of(host).is_some() || is_loopback(host)
+}
+
+/// Returns `true` if a `Host` header names loopback, with any port or none.
+pub(crate) fn is_loopback(host: &str) -> bool {
+    let name = match host.rsplit_once(':') {
+        Some((name, port)) if port.parse::<u16>().is_ok() => name,
+        Some(_) | None => host,
+    };
+    let ip = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(name);
+    name.eq_ignore_ascii_case("localhost") || ip.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 
 #[cfg(test)]

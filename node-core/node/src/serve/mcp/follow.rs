@@ -20,7 +20,7 @@ use tokio::{
 };
 
 use super::{McpEntry, McpError, McpList, McpServers, unusable};
-use crate::handle::RequestQueue;
+use crate::base::requests::RequestQueue;
 
 /// Minimum interval between two searches for servers: names of agents change in bursts.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);

@@ -9,10 +9,10 @@ use tokio::sync::mpsc;
 
 use super::{ModelReport, Models, servers::LocalServers};
 use crate::{
-    base::ticks::Ticks,
-    driver::{NodeParts, NodeRpc},
-    handle::RequestQueue,
+    base::{requests::RequestQueue, ticks::Ticks},
+    driver::NodeParts,
     observe::monitor::{MetricAnswer, MetricQuestion, decode, encode},
+    rpc::NodeRpc,
 };
 
 /// Interval between two reports of a member: the choice of a server depends on the requests in flight.

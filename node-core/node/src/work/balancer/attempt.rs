@@ -6,8 +6,8 @@ use covey_state::balancer::{AttemptEnd, Settlement, TaskCall, TaskValue};
 
 use super::Check;
 use crate::{
-    handle::Messages,
     rpc::{AgentCallError, CallReply, RpcCall},
+    work::messages::Messages,
 };
 
 /// Maximum time for the agent to begin an attempt. Afterwards another agent may be free, and the

@@ -22,7 +22,7 @@ use tokio::{
 };
 
 use super::{attempt, results::propose_results};
-use crate::{base::stewardship::Stewardship, handle::Messages, settings::NodeSettings};
+use crate::{base::stewardship::Stewardship, settings::NodeSettings, work::messages::Messages};
 
 /// Lifetime of cached task candidates: a search for a thousand agents occupies the event loop of
 /// the node for a millisecond.

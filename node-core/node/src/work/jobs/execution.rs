@@ -29,7 +29,7 @@ use tokio::{
 };
 
 use super::{Jobs, lease::RunLease};
-use crate::{content::ContentFetchError, handle::RequestQueue};
+use crate::{base::requests::RequestQueue, content::ContentFetchError};
 
 /// Maximum time that a job waits for a processor here. Afterwards another node may be free.
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);

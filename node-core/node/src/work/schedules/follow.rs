@@ -12,7 +12,7 @@ use futures::future::join_all;
 use tokio::time::{Instant, sleep_until};
 
 use super::{Calendar, Due};
-use crate::{base::stewardship::Stewardship, driver::NodeRpc, observe::monitor::Monitor};
+use crate::{base::stewardship::Stewardship, observe::monitor::Monitor, rpc::NodeRpc};
 
 /// Maximum time between two rounds: the clock of a computer may be set at any moment.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);

@@ -63,7 +63,7 @@ pub(super) async fn call_agent<T: DeserializeOwned>(
     (method, question): (&str, &BidQuestion),
     within: Duration,
 ) -> Option<T> {
-    let params = crate::control::to_json(question).to_string().into();
+    let params = crate::base::json::to_json(question).to_string().into();
     let deadline = Instant::now() + within;
     let call = LocalCall::new(method, params, deadline);
     match host.call(&agent.name, agent.epoch, call).await {

@@ -11,7 +11,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep};
 use zbus::{Connection, Message, Proxy, proxy::SignalStream, zvariant::OwnedFd};
 
 use super::PowerTargets;
-use crate::driver::DriverRequest;
+use crate::base::requests::DriverRequest;
 
 /// Delay that logind grants unless `InhibitDelayMaxSec` is set.
 const DEFAULT_DELAY: Duration = Duration::from_secs(5);

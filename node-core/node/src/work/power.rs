@@ -13,7 +13,7 @@ use covey_raft::ConsensusHandle;
 use covey_types::NodeId;
 use tokio::sync::mpsc;
 
-use crate::{handle::RequestQueue, work::jobs::Jobs};
+use crate::{base::requests::RequestQueue, work::jobs::Jobs};
 
 /// Parts of a node that a sleep or a shutdown concerns.
 #[derive(Debug)]

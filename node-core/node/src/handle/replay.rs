@@ -18,11 +18,8 @@ use covey_types::{Name, Wall, scope::ReplicationScope};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::ArchiveError;
-use crate::{
-    NodeHandle,
-    handle::{AskError, ChangeError, Named, ScopedPrimitives, SettingRequest, SettingsChanged},
-};
+use super::{ChangeError, Named, NodeHandle, ScopedPrimitives, SettingRequest, SettingsChanged};
+use crate::{archive::ArchiveError, base::requests::AskError};
 
 /// Result of a replay. A repeated replay finds the restored items as existing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]

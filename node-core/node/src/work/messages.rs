@@ -1,31 +1,32 @@
 //! Messages to agents.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use covey_core::{
-    Command,
+    Command, Node,
     outbox::NameError,
     registry::{MemberView, NameCommand, NameQuery, NameTerm},
 };
 use covey_host::Host;
 use covey_os::entropy;
+use covey_state::balancer::{Queue, TaskCandidate};
 use covey_types::{Name, NodeId};
 use futures::future::join_all;
 use tokio::sync::mpsc;
 
-use super::{AskError, NodeHandle, event_feeds::EventFeeds, requests::RequestQueue};
+use super::event_feeds::EventFeeds;
 use crate::{
-    driver::{DriverRequest, NodeRpc},
+    base::requests::{AskError, DriverRequest, RequestQueue},
     observe::traces::{OpenSpan, Traces},
-    rpc::{AgentCallError, AsyncCalls, AsyncHandle, AsyncResult, CallReply, RpcCall},
+    rpc::{AgentCallError, AsyncCalls, AsyncHandle, AsyncResult, CallReply, NodeRpc, RpcCall},
 };
 
 /// Sends messages to agents from this node; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
 pub struct Messages {
-    pub(super) me: NodeId,
-    pub(super) rpc: NodeRpc,
-    pub(super) requests: RequestQueue,
+    pub(crate) me: NodeId,
+    pub(crate) rpc: NodeRpc,
+    pub(crate) requests: RequestQueue,
     async_calls: AsyncCalls,
     traces: Traces,
     event_feeds: EventFeeds,
@@ -46,14 +47,6 @@ pub enum SendMessageError {
     /// Too many submitted calls are pending; retry after some have ended.
     #[error("too many calls are running")]
     Busy,
-}
-
-impl NodeHandle {
-    /// Returns the messaging interface.
-    #[must_use]
-    pub fn messages(&self) -> Messages {
-        self.messages.clone()
-    }
 }
 
 impl Messages {
@@ -89,7 +82,7 @@ impl Messages {
         &self.requests
     }
 
-    /// Calls an agent; see [`NodeHandle::call`]. A call with a trace context becomes a span.
+    /// Calls an agent; see [`NodeHandle::call`](crate::NodeHandle::call). A call with a trace context becomes a span.
     ///
     /// # Errors
     ///
@@ -195,5 +188,24 @@ impl Messages {
     /// See [`AskError`].
     pub async fn change_group(&self, command: NameCommand) -> Result<(), AskError> {
         self.requests.command(self.me, Command::Name(command)).await.map(drop)
+    }
+
+    /// Returns the candidates for the tasks of each queue.
+    ///
+    /// # Errors
+    ///
+    /// [`AskError::Stopped`].
+    pub(crate) async fn task_candidates(
+        &self,
+        queues: Vec<Queue>,
+    ) -> Result<BTreeMap<Queue, Vec<TaskCandidate>>, AskError> {
+        let able = |node: &Node| {
+            let of = |queue: Queue| {
+                let able = node.task_candidates(&queue);
+                (queue, able)
+            };
+            queues.into_iter().map(of).collect()
+        };
+        self.requests.read(able).await
     }
 }

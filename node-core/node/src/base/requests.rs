@@ -1,6 +1,6 @@
-//! Weak reference to the request queue of a node.
+//! Requests to the event loop, and their queue.
 
-use std::sync::Arc;
+use std::{fmt, sync::Arc, time::Duration};
 
 use covey_core::{Command, CommandError, CommandOutcome, Node};
 use covey_types::NodeId;
@@ -9,8 +9,58 @@ use tokio::{
     time::timeout,
 };
 
-use super::{AskError, NodeHandle, Views};
-use crate::driver::{DriverRequest, NodeReader};
+use super::views::Views;
+
+/// Timeout of a command: the store writes within milliseconds, so a slower disk counts as failed.
+pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Request to the event loop.
+#[derive(Debug)]
+pub(crate) enum DriverRequest {
+    /// Executes a command.
+    Command {
+        /// Node whose user issued the command.
+        actor: NodeId,
+        command: Command,
+        reply: oneshot::Sender<Result<CommandOutcome, CommandError>>,
+    },
+    /// Reads from the node's state.
+    Look(NodeReader),
+    /// Refreshes the views immediately.
+    View { reply: oneshot::Sender<Arc<Views>> },
+    /// Announces a subscriber of the views.
+    Watched,
+    /// Leaves gracefully, then stops.
+    Stop { reason: String },
+    /// Stops without a graceful leave, like a crash.
+    Kill,
+    /// Panics, for tests.
+    #[cfg(test)]
+    Break,
+}
+
+/// Read access to the node's state, between two steps.
+pub(crate) struct NodeReader(pub(crate) Box<dyn FnOnce(&Node) + Send>);
+
+impl fmt::Debug for NodeReader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Look")
+    }
+}
+
+/// Error of a request to a node.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AskError {
+    /// The node refused the command; nothing changed.
+    #[error(transparent)]
+    Refused(#[from] CommandError),
+    /// The request timed out; the outcome is unknown.
+    #[error("the node did not answer in time")]
+    TimedOut,
+    /// The node has stopped; the outcome is unknown.
+    #[error("the node has stopped")]
+    Stopped,
+}
 
 /// Request queue of a node; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
@@ -21,7 +71,7 @@ impl RequestQueue {
         Self(requests)
     }
 
-    /// Executes a command; see [`NodeHandle::command`].
+    /// Executes a command; see [`NodeHandle::command`](crate::NodeHandle::command).
     pub(crate) async fn command(
         &self,
         actor: NodeId,
@@ -30,18 +80,18 @@ impl RequestQueue {
         let reply = |reply: oneshot::Sender<Result<CommandOutcome, CommandError>>| {
             DriverRequest::Command { actor, command, reply }
         };
-        match timeout(NodeHandle::COMMAND_TIMEOUT, self.request(reply)).await {
+        match timeout(COMMAND_TIMEOUT, self.request(reply)).await {
             Ok(outcome) => Ok(outcome??),
             Err(_) => Err(AskError::TimedOut),
         }
     }
 
-    /// Returns the current views; see [`NodeHandle::view_now`].
+    /// Returns the current views; see [`NodeHandle::view_now`](crate::NodeHandle::view_now).
     pub(crate) async fn view_now(&self) -> Result<Arc<Views>, AskError> {
         self.request(|reply| DriverRequest::View { reply }).await
     }
 
-    /// Runs `look` on the node; see [`NodeHandle::read`].
+    /// Runs `look` on the node; see [`NodeHandle::read`](crate::NodeHandle::read).
     ///
     /// # Errors
     ///

@@ -1,0 +1,14 @@
+//! JSON of the node's own types.
+
+use serde::Serialize;
+use serde_json::Value;
+
+/// Converts a value to JSON.
+///
+/// # Panics
+///
+/// If a view does not serialise: a bug in this crate, as no view has a key that JSON lacks.
+#[expect(clippy::expect_used, reason = "a view that JSON cannot express is a fault to be seen")]
+pub fn to_json<T: Serialize>(value: &T) -> Value {
+    serde_json::to_value(value).expect("every view is expressible in JSON")
+}

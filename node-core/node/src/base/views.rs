@@ -1,0 +1,40 @@
+//! Views of a node, which the event loop publishes.
+
+use std::sync::Arc;
+
+use covey_core::{
+    monitor::AlertView,
+    node::{AgentView, NodeView, StatusView},
+    pairing::PairingView,
+};
+use covey_types::NodeId;
+
+/// All views of the node after one step; replaced as a whole.
+#[derive(Clone, Debug)]
+pub struct Views {
+    /// This node and its cluster.
+    pub status: StatusView,
+    /// Every member.
+    pub nodes: Vec<NodeView>,
+    /// All agents, sorted by name.
+    pub agents: Vec<AgentView>,
+    /// Pairing with other clusters.
+    pub pairing: PairingView,
+    /// The newest events of all nodes, oldest first, at most 500.
+    pub events: Vec<Arc<covey_types::event::EventRecord>>,
+    /// Agent messages between this node and the others.
+    pub traffic: Vec<TrafficView>,
+    /// The latest alert of each rule and subject in the cluster.
+    pub alerts: Vec<AlertView>,
+}
+
+/// Agent messages between this node and another node in the last second.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, ts_rs::TS)]
+pub struct TrafficView {
+    /// Id of the other node.
+    pub id: NodeId,
+    /// Messages sent per second.
+    pub sent_per_s: u32,
+    /// Messages received per second.
+    pub received_per_s: u32,
+}
