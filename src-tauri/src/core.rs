@@ -148,7 +148,7 @@ impl Core {
 async fn open(options: StartOptions) -> Result<(NodeEndpoints, OpenResources), StartFailure> {
     let folder = options.data_dir.clone();
     let address = options.control;
-    let node = driver::start(options).await?;
+    let node = covey_node::start(options).await?;
     let control = Control::new(node.clone());
     let (door, posted) = match HttpEndpoint::open_in(control.clone(), address, &folder).await {
         Ok(opened) => opened,

@@ -4,11 +4,9 @@ use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
 use bytes::Bytes;
 use covey_core::message::{Hello, LobbyAnswer, LobbyRequest, Message, Publication};
+use covey_os::task::TaskSet;
 use covey_types::{ContentId, Name, NodeId, Ticket, wire};
-use tokio::{
-    sync::{Mutex, Semaphore, mpsc, oneshot},
-    task::JoinSet,
-};
+use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::{
     address::Typed,
@@ -38,7 +36,7 @@ pub struct Net {
     lobby: mpsc::Sender<lobby::LobbyCommand>,
     fabric: mpsc::Sender<fabric::FabricCommand>,
     witness: Witness,
-    tasks: Arc<Mutex<JoinSet<()>>>,
+    tasks: TaskSet,
     /// Tunnels that this node may still open.
     tunnels: Arc<Semaphore>,
 }
@@ -59,9 +57,9 @@ impl Net {
         (table, book): (SendQueues, AddressBook),
         (lobby, fabric): (mpsc::Sender<lobby::LobbyCommand>, mpsc::Sender<fabric::FabricCommand>),
         witness: Witness,
-        tasks: JoinSet<()>,
+        tasks: TaskSet,
     ) -> Self {
-        let (tasks, tunnels) = (Arc::new(Mutex::new(tasks)), Arc::new(Semaphore::new(MAX_TUNNELS)));
+        let tunnels = Arc::new(Semaphore::new(MAX_TUNNELS));
         Self { node, table, book, lobby, fabric, witness, tasks, tunnels }
     }
 
@@ -255,11 +253,13 @@ impl Net {
     pub async fn stop(&self) {
         self.send_to_fabric(fabric::FabricCommand::Stop).await;
         self.send_to_lobby(lobby::LobbyCommand::Stop).await;
-        while let Some(ended) = self.tasks.lock().await.join_next().await {
-            if let Err(error) = ended {
-                tracing::error!(%error, "a network ended by a panic");
-            }
-        }
+        self.tasks.join().await;
+    }
+
+    /// Returns the long-lived tasks of the networks, which do not work after a [panic](TaskSet::panic).
+    #[must_use]
+    pub fn tasks(&self) -> &TaskSet {
+        &self.tasks
     }
 
     async fn send_to_lobby(&self, command: lobby::LobbyCommand) {

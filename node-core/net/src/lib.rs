@@ -54,5 +54,5 @@ pub use report::{
     CheckFailure, DuplicateIdentity, Evidence, InterfaceAddress, MulticastCheck, MulticastFailure,
     PeerAnswer, PeerCheck, PortReport, ProbeResult, SourceKind, SourceReport, SourceState,
 };
-pub use start::start;
+pub use start::{PendingFabric, start};
 pub use uplink::probe_uplink;

@@ -1,12 +1,9 @@
 //! Startup of the networks.
 
-use std::{sync::Arc, time::Instant};
+use std::{fmt, sync::Arc, time::Instant};
 
-use covey_os::entropy;
-use tokio::{
-    sync::{mpsc, watch},
-    task::JoinSet,
-};
+use covey_os::{entropy, task::TaskSet};
+use tokio::sync::{mpsc, watch};
 
 use super::{
     beacon::{self, Beacons},
@@ -28,17 +25,34 @@ use super::{
 /// Capacity of the queue of duplicate-identity sightings: a single sighting suffices.
 const SIGHTINGS: usize = 8;
 
-/// Starts both networks, which listen once this function returns. Requires a Tokio runtime with
-/// timers and I/O.
+/// Fabric that listens, and waits for the receiver of its frames. That receiver usually needs the
+/// [`Net`], and so cannot be an argument of [`start`].
+#[must_use = "no member is served before `start`"]
+pub struct PendingFabric(Box<dyn FnOnce(Arc<dyn FrameSink>) + Send>);
+
+impl PendingFabric {
+    /// Starts to serve members, and passes their frames and tunnels to `sink`.
+    pub fn start(self, sink: Arc<dyn FrameSink>) {
+        self.0(sink);
+    }
+}
+
+impl fmt::Debug for PendingFabric {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("PendingFabric")
+    }
+}
+
+/// Starts the lobby and prepares the fabric; both listen once this function returns. Requires a Tokio
+/// runtime with timers and I/O.
 ///
 /// # Errors
 ///
 /// See [`NetError`]; no port stays open.
 #[expect(clippy::too_many_lines, reason = "puts the parts together, one after the other")]
-pub async fn start(
+pub fn start(
     config: NetConfig,
-    frames: Arc<dyn FrameSink>,
-) -> Result<(Net, mpsc::Receiver<NetEvent>), NetError> {
+) -> Result<(Net, mpsc::Receiver<NetEvent>, PendingFabric), NetError> {
     let bad_key = || {
         let source = "the key is no Ed25519 secret".into();
         NetError::Setup { network: Network::Fabric, source }
@@ -56,43 +70,58 @@ pub async fn start(
 
     let (events, driver) = mpsc::channel(EVENT_QUEUE);
     let (table, book) = (SendQueues::default(), AddressBook::new(&config.address_book));
-    let mut tasks = JoinSet::new();
+    let tasks = TaskSet::default();
     let (neighbours_sender, neighbours) = mpsc::channel(1);
     let search = Search::new(&config, node);
     let instance = ProcessInstance { number: instance_number()?, started: Instant::now() };
     let (looked_sender, looked) = mpsc::channel(1);
     if !search.names.is_empty() {
-        tasks.spawn(dns::run(search.names.clone(), config.dns_servers.clone(), looked_sender));
+        tasks.spawn_critical(
+            "DNS search",
+            dns::run(search.names.clone(), config.dns_servers.clone(), looked_sender),
+        );
     }
     let (sightings, seen) = mpsc::channel(SIGHTINGS);
     let (beacons, duplicates) = (Beacons::default(), DetectedDuplicate::default());
     // Held by the lobby: the tasks below end with the lobby.
     let (alive, over) = watch::channel(());
     let follow = duplicate::run((node, instance), duplicates.clone(), (seen, events.clone()));
-    tasks.spawn(until_over(over.clone(), follow));
+    tasks.spawn_critical("duplicate detection", until_over(over.clone(), follow));
     if config.mdns {
         let known = (beacons.clone(), book.clone());
         let beacon = beacon::run((node, instance.number), known, sightings.clone());
-        tasks.spawn(until_over(over, beacon));
+        tasks.spawn_critical("beacons", until_over(over, beacon));
     }
     let same_machine = config.same_machine.is_some();
     let own = config.same_machine.map(|folder| {
         let (own, addresses) = watch::channel(Vec::new());
-        tasks.spawn(same_machine::run(folder, node, addresses, neighbours_sender));
+        tasks.spawn_critical(
+            "local search",
+            same_machine::run(folder, node, addresses, neighbours_sender),
+        );
         own
     });
     let (fabric, fabric_commands) = mpsc::channel(COMMAND_QUEUE);
     let (lobby, lobby_commands) = mpsc::channel(COMMAND_QUEUE);
-    let fabric_task = Fabric::new(fabric::FabricParts {
-        swarm: fabric_swarm,
-        listeners: fabric_listeners,
-        node,
-        table: table.clone(),
-        book: book.clone(),
-        events: events.clone(),
-        sink: frames,
-        same_machine,
-    });
+    let start_fabric = {
+        let table = table.clone();
+        let book = book.clone();
+        let events = events.clone();
+        let tasks = tasks.clone();
+        move |sink| {
+            let parts = fabric::FabricParts {
+                swarm: fabric_swarm,
+                listeners: fabric_listeners,
+                node,
+                table,
+                book,
+                events,
+                sink,
+                same_machine,
+            };
+            tasks.spawn_critical("fabric", Fabric::new(parts).run(fabric_commands));
+        }
+    };
     let lobby_task = Lobby::new(lobby::LobbyParts {
         swarm: lobby_swarm,
         listeners: lobby_listeners,
@@ -109,10 +138,10 @@ pub async fn start(
         sightings,
         beacons: beacons.clone(),
     });
-    tasks.spawn(fabric_task.run(fabric_commands));
-    tasks.spawn(lobby_task.run(lobby_commands));
+    tasks.spawn_critical("lobby", lobby_task.run(lobby_commands));
     let witness = Witness { beacons: config.mdns.then_some(beacons), duplicates, ports };
-    Ok((Net::new(node, (table, book), (lobby, fabric), witness, tasks), driver))
+    let net = Net::new(node, (table, book), (lobby, fabric), witness, tasks);
+    Ok((net, driver, PendingFabric(Box::new(start_fabric))))
 }
 
 /// Runs `work` until `work` or the lobby ends.

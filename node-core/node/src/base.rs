@@ -1,14 +1,80 @@
-//! Parts that all features share: requests to the driver, stewards, tunnels and options.
+//! Lowest layer of the node: the parts that all features share, collected in `Base`.
+//!
+//! A feature has one function `start`. It takes the `Base` and the lower features that it needs,
+//! hands its long-lived tasks to the supervisor, and registers its tunnels and queries.
 
 pub mod csv;
 pub mod desktop;
+pub(crate) mod handlers;
 pub(crate) mod http_client;
 pub(crate) mod json;
 pub mod logging;
 pub mod options;
 pub mod requests;
 pub(crate) mod stewardship;
+pub(crate) mod supervisor;
 pub mod threads;
 pub(crate) mod ticks;
 pub(crate) mod tunnel;
 pub mod views;
+
+use covey_core::Input;
+use covey_host::Host;
+use covey_net::Net;
+use covey_os::task::TaskSet;
+use covey_raft::ConsensusHandle;
+use covey_state::cluster_state::StatePart;
+use covey_types::NodeId;
+use tokio::sync::mpsc;
+
+use self::{
+    requests::RequestQueue, stewardship::Stewardship, supervisor::Supervisor, tunnel::Tunnels,
+};
+
+/// Parts of a node that every feature may use; cheap to clone, and does not keep the node running.
+#[derive(Clone, Debug)]
+pub(crate) struct Base {
+    /// Id of this node.
+    pub(crate) id: NodeId,
+    pub(crate) net: Net,
+    pub(crate) host: Host,
+    pub(crate) consensus: ConsensusHandle,
+    pub(crate) requests: RequestQueue,
+    /// Input queue of the event loop; closes when the node stops.
+    pub(crate) inputs: mpsc::Sender<Input>,
+    pub(crate) tunnels: Tunnels,
+    /// Owner of the long-lived tasks.
+    pub(crate) supervisor: Supervisor,
+    /// Owner of the tasks of single requests and connections; they are the last to end.
+    pub(crate) tasks: TaskSet,
+}
+
+impl Base {
+    /// Spawns a long-lived task, and creates it again after a panic; see [`Supervisor::supervise`].
+    pub(crate) fn supervise<F: Future<Output = ()> + Send + 'static>(
+        &self,
+        name: &'static str,
+        mut create: impl FnMut(Self) -> F + Send + 'static,
+    ) {
+        let base = self.clone();
+        self.supervisor.spawn(self.supervisor.supervise(name, move || create(base.clone())));
+    }
+
+    /// Spawns a task like [`Self::supervise`], and gives each of its runs a clone of `state`.
+    pub(crate) fn supervise_with<S, F>(
+        &self,
+        name: &'static str,
+        state: S,
+        create: fn(Self, S) -> F,
+    ) where
+        S: Clone + Send + 'static,
+        F: Future<Output = ()> + Send + 'static,
+    {
+        self.supervise(name, move |base| create(base, state.clone()));
+    }
+
+    /// Returns a stewardship for work whose state is `part` of the cluster state.
+    pub(crate) fn stewardship(&self, part: StatePart) -> Stewardship {
+        Stewardship::new(self.id, part, self.consensus.clone(), self.inputs.clone())
+    }
+}

@@ -17,11 +17,10 @@ use serde::{Deserialize, Serialize};
 use tokio::{io::AsyncWriteExt as _, task::spawn_blocking};
 
 use crate::base::{
+    Base,
     requests::RequestQueue,
     tunnel::{self, TunnelRequest},
 };
-
-pub(crate) use upkeep::keep_up;
 
 /// Objects that a holder reads at once: two megabytes at most.
 const READ_AHEAD: usize = 8;
@@ -47,6 +46,10 @@ pub(crate) enum ContentRequest {
     Find { ids: Vec<ContentId> },
 }
 
+impl TunnelRequest for ContentRequest {
+    const NAME: &'static str = "content";
+}
+
 /// Reason why a tree is not completely on a node. The parts that arrived are kept for the next
 /// attempt as long as the quota allows.
 #[derive(Debug, thiserror::Error)]
@@ -59,19 +62,34 @@ pub(crate) enum ContentFetchError {
     Store(#[from] ContentError),
 }
 
+/// Serves the content to other members, and starts the upkeep of the store.
+pub(crate) fn start(base: &Base, content: &Content) {
+    let served = content.clone();
+    let requests = base.requests.clone();
+    base.tunnels.register(move |from, request, tunnel| {
+        served.clone().serve(requests.clone(), from, request, tunnel)
+    });
+    base.tasks.spawn(content.clone().announce_kept());
+    base.supervise_with("content copies", content.clone(), copies::keep_copies);
+    base.supervise_with("content trimming", content.clone(), upkeep::trim);
+    base.supervise_with("content repair", content.clone(), upkeep::repair);
+    base.supervise_with("content verification", content.clone(), |_, content| {
+        upkeep::verify(content)
+    });
+}
+
 impl Content {
-    /// Joins the store to the members, and announces the kept trees: members forget the
-    /// announcements of a former run.
+    /// Joins the store to the members.
     pub(crate) fn new(store: ContentStore, net: Net) -> Self {
-        let content = Self { store, net, damaged: Arc::default() };
-        let announced = content.clone();
-        drop(tokio::spawn(async move {
-            match announced.run(ContentStore::owners).await {
-                Ok(owners) => owners.into_values().flatten().for_each(|id| announced.provide(id)),
-                Err(error) => tracing::warn!(%error, "the content store cannot be read"),
-            }
-        }));
-        content
+        Self { store, net, damaged: Arc::default() }
+    }
+
+    /// Announces the kept trees: members forget the announcements of a former run.
+    async fn announce_kept(self) {
+        match self.run(ContentStore::owners).await {
+            Ok(owners) => owners.into_values().flatten().for_each(|id| self.provide(id)),
+            Err(error) => tracing::warn!(%error, "the content store cannot be read"),
+        }
     }
 
     /// Returns the store of this node, the methods of which block.
@@ -125,9 +143,7 @@ impl Content {
 
     /// Lets the member `to` fetch a tree from here; returns once all of it is there.
     pub(crate) async fn send(&self, id: ContentId, to: NodeId) -> io::Result<()> {
-        let mut tunnel = self.net.open_tunnel(to).await.map_err(io::Error::other)?;
-        let request = TunnelRequest::Content(ContentRequest::Fetch { id });
-        tunnel::write(&mut tunnel, &request).await?;
+        let mut tunnel = tunnel::open(&self.net, to, &ContentRequest::Fetch { id }).await?;
         match tunnel::read::<Option<String>>(&mut tunnel).await? {
             None => Ok(()),
             Some(reason) => Err(io::Error::other(reason)),
@@ -140,9 +156,7 @@ impl Content {
             return self.find_here(ids).await;
         }
         let found = async {
-            let mut tunnel = self.net.open_tunnel(node).await.map_err(io::Error::other)?;
-            let request = TunnelRequest::Content(ContentRequest::Find { ids });
-            tunnel::write(&mut tunnel, &request).await?;
+            let mut tunnel = tunnel::open(&self.net, node, &ContentRequest::Find { ids }).await?;
             tunnel::read(&mut tunnel).await
         };
         found.await.unwrap_or_default()
@@ -157,14 +171,15 @@ impl Content {
     }
 
     /// Serves a tunnel that the member `from` opened.
-    pub(crate) async fn serve(
-        &self,
-        (from, requests): (NodeId, &RequestQueue),
+    async fn serve(
+        self,
+        requests: RequestQueue,
+        from: NodeId,
         request: ContentRequest,
         mut tunnel: Tunnel,
     ) {
         let served = match request {
-            ContentRequest::Objects => self.send_objects((from, requests), &mut tunnel).await,
+            ContentRequest::Objects => self.send_objects(&requests, from, &mut tunnel).await,
             ContentRequest::Fetch { id } => {
                 let fetched = self.fetch(id, &[from]).await;
                 tunnel::write(&mut tunnel, &fetched.err().map(|error| error.to_string())).await
@@ -183,7 +198,8 @@ impl Content {
     /// the root alone.
     async fn send_objects(
         &self,
-        (from, requests): (NodeId, &RequestQueue),
+        requests: &RequestQueue,
+        from: NodeId,
         tunnel: &mut Tunnel,
     ) -> io::Result<()> {
         loop {

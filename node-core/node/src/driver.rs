@@ -1,7 +1,6 @@
 //! The event loop of the node: feeds inputs to a [`covey_core::Node`] and executes its effects.
 //!
-//! [`start`] opens the data folder, starts the store, the host and the networks, and spawns the
-//! task that owns the node. Inputs arrive through bounded queues and are handled one at a time;
+//! One task owns the node. Inputs arrive through bounded queues and are handled one at a time;
 //! after each, the loop executes the node's effects in order. A supervising task stops the agents
 //! and the networks, however the loop ends.
 //!
@@ -18,31 +17,38 @@
 //!
 //! Decisions of the node: `covey_core`. Agent messages: [`rpc`](crate::rpc).
 
-mod adapters;
+pub(crate) mod adapters;
 mod default_name;
 mod effects;
 mod event_loop;
-mod identity;
+mod folder;
+pub(crate) mod identity;
 mod inputs;
 mod lease_tasks;
 mod lock;
 mod name_lease_clock;
 mod names;
+mod parts;
 mod problems;
 mod quarantine;
+mod restore;
 mod route_requests;
-mod start;
 mod supervise;
 #[cfg(test)]
 mod tests;
 mod uplink;
 mod views;
 
-pub(crate) use adapters::NodeParts;
+pub(crate) use event_loop::Driver;
+pub use folder::StartError;
+pub(crate) use folder::{DATABASE, IDENTITY, open_folder};
 pub use identity::IdentityError;
+pub(crate) use inputs::DriverInputs;
 pub use inputs::InputSource;
 pub use lock::Holder;
 pub(crate) use name_lease_clock::NameLeaseClock;
+pub(crate) use parts::NodeParts;
 pub use quarantine::{StoreQuarantineError, discard_identity, quarantine_database};
-pub use start::{StartError, start};
+pub(crate) use restore::{profile_commands, restore_node};
 pub use supervise::StopCause;
+pub(crate) use views::ViewPublisher;

@@ -27,6 +27,6 @@ mod rates;
 mod tests;
 mod unpublished;
 
-pub(crate) use breaker_events::publish_changes;
+pub(crate) use breaker_events::start;
 pub(crate) use machine::{Guard, Rules, TokenSource};
 pub(crate) use permit::{Outcome, Permit};

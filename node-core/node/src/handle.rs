@@ -33,10 +33,10 @@ use crate::{
         requests::{AskError, COMMAND_TIMEOUT, DriverRequest},
         views::Views,
     },
+    decide::market::Market,
     driver::{NodeParts, StopCause},
     observe::doctor::{self, DoctorReport},
     rpc::{AgentCallError, CallReply, RpcCall},
-    serve::mcp::McpServers,
     settings::NodeSettings,
     work::messages::Messages,
 };
@@ -56,7 +56,6 @@ pub struct NodeHandle {
     pub(crate) id: NodeId,
     pub(crate) requests: mpsc::Sender<DriverRequest>,
     pub(crate) parts: NodeParts,
-    pub(crate) mcp: McpServers,
     pub(crate) views: watch::Sender<Arc<Views>>,
     pub(crate) names: watch::Receiver<u64>,
     pub(crate) lobby: watch::Receiver<Vec<String>>,
@@ -77,6 +76,12 @@ impl NodeHandle {
     #[must_use]
     pub fn messages(&self) -> Messages {
         self.messages.clone()
+    }
+
+    /// Returns the client for the ledger and the auctions.
+    #[must_use]
+    pub fn market(&self) -> Market {
+        Market::new(self.primitives(), self.parts.sealed_bids.clone())
     }
 
     /// Executes a command on behalf of `actor`'s user; all changes are durable on return.

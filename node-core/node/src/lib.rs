@@ -1,9 +1,13 @@
 //! Covey node: networks, storage, processes and interfaces around the pure logic of `covey_core`.
 //!
-//! The driver opens the data folder, starts the networks ([`covey_net`]), the store
-//! ([`covey_store`]) and the agent runtimes ([`covey_host`]), and runs the event loop ([`driver`])
-//! that feeds a [`covey_core::Node`] and executes its effects. [`NodeHandle`] is the API of a
-//! running node; [`control`] exposes it as typed commands over HTTP and over the desktop's IPC.
+//! [`start()`] opens the data folder, starts the networks ([`covey_net`]), the store
+//! ([`covey_store`]), the agent runtimes ([`covey_host`]) and the features, and runs the event loop
+//! ([`driver`]) that feeds a [`covey_core::Node`] and executes its effects. [`NodeHandle`] is the API
+//! of a running node; [`control`] exposes it as typed commands over HTTP and over the desktop's IPC.
+//!
+//! The modules form layers, and each imports only earlier ones: [`base`], `guard`, [`rpc`], `content`,
+//! [`settings`], [`archive`], [`observe`], [`serve`], [`work`], [`decide`], [`driver`], [`handle`],
+//! [`control`], `start`.
 
 pub mod archive;
 pub mod base;
@@ -17,7 +21,9 @@ pub mod observe;
 pub mod rpc;
 pub mod serve;
 pub mod settings;
+mod start;
 pub mod work;
 
 pub use base::{options::StartOptions, views::Views};
 pub use handle::NodeHandle;
+pub use start::start;

@@ -6,6 +6,8 @@
 //! connected, the call was not executed: the caller requests a better route (`RouteRequest`) within the
 //! deadline, and tries again. Callers therefore experience a fail-over as a pause.
 //!
+//! Queries to a member itself (`PeerQuery`) share the links and the limits of calls.
+//!
 //! # Invariants
 //!
 //! - **C1 Once.** A call is delivered to an agent at most once; it is sent again only if no agent
@@ -34,6 +36,7 @@ mod link;
 mod logs;
 mod machine;
 mod ports;
+mod queries;
 mod routes;
 mod serve;
 #[cfg(test)]
@@ -48,9 +51,11 @@ pub(crate) use error::RpcFault;
 pub use link::{MAX_AWAITED_CALLS, MAX_SERVED_CALLS, MAX_SERVED_LEN};
 pub(crate) use machine::{MessageCounts, Rpc};
 pub(crate) use ports::{
-    AgentMessage, Agents, FrameTransport, PeerQueries, PreviousAttempt, RouteError, RouteRequest,
-    UnsentReason,
+    AgentMessage, Agents, FrameTransport, PreviousAttempt, RouteError, RouteRequest, UnsentReason,
 };
+#[cfg(test)]
+pub(crate) use queries::check_corpus;
+pub(crate) use queries::{PeerQuery, RoundTrip};
 pub use routes::Routes;
 
 /// Maximum length of parameters and of a result, in bytes; the same within and across nodes.

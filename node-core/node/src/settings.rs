@@ -23,7 +23,7 @@ mod tests;
 mod view;
 
 pub(crate) use file::SettingsFile;
-pub(crate) use follow::{SettingsFollower, SettingsTargets};
+pub(crate) use follow::start;
 pub use machine::{LocalSettingsError, NodeSettings};
 pub use pending::PendingChange;
 pub use view::{PendingView, SettingsView};

@@ -13,7 +13,7 @@ use std::{
 };
 
 use covey_core::{Command, CommandOutcome};
-use covey_node::{NodeHandle, StartOptions, driver};
+use covey_node::{NodeHandle, StartOptions};
 use covey_types::{Name, NodeId};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::{
@@ -131,7 +131,7 @@ fn ended() -> BenchError {
 pub(crate) async fn embed(data: PathBuf) -> Result<NodeHandle, BenchError> {
     let mut options = StartOptions::in_folder(data)?;
     options.guard = Some(site::covey()?);
-    Ok(driver::start(options).await?)
+    Ok(covey_node::start(options).await?)
 }
 
 /// Name `number` with this prefix.

@@ -9,7 +9,7 @@ use covey_node::{
         options::{self, SecretText},
     },
     control::{Control, http::HttpEndpoint},
-    driver::{self, StopCause},
+    driver::StopCause,
 };
 
 use crate::{CliError, CliResult, args::NodeArgs, out::Out};
@@ -22,7 +22,7 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     logging::to_stderr();
     apply(&mut options, args)?;
     let (data, address) = (options.data_dir.clone(), options.control);
-    let handle = driver::start(options).await?;
+    let handle = covey_node::start(options).await?;
     let control = Control::new(handle.clone());
     let opened = HttpEndpoint::open_in(control.clone(), address, &data).await;
     let (endpoint, posted) = match opened {

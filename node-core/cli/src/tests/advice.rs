@@ -51,12 +51,12 @@ async fn damaged_database_of_a_lone_node_is_replaced_as_the_error_says() {
     let folder = Scratch::new("damaged");
     fs::write(folder.0.join(StartOptions::FILE), ALONE).unwrap();
     let options = StartOptions::in_folder(folder.0.clone()).unwrap();
-    let node = driver::start(options.clone()).await.unwrap();
+    let node = covey_node::start(options.clone()).await.unwrap();
     let id = node.id();
     node.stop("test").await;
     fs::write(folder.0.join("covey.db"), [0xa5; 8_192]).unwrap();
 
-    let text = failure(&driver::start(options.clone()).await.unwrap_err().into());
+    let text = failure(&covey_node::start(options.clone()).await.unwrap_err().into());
     let (_, command) = text.split_once("\nhere: ").unwrap();
     let covey = Covey::parse_from(command.split(' ').map(|word| word.trim_matches('"')));
     let Verb::Node(args) = covey.verb else { panic!("{command}") };
@@ -68,7 +68,7 @@ async fn damaged_database_of_a_lone_node_is_replaced_as_the_error_says() {
 
     let next = store::describe_quarantine(&done);
     assert!(next.contains("no other member has a copy") && !next.contains("fill"), "{next}");
-    let node = driver::start(options).await.unwrap();
+    let node = covey_node::start(options).await.unwrap();
     assert_eq!(node.id(), id, "it is the same one");
     node.kill().await;
 }

@@ -5,7 +5,6 @@ use std::{io::Read as _, process::ExitCode};
 use covey_node::{
     StartOptions,
     control::{Control, Token, http::HttpEndpoint},
-    driver,
 };
 use covey_types::ids::unhex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -130,7 +129,7 @@ async fn panel_under_another_host_name_explains_port_forwarding() {
     let folder = Scratch::new("forward");
     fs::write(folder.0.join(StartOptions::FILE), ALONE).unwrap();
     let options = StartOptions::in_folder(folder.0.clone()).unwrap();
-    let node = driver::start(options).await.unwrap();
+    let node = covey_node::start(options).await.unwrap();
     let control = Control::new(node.clone());
     let local = "127.0.0.1:0".parse().unwrap();
     let door = HttpEndpoint::open(control, local, Token::new(TOKEN)).await.unwrap();

@@ -91,7 +91,7 @@ async fn taken_port_is_named() {
 
     for taken in [port, a.lobby_port()] {
         let config = NetConfig { lobby_port: taken, ..config(2) };
-        let error = start(config, a.frames.clone()).await.unwrap_err();
+        let error = start(config).unwrap_err();
         assert!(matches!(error, NetError::PortTaken { port, .. } if port == taken), "{error}");
     }
 }

@@ -72,7 +72,8 @@ pub(super) fn config(seed: u8) -> NetConfig {
 impl Peer {
     pub(super) async fn start(config: NetConfig) -> Self {
         let frames = Arc::new(Frames::default());
-        let (net, events) = start(config, Arc::clone(&frames) as _).await.unwrap();
+        let (net, events, fabric) = start(config).unwrap();
+        fabric.start(Arc::clone(&frames) as _);
         let mut peer = Self { net, events, frames, fabric: vec![], lobby: vec![] };
         while peer.fabric.is_empty() || peer.lobby.is_empty() {
             match peer.next().await {

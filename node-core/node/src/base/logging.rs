@@ -7,7 +7,7 @@ use std::{env, io, sync::OnceLock};
 
 use covey_state::settings::Level;
 use parking_lot::Mutex;
-pub(crate) use recent::newest_lines;
+pub(crate) use recent::{MAX_RECENT_LEN, newest_lines};
 use repeats::FoldingLogWriter;
 use tracing_subscriber::{EnvFilter, Registry, layer::SubscriberExt as _, reload};
 

@@ -31,7 +31,8 @@ pub(crate) struct Stewardship {
 impl Stewardship {
     /// Creates the stewardship for work whose state is `part` of the cluster state.
     pub(crate) fn new(
-        (me, part): (NodeId, StatePart),
+        me: NodeId,
+        part: StatePart,
         consensus: ConsensusHandle,
         inputs: mpsc::Sender<Input>,
     ) -> Self {

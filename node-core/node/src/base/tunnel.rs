@@ -1,67 +1,71 @@
 //! Tunnels between members: byte streams with a purpose that their first message states.
 //!
 //! Messages are preceded by their length in two bytes, big-endian. The bytes after them depend on
-//! the purpose.
+//! the purpose. Each feature defines its [`TunnelRequest`], and registers a handler in [`Tunnels`].
 
-use std::{io, time::Duration};
+use std::{io, sync::Arc, time::Duration};
 
-use covey_host::Host;
-use covey_net::Tunnel;
-use covey_types::{Epoch, Name, NodeId, wire};
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use covey_net::{Net, Tunnel};
+use covey_types::{NodeId, wire};
+use futures::{FutureExt as _, future::BoxFuture};
+use serde::{Serialize, de::DeserializeOwned};
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
     time::timeout,
 };
 
-use crate::{
-    base::requests::RequestQueue,
-    content::ContentRequest,
-    serve::gateway::{self, AgentPort},
-    work::{
-        catalogs,
-        jobs::{JobOutputRequest, Jobs},
-    },
-};
+use super::handlers::{self, Handlers};
 
 /// First message of a tunnel.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum TunnelRequest {
-    /// Connection to a port of an agent.
-    Agent { agent: Name, epoch: Epoch, port: AgentPort },
-    /// Exchange of stored content.
-    Content(ContentRequest),
-    /// Output of a job, as frames of [`covey_host::OutputFrame`].
-    Job(JobOutputRequest),
-    /// Snapshots of an agent's data on the member, each as `Some`, and then `None`.
-    Snapshots { agent: Name },
+pub(crate) trait TunnelRequest: Serialize + DeserializeOwned {
+    /// Name by which the other member finds the handler.
+    const NAME: &'static str;
 }
+
+/// Handlers of the tunnels that other members open; cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Tunnels(Arc<Handlers<TunnelHandler>>);
+
+/// Decodes a request of a member, and returns the future that serves its tunnel.
+type TunnelHandler = dyn Fn(NodeId, &[u8], Tunnel) -> Option<BoxFuture<'static, ()>> + Send + Sync;
 
 /// Time limit for the first message, which the opener writes at once: a round trip.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Serves a tunnel that the member `from` opened, until either side closes it.
-pub(crate) async fn accept(
-    (host, jobs, requests): (Host, Jobs, RequestQueue),
-    from: NodeId,
-    mut tunnel: Tunnel,
-) {
-    let request = timeout(REQUEST_TIMEOUT, read(&mut tunnel)).await;
-    match request {
-        Ok(Ok(TunnelRequest::Agent { agent, epoch, port })) => {
-            gateway::accept(&host, (&agent, epoch), port, tunnel).await;
-        }
-        Ok(Ok(TunnelRequest::Content(request))) => {
-            jobs.content().serve((from, &requests), request, tunnel).await;
-        }
-        Ok(Ok(TunnelRequest::Job(request))) => jobs.serve(request, tunnel).await,
-        Ok(Ok(TunnelRequest::Snapshots { agent })) => {
-            // The other side may have closed the tunnel.
-            drop(catalogs::serve(&host, &requests, from, agent, tunnel).await);
-        }
-        // A later version may know further purposes.
-        Ok(Err(_)) | Err(_) => {}
+impl Tunnels {
+    /// Serves the tunnels that begin with an `R`. The handler also gets the member that opened one.
+    pub(crate) fn register<R: TunnelRequest, F: Future<Output = ()> + Send + 'static>(
+        &self,
+        handler: impl Fn(NodeId, R, Tunnel) -> F + Send + Sync + 'static,
+    ) {
+        let decoding = move |from, fields: &[u8], tunnel| {
+            Some(handler(from, wire::from_bytes(fields).ok()?, tunnel).boxed())
+        };
+        self.0.insert(R::NAME, Arc::new(decoding));
     }
+
+    /// Serves a tunnel that the member `from` opened, until either side closes it.
+    pub(crate) async fn accept(self, from: NodeId, mut tunnel: Tunnel) {
+        let Ok(Ok(request)) = timeout(REQUEST_TIMEOUT, read_bytes(&mut tunnel)).await else {
+            return;
+        };
+        let Some((handler, fields)) = self.0.find(&request) else { return };
+        if let Some(serving) = handler(from, fields, tunnel) {
+            serving.await;
+        }
+    }
+}
+
+/// Opens a tunnel to a member, and writes its first message.
+pub(crate) async fn open<R: TunnelRequest>(
+    net: &Net,
+    to: NodeId,
+    request: &R,
+) -> io::Result<Tunnel> {
+    let request = handlers::encode(R::NAME, request).map_err(io::Error::other)?;
+    let mut tunnel = net.open_tunnel(to).await.map_err(io::Error::other)?;
+    write_bytes(&mut tunnel, &request).await?;
+    Ok(tunnel)
 }
 
 /// Writes a message.
@@ -70,16 +74,24 @@ pub(crate) async fn write<T: Serialize>(
     value: &T,
 ) -> io::Result<()> {
     let bytes = wire::to_bytes(value).map_err(io::Error::other)?;
-    let length = u16::try_from(bytes.len()).map_err(io::Error::other)?;
-    to.write_all(&[&length.to_be_bytes()[..], &bytes].concat()).await?;
-    to.flush().await
+    write_bytes(to, &bytes).await
 }
 
 /// Reads a message.
 pub(crate) async fn read<T: DeserializeOwned>(
     from: &mut (impl AsyncRead + Unpin),
 ) -> io::Result<T> {
+    wire::from_bytes(&read_bytes(from).await?).map_err(io::Error::other)
+}
+
+async fn write_bytes(to: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Result<()> {
+    let length = u16::try_from(bytes.len()).map_err(io::Error::other)?;
+    to.write_all(&[&length.to_be_bytes()[..], bytes].concat()).await?;
+    to.flush().await
+}
+
+async fn read_bytes(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
     let mut bytes = vec![0; from.read_u16().await?.into()];
     from.read_exact(&mut bytes).await?;
-    wire::from_bytes(&bytes).map_err(io::Error::other)
+    Ok(bytes)
 }

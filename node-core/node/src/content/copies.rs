@@ -9,18 +9,14 @@ use std::{
 };
 
 use covey_content::{ContentError, ContentStore};
-use covey_core::{Input, Node, records::SharedValue, supervision::placement::steward};
+use covey_core::{Node, records::SharedValue, supervision::placement::steward};
 use covey_types::{
     ContentId, NodeId,
     agent::{Program, Runtime},
 };
-use tokio::sync::mpsc;
 
 use super::Content;
-use crate::{
-    base::{requests::RequestQueue, ticks::Ticks},
-    driver::NodeParts,
-};
+use crate::base::{Base, ticks::Ticks};
 
 /// Interval between two comparisons with the specifications: the files of a new agent have a second
 /// copy after so much time.
@@ -29,13 +25,10 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const OWNER: &str = "agent/";
 
 /// Keeps the files of the agents for which this node is selected, until the node stops.
-pub(super) async fn keep_copies(
-    parts: &NodeParts,
-    requests: &RequestQueue,
-    inputs: &mpsc::Sender<Input>,
-) {
-    let (me, membership) = (parts.net.node(), parts.consensus.membership());
-    let mut ticks = Ticks::new(INTERVAL, inputs);
+pub(super) async fn keep_copies(base: Base, content: Content) {
+    let Base { id: me, consensus, requests, inputs, .. } = base;
+    let membership = consensus.membership();
+    let mut ticks = Ticks::new(INTERVAL, &inputs);
     while ticks.next().await {
         let Ok(mut files) = requests.read(files_of_agents).await else { return };
         let able = membership
@@ -44,7 +37,7 @@ pub(super) async fn keep_copies(
             .map(|(_, members)| -> BTreeSet<NodeId> { members.able_members(me).collect() });
         let Some(able) = able else { continue };
         files.retain(|owner, _| is_selected(me, owner, &able));
-        if let Err(error) = keep(&parts.content, files).await {
+        if let Err(error) = keep(&content, files).await {
             tracing::warn!(%error, "the content store fails");
         }
     }

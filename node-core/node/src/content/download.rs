@@ -23,7 +23,7 @@ use tokio::{
 };
 
 use super::{Content, ContentFetchError, ContentRequest, run};
-use crate::base::tunnel::{self, TunnelRequest};
+use crate::base::tunnel;
 
 /// Objects that a holder sends for one request: one to four megabytes on average, so that the round trip
 /// between two requests costs little.
@@ -196,9 +196,11 @@ impl Content {
         mut holder: ContentHolder,
         missing: &Missing,
     ) -> Result<(NodeId, ContentHolder), ContentFetchError> {
-        let Ok(mut tunnel) = self.net.open_tunnel(node).await else { return Ok((node, holder)) };
-        let request = TunnelRequest::Content(ContentRequest::Objects);
-        let (mut next, mut is_open) = (0, tunnel::write(&mut tunnel, &request).await.is_ok());
+        let Ok(mut tunnel) = tunnel::open(&self.net, node, &ContentRequest::Objects).await else {
+            return Ok((node, holder));
+        };
+        let mut next = 0;
+        let mut is_open = true;
         while is_open && !holder.is_faulty {
             let mut batch = missing.take(&mut next, &holder.lacking);
             if batch.is_empty() {

@@ -3,19 +3,12 @@
 use std::time::Duration;
 
 use covey_content::{ContentError, ContentStore};
-use covey_core::Input;
 use covey_os::entropy;
 use covey_types::NodeId;
-use tokio::{
-    sync::mpsc,
-    time::{Instant, sleep},
-};
+use tokio::time::{Instant, sleep};
 
-use super::{Content, ContentFetchError, copies::keep_copies};
-use crate::{
-    base::{requests::RequestQueue, ticks::Ticks},
-    driver::NodeParts,
-};
+use super::{Content, ContentFetchError};
+use crate::base::{Base, ticks::Ticks};
 
 /// Interval between two looks at the index in memory, for unused and for lost objects: half of that between
 /// two snapshots.
@@ -33,18 +26,9 @@ const VERIFICATION_STEP: (usize, Duration) = (64, Duration::from_secs(1));
 /// Interval between two repairs while the same members are up.
 const REPAIR_INTERVAL: Duration = Duration::from_mins(1);
 
-/// Does all work of the store in the background, until the node stops.
-pub(crate) async fn keep_up(parts: NodeParts, requests: RequestQueue, inputs: mpsc::Sender<Input>) {
-    tokio::select! {
-        () = keep_copies(&parts, &requests, &inputs) => {}
-        () = trim(&parts.content, &inputs) => {}
-        () = repair(&parts, &inputs) => {}
-        () = verify(parts.content.store()) => {}
-    }
-}
-
-async fn trim(content: &Content, inputs: &mpsc::Sender<Input>) {
-    let (mut ticks, mut cache_due) = (Ticks::new(INTERVAL, inputs), Instant::now());
+/// Deletes unused objects, until the node stops.
+pub(super) async fn trim(base: Base, content: Content) {
+    let (mut ticks, mut cache_due) = (Ticks::new(INTERVAL, &base.inputs), Instant::now());
     while ticks.next().await {
         let mut trimmed = content.run(ContentStore::trim).await;
         if cache_due <= Instant::now() {
@@ -58,7 +42,8 @@ async fn trim(content: &Content, inputs: &mpsc::Sender<Input>) {
 }
 
 /// Reads all kept objects, again and again.
-async fn verify(store: &ContentStore) {
+pub(super) async fn verify(content: Content) {
+    let store = content.store();
     sleep(FIRST_VERIFICATION).await;
     loop {
         let (size, pause) = VERIFICATION_STEP;
@@ -79,15 +64,18 @@ async fn verify(store: &ContentStore) {
 }
 
 /// Fetches the objects that kept trees lack, and records the trees that stay damaged.
-async fn repair(parts: &NodeParts, inputs: &mpsc::Sender<Input>) {
-    let (me, membership) = (parts.net.node(), parts.consensus.membership());
+pub(super) async fn repair(base: Base, content: Content) {
+    let membership = base.consensus.membership();
     let (mut ticks, mut due, mut asked) =
-        (Ticks::new(INTERVAL, inputs), Instant::now(), Vec::new());
+        (Ticks::new(INTERVAL, &base.inputs), Instant::now(), Vec::new());
     while ticks.next().await {
-        let members: Vec<NodeId> =
-            membership.borrow().iter().flat_map(|(_, members)| members.able_members(me)).collect();
+        let members: Vec<NodeId> = membership
+            .borrow()
+            .iter()
+            .flat_map(|(_, members)| members.able_members(base.id))
+            .collect();
         let is_due = due <= Instant::now() || members != asked;
-        match parts.content.repair(is_due.then_some(&members)).await {
+        match content.repair(is_due.then_some(&members)).await {
             Ok(true) => due = Instant::now(),
             Ok(false) if is_due => (due, asked) = (Instant::now() + REPAIR_INTERVAL, members),
             Ok(false) => {}

@@ -24,11 +24,8 @@ use super::{
     requests::requests_with,
 };
 use crate::{
-    observe::{
-        inspect::{AgentStateText, MethodProfile},
-        monitor::{MetricAnswer, MetricQuestion},
-    },
-    rpc::MAX_LOG_LINES,
+    observe::inspect::{AgentStateText, MethodProfile, MethodsQuery, StateQuery},
+    rpc::{MAX_LOG_LINES, PeerQuery},
 };
 
 /// Starts an agent.
@@ -243,13 +240,12 @@ pub(super) async fn methods(
     control: &Control,
     request: GetAgentMethods,
 ) -> ApiResult<Vec<MethodProfile>> {
-    let answer = ask_host(control, &request.name, MetricQuestion::Methods).await?;
-    if let MetricAnswer::Methods(methods) = answer { Ok(methods) } else { Err(no_answer()) }
+    query_host(control, &request.name, &MethodsQuery { agent: request.name.clone() }).await
 }
 
 pub(super) async fn state(control: &Control, request: GetAgentState) -> ApiResult<AgentStateText> {
-    let answer = ask_host(control, &request.name, MetricQuestion::State).await?;
-    let MetricAnswer::State(state) = answer else { return Err(no_answer()) };
+    let query = StateQuery { agent: request.name.clone() };
+    let state = query_host(control, &request.name, &query).await?;
     state.ok_or_else(|| {
         let reason = format!("{} exports no state, or is busy", request.name);
         ErrorCode::Unavailable { reason }.into()
@@ -257,16 +253,16 @@ pub(super) async fn state(control: &Control, request: GetAgentState) -> ApiResul
 }
 
 /// Queries the node that runs an agent.
-async fn ask_host(
+async fn query_host<Q: PeerQuery>(
     control: &Control,
     name: &Name,
-    question: impl FnOnce(Name) -> MetricQuestion,
-) -> ApiResult<MetricAnswer> {
+    query: &Q,
+) -> ApiResult<Q::Response> {
     let views = control.view_now().await?;
     let agent = views.agents.iter().find(|agent| agent.id == *name);
     let agent = agent.ok_or_else(|| ErrorCode::UnknownAgent { name: name.clone() })?;
     let node = agent.node.ok_or_else(|| ErrorCode::NotRunning { name: name.clone() })?;
-    control.node.measured(node, question(name.clone())).await.ok_or_else(no_answer)
+    control.node.parts.rpc.query(node, query).await.ok_or_else(no_answer)
 }
 
 fn no_answer() -> ApiError {

@@ -21,10 +21,10 @@ use crate::{
 #[derive(Debug)]
 pub(crate) struct AgentApi {
     guard: Guard,
-    /// User of the node; set before the first agent runs.
+    content: Content,
+    /// User of the node; set before the first agent runs. Its commands call agents, whose host needs this
+    /// API first.
     user: OnceLock<Caller>,
-    /// Stored files; set with the user.
-    content: OnceLock<Content>,
 }
 
 impl NodeApi for AgentApi {
@@ -56,8 +56,7 @@ impl NodeApi for AgentApi {
         sources: Vec<NodeId>,
     ) -> BoxFuture<'_, Result<(), FetchError>> {
         Box::pin(async move {
-            let starting = || FetchError::Unavailable("the node is starting".to_owned());
-            let fetched = self.content.get().ok_or_else(starting)?.fetch(tree, &sources).await;
+            let fetched = self.content.fetch(tree, &sources).await;
             fetched.map_err(|error| match &error {
                 ContentFetchError::Store(cause) if cause.is_full() => {
                     FetchError::Full(error.to_string())
@@ -74,19 +73,17 @@ impl NodeApi for AgentApi {
 }
 
 impl AgentApi {
-    pub(crate) fn new(guard: Guard) -> Self {
-        Self { guard, user: OnceLock::new(), content: OnceLock::new() }
+    pub(crate) fn new(guard: Guard, content: Content) -> Self {
+        Self { guard, content, user: OnceLock::new() }
     }
 
     /// Opens the API for the agents of `node`; later calls have no effect.
     pub(crate) fn open(&self, node: &NodeHandle) {
-        self.content.get_or_init(|| node.parts.content.clone());
         self.user.get_or_init(|| Caller::user(node));
     }
 
     async fn write_files(&self, tree: ContentId, folder: PathBuf) -> Result<(), String> {
-        let content = self.content.get().ok_or("the node is starting")?;
-        content.restore(tree, &[], folder).await.map_err(|error| error.to_string())
+        self.content.restore(tree, &[], folder).await.map_err(|error| error.to_string())
     }
 
     async fn open_secrets(&self, names: Vec<SecretName>) -> Result<AgentSecrets, String> {

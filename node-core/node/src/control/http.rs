@@ -27,20 +27,26 @@ use axum::{
     routing::{any, get, post},
     serve::{Listener as _, ListenerExt as _},
 };
-use covey_os::entropy::{self, EntropyError};
+use covey_os::{
+    entropy::{self, EntropyError},
+    task::{Task, TaskSet},
+};
 use covey_state::guard::GuardError;
 use covey_types::{Name, agent::Port, ids::unhex};
 use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use serde_json::Value;
-use tokio::{sync::watch, task::JoinHandle};
+use tokio::sync::watch;
 
 use self::{login::LoginCodes, loopback::LoopbackListener, mcp::OpenMcpCalls};
 use super::{
     ApiError, ApiResult, Control, ErrorCode, Token,
     endpoint::{EndpointFile, PersistedEndpoint},
 };
-use crate::serve::gateway::{self, Downstream, Gateway, agent_of};
+use crate::serve::{
+    gateway::{self, Downstream, Gateway, agent_of},
+    models::prometheus_text,
+};
 
 /// Maximum size of a request in bytes: the files of an agent take up to 1 MiB, and base64 adds a
 /// third.
@@ -59,7 +65,7 @@ pub struct HttpEndpoint {
     address: SocketAddr,
     token: Token,
     close: watch::Sender<bool>,
-    task: JoinHandle<()>,
+    task: Task,
 }
 
 /// State shared by all request handlers.
@@ -71,6 +77,8 @@ struct HttpState {
     close: watch::Receiver<bool>,
     logins: LoginCodes,
     mcp_calls: OpenMcpCalls,
+    /// Owner of the connections, which outlive the node: a client waits for the response to its stop.
+    connections: TaskSet,
 }
 
 type HttpContext = State<Arc<HttpState>>;
@@ -96,22 +104,25 @@ impl HttpEndpoint {
         let address = listener.local_addr().map_err(fail)?;
         let (close, closed) = watch::channel(false);
         let state = HttpState {
-            gateway: Gateway::new(&control.node.parts),
+            gateway: control.node.parts.gateway.with_own_connections(),
             control,
             token,
             address,
             close: closed,
             logins: LoginCodes::default(),
             mcp_calls: OpenMcpCalls::default(),
+            connections: TaskSet::default(),
         };
         let gateway = state.gateway.clone();
+        let supervisor = state.control.node.parts.supervisor.clone();
         let serving = serve(listener, Arc::new(state));
-        let serving = tokio::spawn(async move {
+        let serving = async move {
             tokio::select! {
                 () = serving => {}
                 () = gateway.serve_containers(address.port()) => {}
             }
-        });
+        };
+        let serving = Task::spawn(supervisor.critical("HTTP endpoint", serving));
         Ok(Self { address, token, close, task: serving })
     }
 
@@ -270,12 +281,13 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
     let listener = listener.tap_io(|stream| {
         let _gone_already = stream.set_nodelay(true);
     });
+    let connections = shared.connections.clone();
     let targets = Arc::new((shared.gateway.clone(), TowerToHyperService::new(router(shared))));
     let answer = move |request, client: Arc<Downstream>| {
         let targets = Arc::clone(&targets);
         async move { answer(&targets.0, &targets.1, request, &client).await }
     };
-    gateway::serve(listener, gateway::MAX_STREAMS, closed, answer).await;
+    gateway::serve(listener, &connections, gateway::MAX_STREAMS, closed, answer).await;
 }
 
 /// Passes requests for `NAME.localhost` on to the agent `NAME`, which has a separate origin, and all
@@ -315,7 +327,9 @@ async fn models(State(shared): HttpContext, request: Request) -> Response {
 /// Serves the metrics of this node in the text format of Prometheus, version 0.0.4.
 async fn prometheus(State(shared): HttpContext) -> Response {
     let kind = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
-    (kind, shared.control.node.parts.monitor.prometheus()).into_response()
+    let parts = &shared.control.node.parts;
+    let text = parts.monitor.prometheus() + &prometheus_text(&parts.models.report().uses);
+    (kind, text).into_response()
 }
 
 /// Proves that this node wrote the endpoint file, before a client reveals the token.

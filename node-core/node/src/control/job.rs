@@ -1,6 +1,7 @@
 //! Commands about jobs, and the messages of a client that runs them.
 
 use covey_host::{JobSpool, JobStream, OutputFrame};
+use covey_os::task::Task;
 use covey_state::balancer::{JobClass, JobView, NewTask, TaskPhase};
 use covey_types::{Name, job::JobSpec};
 use serde::{Deserialize, Serialize};
@@ -156,7 +157,7 @@ pub(super) async fn output(control: &Control, request: GetJobOutput) -> ApiResul
     let (frames, mut output) = mpsc::channel::<OutputFrame>(FRAMES);
     let jobs = control.node.parts.jobs.clone();
     let reading =
-        tokio::spawn(async move { jobs.read((request.job, OutputPart::End), &frames).await });
+        Task::spawn(async move { jobs.read((request.job, OutputPart::End), &frames).await });
     let max_len = usize::try_from(JobSpool::END_LEN).unwrap_or(usize::MAX);
     let (mut text, mut is_cut) = (Vec::new(), false);
     while let Some(frame) = output.recv().await {

@@ -1,7 +1,8 @@
 //! In-process endpoint for the window: the same commands and frames, without a socket.
 
+use covey_os::task::{Task, TaskSet};
 use serde_json::Value;
-use tokio::{runtime::Handle, task::AbortHandle};
+use tokio::{runtime::Handle, sync::oneshot};
 
 use super::{ApiResult, Control, ErrorCode, Frame, Viewport};
 
@@ -10,13 +11,15 @@ use super::{ApiResult, Control, ErrorCode, Frame, Viewport};
 pub struct Local {
     control: Control,
     runtime: Handle,
+    /// Owner of the commands, which continue after their caller has given up.
+    commands: TaskSet,
 }
 
 /// Subscription that ends on drop.
 #[derive(Debug)]
 #[must_use = "dropping it ends the subscription"]
 pub struct Watching {
-    reading: AbortHandle,
+    _reading: Task,
     viewport: Viewport,
 }
 
@@ -25,7 +28,7 @@ impl Local {
     /// runtime.
     #[must_use]
     pub fn new(control: Control, runtime: Handle) -> Self {
-        Self { control, runtime }
+        Self { control, runtime, commands: TaskSet::default() }
     }
 
     /// Executes a command; see [`Control::call`].
@@ -35,10 +38,11 @@ impl Local {
     /// See [`Control::call`]; [`ErrorCode::Stopping`] if the runtime has stopped.
     pub async fn call(&self, command: String, arguments: Value) -> ApiResult<Value> {
         let control = self.control.clone();
-        self.runtime
-            .spawn(async move { control.call(&command, arguments).await })
-            .await
-            .unwrap_or_else(|_: tokio::task::JoinError| Err(ErrorCode::Stopping.into()))
+        let (reply, response) = oneshot::channel();
+        // The caller may have given up.
+        let call = async move { drop(reply.send(control.call(&command, arguments).await)) };
+        self.commands.spawn_on(call, &self.runtime);
+        response.await.unwrap_or_else(|_stopped| Err(ErrorCode::Stopping.into()))
     }
 
     /// Passes every frame of a topic to `sink`, until `sink` returns `false` or the subscription is
@@ -57,14 +61,14 @@ impl Local {
         let _on_runtime = self.runtime.enter();
         let mut subscription = self.control.subscribe(id, topic, params)?;
         let viewport = subscription.viewport();
-        let reading = self.runtime.spawn(async move {
+        let reading = Task::spawn(async move {
             while let Some(frame) = subscription.next().await {
                 if !sink(frame) {
                     break;
                 }
             }
         });
-        Ok(Watching { reading: reading.abort_handle(), viewport })
+        Ok(Watching { _reading: reading, viewport })
     }
 
     /// Waits for a request to stop the node; see [`Control::stop_requested`].
@@ -78,11 +82,5 @@ impl Watching {
     #[must_use]
     pub fn viewport(&self) -> &Viewport {
         &self.viewport
-    }
-}
-
-impl Drop for Watching {
-    fn drop(&mut self) {
-        self.reading.abort();
     }
 }

@@ -125,7 +125,7 @@ fn members_or_null<'de, D: Deserializer<'de>>(params: D) -> Result<Members, D::E
 
 pub(super) async fn tools(control: &Control, request: ListTools) -> ApiResult<Vec<ToolView>> {
     let ListTools { name, search } = request;
-    let lists = control.node.mcp.lists().borrow().clone();
+    let lists = control.node.parts.mcp.lists().borrow().clone();
     let lists = lists.iter().filter(|(agent, _)| name.as_ref().is_none_or(|name| name == *agent));
     let tools = lists.flat_map(|(agent, lists)| {
         let tools = lists.get(&McpList::Tools).into_iter().flatten();

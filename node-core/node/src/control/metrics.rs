@@ -16,7 +16,6 @@ use covey_types::{
     NodeId, Wall,
     alert::{MetricSubject, Subject},
 };
-use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -26,7 +25,10 @@ pub use links::*;
 pub use report::*;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, ListMetrics};
-use crate::observe::monitor::{MetricAnswer, MetricQuestion, SeriesSubjects};
+use crate::{
+    observe::monitor::{MetricQuery, MetricResponse, SeriesSubjects},
+    rpc::PeerQuery,
+};
 
 /// Metric.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -203,8 +205,8 @@ pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<Met
         }
     };
     let read = SeriesQuery { own, ..window.read(metrics.clone()) };
-    let question = MetricQuestion::Series(which, read);
-    let answers = query_nodes(control, &nodes, &question).await?;
+    let query = MetricQuery::Series(which, read);
+    let answers = query_nodes(control, &nodes, &query).await?;
     let silent = answers.iter().filter(|(_, answer)| answer.is_none());
     let silent = silent.map(|(node, _)| *node).collect();
     let series = answers.into_iter().filter_map(|(_, answer)| answer).flat_map(series_in);
@@ -225,11 +227,11 @@ pub(super) async fn heat(control: &Control, request: GetHeat) -> ApiResult<HeatV
         return Err(ErrorCode::bad_value("metric", metric.name()).into());
     }
     let window = MetricsWindow::new(clock::wall(), span_s, step_s)?;
-    let question = MetricQuestion::Series(SeriesSubjects::Node, window.read(vec![metric]));
+    let query = MetricQuery::Series(SeriesSubjects::Node, window.read(vec![metric]));
     let views = control.view_now().await?;
     let nodes: Vec<NodeId> = views.nodes.iter().map(|node| node.id).collect();
-    let answers = query_nodes(control, &nodes, &question).await?;
-    let row = |(node, answer): (NodeId, Option<MetricAnswer>)| {
+    let answers = query_nodes(control, &nodes, &query).await?;
+    let row = |(node, answer): (NodeId, Option<MetricResponse>)| {
         let name = views.nodes.iter().find(|view| view.id == node);
         let answered = answer.is_some();
         let points = merge(answer.into_iter().flat_map(series_in), &[metric], window.count);
@@ -253,7 +255,16 @@ pub(super) async fn present(control: &Control) -> ApiResult<Vec<(NodeId, String)
     Ok(up.map(|node| (node.id, node.name.clone())).collect())
 }
 
-/// Queries all nodes concurrently; `None` marks a node without a reply.
+/// Queries all members that are up; `None` marks a member without a response.
+pub(super) async fn query_present<Q: PeerQuery>(
+    control: &Control,
+    query: &Q,
+) -> ApiResult<Vec<(NodeId, Option<Q::Response>)>> {
+    let nodes: Vec<NodeId> = present(control).await?.into_iter().map(|(node, _)| node).collect();
+    Ok(control.node.parts.rpc.query_all(&nodes, query).await)
+}
+
+/// Queries the metrics of nodes concurrently; `None` marks a node without a reply.
 ///
 /// # Errors
 ///
@@ -261,22 +272,19 @@ pub(super) async fn present(control: &Control) -> ApiResult<Vec<(NodeId, String)
 pub(super) async fn query_nodes(
     control: &Control,
     nodes: &[NodeId],
-    question: &MetricQuestion,
-) -> ApiResult<Vec<(NodeId, Option<MetricAnswer>)>> {
-    let asked = nodes
-        .iter()
-        .map(|node| async { (*node, control.node.measured(*node, question.clone()).await) });
-    let answers = join_all(asked).await;
+    query: &MetricQuery,
+) -> ApiResult<Vec<(NodeId, Option<MetricResponse>)>> {
+    let answers = control.node.parts.rpc.query_all(nodes, query).await;
     for (_, answer) in &answers {
-        if let Some(MetricAnswer::TooMuch { points, max }) = answer {
+        if let Some(MetricResponse::TooMuch { points, max }) = answer {
             return Err(ErrorCode::TooManyPoints { points: *points, max: *max }.into());
         }
     }
     Ok(answers)
 }
 
-fn series_in(answer: MetricAnswer) -> Vec<SubjectSeries> {
-    if let MetricAnswer::Series(series) = answer { series } else { Vec::new() }
+fn series_in(answer: MetricResponse) -> Vec<SubjectSeries> {
+    if let MetricResponse::Series(series) = answer { series } else { Vec::new() }
 }
 
 /// Merges series by metric. If several nodes measured the same step, the first node counts.

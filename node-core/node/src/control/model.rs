@@ -14,7 +14,7 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, ListModels, to_json};
 use crate::serve::{
-    gateway::{Downstream, Gateway},
+    gateway::Downstream,
     models::{FoundServer, ModelUsage, ModelUser},
 };
 
@@ -86,7 +86,7 @@ pub struct ChatMessage {
 const MAX_ANSWER_LEN: usize = 1 << 20;
 
 pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCatalog> {
-    let (me, known) = (control.node.id(), control.node.parts.monitor.models());
+    let (me, known) = (control.node.id(), &control.node.parts.models);
     let reports = known.reports().into_iter().chain([(me, known.report())]);
     let uses = reports.flat_map(|(node, report)| {
         report.uses.into_iter().map(move |(user, usage)| ModelUse { node, user, usage })
@@ -138,8 +138,13 @@ pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<St
         .header(header::CONTENT_TYPE, "application/json")
         .body(Body::from(to_json(&chat).to_string()))
         .map_err(|error| failed(error.to_string()))?;
-    let answer =
-        Gateway::new(&control.node.parts).serve_models(request, &Downstream::local()).await;
+    let answer = control
+        .node
+        .parts
+        .gateway
+        .with_own_connections()
+        .serve_models(request, &Downstream::local())
+        .await;
     let answer = to_bytes(answer.into_body(), MAX_ANSWER_LEN).await;
     let answer = answer.map_err(|error| failed(error.to_string()))?;
     let answer: Value =

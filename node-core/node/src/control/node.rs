@@ -12,10 +12,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, departure, precondition};
-use crate::{
-    observe::monitor::{MetricAnswer, MetricQuestion},
-    serve::wake::WakeTarget,
-};
+use crate::{observe::inspect::NodeLogQuery, serve::wake::WakeTarget};
 
 /// Revokes the membership of a node permanently.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -187,8 +184,7 @@ pub(super) async fn wake(control: &Control, request: WakeNode) -> ApiResult<()> 
 pub(super) async fn log(control: &Control, request: ReadNodeLog) -> ApiResult<Vec<String>> {
     let ReadNodeLog { node, lines, search } = request;
     let (lines, search) = (lines.unwrap_or(u32::MAX), search.unwrap_or_default());
-    let answer = control.node.measured(node, MetricQuestion::Log { lines, search }).await;
-    if let Some(MetricAnswer::Log(lines)) = answer {
+    if let Some(lines) = control.node.parts.rpc.query(node, &NodeLogQuery { lines, search }).await {
         return Ok(lines);
     }
     let reason = format!("node {} did not answer", node.short());

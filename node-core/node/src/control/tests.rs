@@ -18,7 +18,7 @@ use tempfile::TempDir;
 use tokio::time::timeout;
 
 use super::{Control, ErrorCode};
-use crate::{StartOptions, Views, driver};
+use crate::{StartOptions, Views};
 
 /// Timeout of every wait. Most steps take milliseconds, but the machine may be busy.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -41,7 +41,7 @@ impl Site {
             same_machine: Some(self.0.path().join("meeting")),
             ..StartOptions::default()
         };
-        let control = Control::new(driver::start(options).await.unwrap());
+        let control = Control::new(crate::start(options).await.unwrap());
         agrees(&control).await;
         control
     }

@@ -6,14 +6,10 @@ use covey_types::{NodeId, ids::TraceId};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{
-    ApiResult, Control, ListTraces,
-    event::causal,
-    metrics::{present, query_nodes},
-};
-use crate::observe::{
-    monitor::{MetricAnswer, MetricQuestion},
-    traces::{TraceSpan, TraceSummary},
+use super::{ApiResult, Control, ListTraces, event::causal, metrics::query_present};
+use crate::{
+    observe::traces::{SpansQuery, TraceResponse, TraceSpan, TraceSummary, TracesQuery},
+    rpc::PeerQuery,
 };
 
 /// Newest traces of all members that are up.
@@ -46,17 +42,14 @@ pub struct TraceView {
 const LISTED: usize = 100;
 
 pub(super) async fn list(control: &Control, _: ListTraces) -> ApiResult<TraceList> {
-    let (answers, silent) = query(control, MetricQuestion::Traces).await?;
+    let (parts, silent) = collect(control, &TracesQuery).await?;
     let mut found: BTreeMap<TraceId, TraceSummary> = BTreeMap::new();
-    for answer in answers {
-        let MetricAnswer::Traces { traces, .. } = answer else { continue };
-        for part in traces {
-            let summary = match found.remove(&part.trace) {
-                Some(other) => other.merged(part),
-                None => part,
-            };
-            found.insert(summary.trace, summary);
-        }
+    for part in parts {
+        let summary = match found.remove(&part.trace) {
+            Some(other) => other.merged(part),
+            None => part,
+        };
+        found.insert(summary.trace, summary);
     }
     let mut traces: Vec<TraceSummary> = found.into_values().collect();
     traces.sort_by_key(|trace| Reverse(trace.start_us));
@@ -65,29 +58,23 @@ pub(super) async fn list(control: &Control, _: ListTraces) -> ApiResult<TraceLis
 }
 
 pub(super) async fn get(control: &Control, request: GetTrace) -> ApiResult<TraceView> {
-    let (answers, silent) = query(control, MetricQuestion::Spans(request.trace)).await?;
-    let mut spans: Vec<TraceSpan> = Vec::new();
-    for answer in answers {
-        if let MetricAnswer::Spans { spans: part, .. } = answer {
-            spans.extend(part);
-        }
-    }
+    let (mut spans, silent) = collect(control, &SpansQuery { trace: request.trace }).await?;
     spans.sort_by_key(|span| span.start_us);
     Ok(TraceView { spans: causal(spans, |span| (span.id, span.parent)), silent })
 }
 
-/// Queries all members that are up. Returns their answers, and the nodes without one.
-async fn query(
+/// Queries all members that are up. Returns their traces or spans, and the nodes without a response.
+async fn collect<T>(
     control: &Control,
-    question: MetricQuestion,
-) -> ApiResult<(Vec<MetricAnswer>, Vec<NodeId>)> {
-    let nodes: Vec<NodeId> = present(control).await?.into_iter().map(|(node, _)| node).collect();
-    let (mut answers, mut silent) = (Vec::new(), Vec::new());
-    for (node, answer) in query_nodes(control, &nodes, &question).await? {
-        match answer {
-            Some(answer) => answers.push(answer),
+    query: &impl PeerQuery<Response = TraceResponse<T>>,
+) -> ApiResult<(Vec<T>, Vec<NodeId>)> {
+    let mut items = Vec::new();
+    let mut silent = Vec::new();
+    for (node, response) in query_present(control, query).await? {
+        match response {
+            Some(response) => items.extend(response.items),
             None => silent.push(node),
         }
     }
-    Ok((answers, silent))
+    Ok((items, silent))
 }

@@ -14,4 +14,4 @@ pub use exchange::Market;
 pub(crate) use exchange::{MarketError, TradingParty};
 pub use sealed_bids::BidOpening;
 pub(crate) use sealed_bids::SealedBidStore;
-pub(crate) use steward::run;
+pub(crate) use steward::start;

@@ -4,19 +4,27 @@
 
 use std::time::Duration;
 
-use covey_state::questions::{QuestionCommand, Questions};
+use covey_state::{
+    cluster_state::StatePart,
+    questions::{QuestionCommand, Questions},
+};
 use futures::future::join_all;
 use tokio::time::sleep;
 
-use crate::base::stewardship::Stewardship;
+use crate::base::{Base, stewardship::Stewardship};
 
 /// Maximum time between two rounds, if nothing changes.
 const CHECK_INTERVAL: Duration = Duration::from_mins(1);
 /// Pause after a proposal, unless the questions change earlier: there may be no majority.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Starts the steward of questions.
+pub(crate) fn start(base: &Base) {
+    base.supervise("question steward", |base| follow(base.stewardship(StatePart::Questions)));
+}
+
 /// Runs until the node stops.
-pub(crate) async fn follow(mut stewardship: Stewardship) {
+async fn follow(mut stewardship: Stewardship) {
     loop {
         let pause = end_due(&stewardship).await;
         tokio::select! {

@@ -7,4 +7,4 @@
 mod follow;
 mod steward;
 
-pub(crate) use follow::follow;
+pub(crate) use follow::start;

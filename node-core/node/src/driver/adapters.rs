@@ -1,17 +1,17 @@
-//! Adapters that connect agent messages and rate limits to the networks, the host and consensus.
+//! Adapters between the networks, the host, consensus, agent messages and rate limits.
 
-use std::{net::IpAddr, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use covey_core::Input;
 use covey_host::{Host, HostEvent, LocalCallError};
-use covey_net::{Net, SendError};
-use covey_raft::{ConsensusHandle, ProposeError};
+use covey_net::{FrameSink, Net, SendError, TrafficClass, Tunnel};
+use covey_os::task::TaskSet;
+use covey_raft::{ConsensusHandle, ProposeError, RaftTransport};
 use covey_state::{
-    cluster_state::{ApplyError, ApplyResponse, ClusterState},
+    cluster_state::{ApplyError, ApplyResponse, Assertion, ClusterState},
     guard::{Quota, QuotaRequest, QuotaState, TokenGrant},
 };
-use covey_store::Store;
 use covey_types::{
     Epoch, Name, NodeId,
     agent::{LogFilter, LogLine},
@@ -19,35 +19,65 @@ use covey_types::{
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
-use super::NameLeaseClock;
 use crate::{
-    archive::Archives,
-    content::Content,
-    decide::market::SealedBidStore,
+    base::{Base, requests::RequestQueue, tunnel::Tunnels},
     guard::TokenSource,
-    observe::monitor::Monitor,
-    rpc::{AgentMessage, Agents, FrameTransport, NodeRpc, RpcFault, UnsentReason},
-    serve::wake::WakeOnLan,
-    work::jobs::Jobs,
+    rpc::{AgentMessage, Agents, FrameTransport, NodeRpc, Routes, RpcFault, UnsentReason},
 };
 
-/// Components of a node other than the event loop; cheap to clone.
-#[derive(Clone, Debug)]
-pub(crate) struct NodeParts {
+/// Receiver of the frames and tunnels of members.
+#[derive(Debug)]
+pub(crate) struct FabricSink {
+    rpc: NodeRpc,
+    consensus: ConsensusHandle,
+    tunnels: Tunnels,
+    tasks: TaskSet,
+}
+
+impl FabricSink {
+    pub(crate) fn new(base: &Base, rpc: NodeRpc) -> Self {
+        let Base { consensus, tunnels, tasks, .. } = base.clone();
+        Self { rpc, consensus, tunnels, tasks }
+    }
+}
+
+impl FrameSink for FabricSink {
+    fn deliver(&self, class: TrafficClass, from: NodeId, frames: Vec<Bytes>) {
+        match class {
+            TrafficClass::Agents => self.rpc.deliver(from, frames),
+            TrafficClass::Group => self.consensus.on_messages(from, &frames),
+        }
+    }
+
+    fn accept(&self, from: NodeId, tunnel: Tunnel) {
+        if self.rpc.peer_may_call(from) {
+            self.tasks.spawn(self.tunnels.clone().accept(from, tunnel));
+        }
+    }
+}
+
+/// Raft transport over the fabric, with access to the routes of agents.
+#[derive(Debug)]
+pub(crate) struct FabricTransport {
     pub(crate) net: Net,
-    pub(crate) store: Store,
-    pub(crate) host: Host,
-    pub(crate) rpc: NodeRpc,
-    pub(crate) consensus: ConsensusHandle,
-    pub(crate) archives: Archives,
-    pub(crate) name_lease: NameLeaseClock,
-    pub(crate) sealed_bids: SealedBidStore,
-    pub(crate) monitor: Monitor,
-    pub(crate) content: Content,
-    pub(crate) jobs: Jobs,
-    /// Addresses at which the node listens.
-    pub(crate) listen: Arc<[IpAddr]>,
-    pub(crate) wake: WakeOnLan,
+    pub(crate) routes: Arc<Routes>,
+    pub(crate) requests: RequestQueue,
+}
+
+impl RaftTransport for FabricTransport {
+    fn send(&self, to: NodeId, message: Bytes) -> bool {
+        self.net.send_to_group(to, message).is_ok()
+    }
+
+    fn host_of(&self, agent: &Name) -> Option<(NodeId, Epoch)> {
+        self.routes.get(agent).map(|route| (route.node, route.epoch))
+    }
+
+    fn confirms(&self, assertion: Assertion) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            self.requests.read(move |node| node.confirms(&assertion)).await.unwrap_or(false)
+        })
+    }
 }
 
 impl TokenSource for ConsensusHandle {
@@ -92,7 +122,7 @@ pub(super) fn to_store(book: Vec<covey_net::PeerAddresses>) -> Vec<covey_store::
 }
 
 /// Converts the stored address book for the networks.
-pub(super) fn from_store(book: &[covey_store::StoredAddresses]) -> Vec<covey_net::PeerAddresses> {
+pub(crate) fn from_store(book: &[covey_store::StoredAddresses]) -> Vec<covey_net::PeerAddresses> {
     let known = |(node, lobby, fabric): &covey_store::StoredAddresses| covey_net::PeerAddresses {
         node: *node,
         lobby: lobby.clone(),

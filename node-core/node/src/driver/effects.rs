@@ -47,7 +47,7 @@ impl Driver {
             Effect::Archive(state) => self.archive(*state).await,
             Effect::LoadEvents { ticket, origin, from, limit } => {
                 let (store, found) = (self.parts.store.clone(), self.results.clone());
-                drop(tokio::spawn(async move {
+                self.parts.tasks.spawn(async move {
                     let events = store.load_events(origin, from, limit).await;
                     let events = events.unwrap_or_else(|error| {
                         tracing::warn!(%error, "stored events cannot be read");
@@ -55,7 +55,7 @@ impl Driver {
                     });
                     // A closed queue means that the node has stopped.
                     drop(found.send(Input::EventsLoaded { ticket, events }).await);
-                }));
+                });
             }
             Effect::DropEvents(expiry) => self.parts.store.drop_events(expiry).await,
             Effect::Forgotten { last } => self.parts.store.report_missing_events(last).await,

@@ -26,7 +26,7 @@ use tokio::{
 use super::{
     NodeParts, StopCause, adapters,
     inputs::{DriverInput, DriverInputs, InputSource},
-    lease_tasks::LeaseTasks,
+    lease_tasks::{LeaseTasks, watch_voters},
     names::NameLeaseFollower,
     problems::ShellProblems,
     route_requests::{RouteRequests, is_useful, may_run},
@@ -35,17 +35,17 @@ use super::{
 };
 use crate::{
     Views,
-    base::requests::DriverRequest,
+    base::{Base, requests::DriverRequest},
     rpc::{RouteError, RouteRequest},
     serve::{
-        gateway::{Gateway, LanServices, PortClients, TcpListeners},
+        gateway::{LanServices, PortClients, TcpListeners},
         wake,
     },
 };
 
 /// State of the event loop.
 #[derive(Debug)]
-pub(super) struct Driver {
+pub(crate) struct Driver {
     pub(super) node: Node,
     pub(super) clock: Clock,
     pub(super) parts: NodeParts,
@@ -84,25 +84,29 @@ pub(super) struct LeaveProgress {
 }
 
 impl Driver {
-    pub(super) fn new(
+    /// Creates the event loop, and starts the tasks that report to it.
+    pub(crate) fn new(
+        base: &Base,
         node: Node,
         clock: Clock,
         parts: NodeParts,
-        (views, lobby): (ViewPublisher, watch::Sender<Vec<String>>),
-        found: mpsc::Sender<Input>,
+        views: ViewPublisher,
+        lobby: watch::Sender<Vec<String>>,
     ) -> Self {
         let lease_tasks = LeaseTasks::new(&parts);
-        lease_tasks.watch_voters(found.clone());
-        let names = NameLeaseFollower { me: node.id(), lease_tasks: lease_tasks.clone() };
-        drop(tokio::spawn(names.follow(parts.consensus.clone(), found.clone())));
-        let gateway = Gateway::new(&parts);
+        base.supervise("voters", watch_voters);
+        base.supervise_with("name leases", lease_tasks.clone(), |base, lease_tasks| {
+            NameLeaseFollower { me: base.id, lease_tasks, tasks: base.tasks }
+                .follow(base.consensus, base.inputs)
+        });
+        let gateway = parts.gateway.clone();
         let driver = Self {
             node,
             clock,
             parts,
             views,
             problems: ShellProblems::default(),
-            results: found,
+            results: base.inputs.clone(),
             replies: HashMap::new(),
             tickets: 0,
             profile_commands: BTreeSet::new(),
@@ -169,6 +173,9 @@ impl Driver {
             }
             let now = Instant::now();
             if sample_at <= now {
+                if let Some(panic) = self.parts.fatal_panic() {
+                    return StopCause::Broken { message: panic.to_string() };
+                }
                 self.sample().await;
                 sample_at = now + Self::SAMPLE_INTERVAL;
             }
@@ -331,7 +338,7 @@ impl Driver {
         } else if let Input::LobbyListening { addresses } = input {
             drop(self.lobby.send_replace(addresses.clone()));
         } else if let Input::Listening { .. } = input {
-            drop(tokio::spawn(wake::report_addresses(self.results.clone())));
+            self.parts.tasks.spawn(wake::report_addresses(self.results.clone()));
         }
     }
 

@@ -31,7 +31,7 @@ pub enum IdentityError {
 ///
 /// The caller holds the lock of the folder. The file contains both the secret and the public key,
 /// so that damage is detected.
-pub(super) fn load_or_create(path: &Path) -> Result<SigningKey, IdentityError> {
+pub(crate) fn load_or_create(path: &Path) -> Result<SigningKey, IdentityError> {
     let failed = |source| IdentityError::Io { path: path.to_owned(), source };
     match File::open(path) {
         Ok(file) => {

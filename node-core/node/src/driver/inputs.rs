@@ -15,15 +15,15 @@ use crate::{base::requests::DriverRequest, rpc::RouteRequest};
 
 /// Input queues of the event loop. Each is bounded: senders wait while their queue is full.
 #[derive(Debug)]
-pub(super) struct DriverInputs {
-    pub(super) net: mpsc::Receiver<NetEvent>,
-    pub(super) store: mpsc::Receiver<StoreEvent>,
-    pub(super) host: mpsc::Receiver<HostEvent>,
+pub(crate) struct DriverInputs {
+    pub(crate) net: mpsc::Receiver<NetEvent>,
+    pub(crate) store: mpsc::Receiver<StoreEvent>,
+    pub(crate) host: mpsc::Receiver<HostEvent>,
     /// `None` once every handle has been dropped.
-    pub(super) requests: Option<mpsc::Receiver<DriverRequest>>,
-    pub(super) route_requests: mpsc::Receiver<RouteRequest>,
+    pub(crate) requests: Option<mpsc::Receiver<DriverRequest>>,
+    pub(crate) route_requests: mpsc::Receiver<RouteRequest>,
     /// Results of short tasks that the event loop spawned.
-    pub(super) results: mpsc::Receiver<Input>,
+    pub(crate) results: mpsc::Receiver<Input>,
 }
 
 /// Input of the event loop.

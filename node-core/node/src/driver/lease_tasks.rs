@@ -5,7 +5,10 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_core::Input;
 use covey_host::Host;
-use covey_os::clock::{self, Clock};
+use covey_os::{
+    clock::{self, Clock},
+    task::TaskSet,
+};
 use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
 use covey_state::{
     cluster_state::{ApplyError, ApplyResponse, LeaseUpdate, NameCommandError, Voters},
@@ -23,7 +26,7 @@ use tokio::{
 };
 
 use super::{NodeParts, name_lease_clock::NameLeaseClock};
-use crate::base::ticks::Ticks;
+use crate::base::{Base, supervisor::Supervisor, ticks::Ticks};
 
 /// Claims of this node on exclusive agents and on its names.
 #[derive(Clone, Debug)]
@@ -33,6 +36,9 @@ pub(super) struct LeaseTasks {
     name_lease: NameLeaseClock,
     /// Dropping a sender releases its claim.
     claims: Arc<Mutex<BTreeMap<Epoch, oneshot::Sender<()>>>>,
+    supervisor: Supervisor,
+    /// Owner of the tasks, which release their leases while the node stops.
+    tasks: TaskSet,
 }
 
 /// Request for a lease.
@@ -54,29 +60,26 @@ struct LeaseTask {
     until: Instant,
 }
 
-impl LeaseTasks {
-    /// Interval for checking reachable voters; the failure detector takes 100 ms.
-    const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// Interval for checking reachable voters; the failure detector takes 100 ms.
+const VOTERS_INTERVAL: Duration = Duration::from_millis(100);
 
-    pub(super) fn new(parts: &NodeParts) -> Self {
-        let (consensus, host) = (parts.consensus.clone(), parts.host.clone());
-        Self { consensus, host, name_lease: parts.name_lease.clone(), claims: Arc::default() }
+/// Reports the number of reachable voters to the node, until the node stops.
+pub(super) async fn watch_voters(base: Base) {
+    let mut ticks = Ticks::new(VOTERS_INTERVAL, &base.inputs);
+    let mut reported = Voters::default();
+    while ticks.next().await {
+        let voters = base.consensus.group().map(|group| group.voters()).unwrap_or_default();
+        if voters != reported && base.inputs.send(Input::Voters(voters)).await.is_err() {
+            return;
+        }
+        reported = voters;
     }
+}
 
-    /// Reports the number of reachable voters to the node, until the node stops.
-    pub(super) fn watch_voters(&self, inputs: mpsc::Sender<Input>) {
-        let consensus = self.consensus.clone();
-        drop(tokio::spawn(async move {
-            let mut ticks = Ticks::new(Self::CHECK_INTERVAL, &inputs);
-            let mut told = Voters::default();
-            while ticks.next().await {
-                let seen = consensus.group().map(|group| group.voters()).unwrap_or_default();
-                if seen != told && inputs.send(Input::Voters(seen)).await.is_err() {
-                    return;
-                }
-                told = seen;
-            }
-        }));
+impl LeaseTasks {
+    pub(super) fn new(parts: &NodeParts) -> Self {
+        let NodeParts { consensus, host, name_lease, supervisor, tasks, .. } = parts.clone();
+        Self { consensus, host, name_lease, claims: Arc::default(), supervisor, tasks }
     }
 
     /// Acquires a lease, and renews it until the claim is released.
@@ -87,7 +90,7 @@ impl LeaseTasks {
         let Self { consensus, host, name_lease, .. } = self.clone();
         let (inputs, until) = (inputs.clone(), Instant::now());
         let task = LeaseTask { claim: asked, consensus, host, name_lease, clock, inputs, until };
-        drop(tokio::spawn(async move {
+        self.tasks.spawn(self.supervisor.critical("lease", async move {
             let claim = task.claim.claim;
             task.run(given_back).await;
             held.lock().remove(&claim);
@@ -113,11 +116,11 @@ impl LeaseTasks {
         inputs: &mpsc::Sender<Input>,
     ) {
         let (consensus, inputs) = (self.consensus.clone(), inputs.clone());
-        drop(tokio::spawn(async move {
+        self.tasks.spawn(async move {
             let result = propose_name_command(&consensus, act).await;
             // A closed queue means that the node has stopped.
             drop(inputs.send(Input::NamesAgreed { ticket, result }).await);
-        }));
+        });
     }
 }
 

@@ -20,7 +20,7 @@ const MAX_LEN: u64 = 512;
 
 /// Lock of a data folder; released on drop, or by the operating system if the process dies.
 #[derive(Debug)]
-pub(super) struct Lock {
+pub(crate) struct Lock {
     _file: File,
 }
 

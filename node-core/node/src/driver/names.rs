@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_core::Input;
+use covey_os::task::TaskSet;
 use covey_raft::{ConsensusHandle, ProposeError, RaftGroup};
 use covey_state::{
     cluster_state::StatePart,
@@ -19,6 +20,7 @@ use super::lease_tasks::LeaseTasks;
 pub(super) struct NameLeaseFollower {
     pub(super) me: NodeId,
     pub(super) lease_tasks: LeaseTasks,
+    pub(super) tasks: TaskSet,
 }
 
 /// Update for the node: log index, `true` for a full snapshot, and the holder of each name.
@@ -82,7 +84,7 @@ impl NameLeaseFollower {
             return;
         }
         let (group, token) = (Arc::clone(group), hold.token);
-        drop(tokio::spawn(async move {
+        self.tasks.spawn(async move {
             let deadline = Instant::now() + Self::END_TIMEOUT;
             while Instant::now() < deadline {
                 let act = CoordinationCommand::Release { lock: lock.clone(), token };
@@ -94,7 +96,7 @@ impl NameLeaseFollower {
                     }
                 }
             }
-        }));
+        });
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod disk;
 mod leader;
+mod panics;
 mod schedules;
 mod snapshots;
 mod survivor;
@@ -40,6 +41,7 @@ impl ShellProblems {
     pub(super) fn poll(&mut self, me: NodeId, parts: &NodeParts) -> Option<Vec<ProblemView>> {
         let mut found = disk::problems(me, parts);
         found.extend(snapshots::problems(&parts.content.damaged()));
+        found.extend(panics::problem(me, &parts.supervisor.recent_panics()));
         self.duplicate.take_if(|(_, at)| at.elapsed() >= Self::DUPLICATE_TTL);
         found.extend(self.duplicate.iter().map(|(address, _)| {
             let text = format!("Duplicate identity at {address}");

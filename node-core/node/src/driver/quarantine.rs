@@ -7,8 +7,9 @@ use covey_store::{QuarantineDatabaseError, QuarantinedDatabase};
 use covey_types::NodeId;
 
 use super::{
-    StartError, identity,
-    start::{DATABASE, IDENTITY, open_folder},
+    StartError,
+    folder::{DATABASE, IDENTITY, open_folder},
+    identity,
 };
 use crate::StartOptions;
 

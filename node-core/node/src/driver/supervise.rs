@@ -1,19 +1,14 @@
 //! Supervision of the event loop, and cleanup after its end.
 
 use std::{
-    any::Any,
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
     time::Duration,
 };
 
 use covey_core::Command;
-use futures::FutureExt as _;
-use tokio::{
-    sync::watch,
-    task::{JoinHandle, spawn_blocking},
-    time::Instant,
-};
+use covey_os::task::catch_panic;
+use tokio::{sync::watch, task::spawn_blocking, time::Instant};
 
 use super::{
     NodeParts, adapters,
@@ -21,6 +16,7 @@ use super::{
     inputs::{DriverInputs, InputSource},
     lock::Lock,
 };
+
 /// Reason why a node stopped.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StopCause {
@@ -50,7 +46,7 @@ pub enum StopCause {
     /// A component ended unexpectedly: restart the node.
     #[error("the {part} ended unexpectedly")]
     Ended { part: InputSource },
-    /// The event loop panicked: restart the node, and report the message.
+    /// The event loop or a task without a restart panicked: restart the node, and report the message.
     #[error("internal error: {message}")]
     Broken {
         /// Panic message.
@@ -58,33 +54,38 @@ pub enum StopCause {
     },
 }
 
-/// Resources that outlive the event loop, closed by the supervisor.
-#[derive(Debug)]
-pub(super) struct NodeResources {
-    pub(super) parts: NodeParts,
-    pub(super) tasks: [JoinHandle<()>; 4],
-    pub(super) lock: Lock,
-    pub(super) stopped: watch::Sender<Option<Arc<StopCause>>>,
-}
-
 /// Time for the remaining agents to end after a graceful leave.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
+impl Driver {
+    /// Spawns the root task of the node, which owns all other tasks. It has no handle: the node leaves
+    /// gracefully after its last `NodeHandle` is dropped. `stopped` gets the cause after the cleanup.
+    pub(crate) fn spawn(
+        self,
+        inputs: DriverInputs,
+        commands: Vec<Command>,
+        lock: Lock,
+        stopped: watch::Sender<Option<Arc<StopCause>>>,
+    ) {
+        drop(tokio::spawn(async move {
+            let cause = Box::pin(supervise(self, inputs, commands)).await;
+            drop(lock);
+            tracing::info!(%cause, "node stopped");
+            stopped.send_replace(Some(Arc::new(cause)));
+        }));
+    }
+}
+
 /// Runs the event loop until its end, then cleans up.
-pub(super) async fn supervise(
-    mut driver: Driver,
-    (inlets, wishes): (DriverInputs, Vec<Command>),
-    remains: NodeResources,
-) {
-    let run = Box::pin(driver.run(inlets, wishes));
-    let ran = std::panic::AssertUnwindSafe(run).catch_unwind().await;
+async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Command>) -> StopCause {
+    let ran = catch_panic("event loop", driver.run(inputs, commands)).await;
     driver.listeners.set(BTreeMap::new()).await;
     driver.container_listeners.set(BTreeMap::new()).await;
     driver.lan_services.set(BTreeSet::new());
+    let NodeParts { net, store, host, rpc, consensus, supervisor, tasks, .. } =
+        driver.parts.clone();
     drop(driver);
-    let cause = ran.unwrap_or_else(|panic| StopCause::Broken { message: message_of(&*panic) });
-    let NodeResources { parts, tasks, lock, stopped } = remains;
-    let NodeParts { net, store, host, rpc, consensus, .. } = parts;
+    let cause = ran.unwrap_or_else(|panic| StopCause::Broken { message: panic.message });
     match &cause {
         StopCause::Broken { message } => tracing::error!(message, "node is broken"),
         StopCause::Ended { part } => tracing::error!(%part, "component ended unexpectedly"),
@@ -99,26 +100,16 @@ pub(super) async fn supervise(
         host.stop_all(Instant::now() + STOP_TIMEOUT).await;
         net.stop().await;
     }
-    for task in tasks {
-        task.abort();
-        // The task was aborted.
-        drop(task.await);
-    }
+    supervisor.shutdown().await;
     // Agents write their last lines until here.
     let _runtime_ends = spawn_blocking(move || host.logs().close()).await;
     consensus.close().await;
     rpc.fail_pending();
+    rpc.shutdown().await;
+    tasks.shutdown().await;
     if cause != StopCause::Killed {
         store.save_addresses(adapters::to_store(book)).await;
     }
     store.close().await;
-    drop(lock);
-    tracing::info!(%cause, "node stopped");
-    drop(stopped.send_replace(Some(Arc::new(cause))));
-}
-
-fn message_of(panic: &(dyn Any + Send)) -> String {
-    let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
-    text.or_else(|| panic.downcast_ref::<String>().cloned())
-        .unwrap_or_else(|| "a panic without words".to_owned())
+    cause
 }

@@ -6,11 +6,11 @@ use super::{
     StopCause,
     identity::{self, IdentityError},
     lock::{Holder, Lock, LockFailure},
-    start,
 };
 use crate::{
     StartOptions,
     base::requests::{AskError, DriverRequest},
+    start,
 };
 
 #[test]

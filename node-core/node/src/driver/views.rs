@@ -27,7 +27,7 @@ pub(super) enum ViewChange {
 
 /// Creates and publishes the views.
 #[derive(Debug)]
-pub(super) struct ViewPublisher {
+pub(crate) struct ViewPublisher {
     views: watch::Sender<Arc<Views>>,
     /// Number of the latest name change.
     names: watch::Sender<u64>,
@@ -52,7 +52,7 @@ impl ViewPublisher {
     /// Refreshes take at most one part in `SHARE` of the event loop's time.
     const SHARE: u32 = 10;
 
-    pub(super) fn new(
+    pub(crate) fn new(
         node: &Node,
         events: &[Arc<EventRecord>],
         consensus: ConsensusHandle,
@@ -84,12 +84,12 @@ impl ViewPublisher {
     }
 
     /// Returns the channel of the views.
-    pub(super) fn views(&self) -> &watch::Sender<Arc<Views>> {
+    pub(crate) fn views(&self) -> &watch::Sender<Arc<Views>> {
         &self.views
     }
 
     /// Returns the channel of the latest name change's number.
-    pub(super) fn names(&self) -> watch::Receiver<u64> {
+    pub(crate) fn names(&self) -> watch::Receiver<u64> {
         self.names.subscribe()
     }
 

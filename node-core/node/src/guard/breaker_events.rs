@@ -1,28 +1,23 @@
 //! Task that stores state changes of circuit breakers as events.
 
 use covey_core::Command;
-use covey_types::NodeId;
-use tokio::sync::{mpsc, oneshot};
 
 use super::Guard;
-use crate::base::requests::DriverRequest;
+use crate::base::{Base, requests::DriverRequest};
 
-/// Runs until the node ends.
-pub(crate) async fn publish_changes(
-    guard: Guard,
-    me: NodeId,
-    requests: mpsc::WeakSender<DriverRequest>,
-) {
+/// Starts the publication of the guard's events.
+pub(crate) fn start(base: &Base, guard: Guard) {
+    base.supervise_with("breaker events", guard, publish_changes);
+}
+
+/// Runs until the node stops.
+async fn publish_changes(base: Base, guard: Guard) {
     loop {
-        let facts = guard.pending_events().await;
-        let Some(requests) = requests.upgrade() else { return };
-        let (reply, answer) = oneshot::channel();
-        let command = Command::NoteGuard { facts };
-        if requests.send(DriverRequest::Command { actor: me, command, reply }).await.is_err() {
+        let command = Command::NoteGuard { facts: guard.pending_events().await };
+        let request = |reply| DriverRequest::Command { actor: base.id, command, reply };
+        // If the disk rejects writes, the node keeps the events until it recovers.
+        if base.requests.request(request).await.is_err() {
             return;
         }
-        drop(requests);
-        // If the disk rejects writes, the node keeps the events until it recovers.
-        drop(answer.await);
     }
 }

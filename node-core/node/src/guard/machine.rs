@@ -10,7 +10,7 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use covey_os::clock::Clock;
+use covey_os::{clock::Clock, task::TaskSet};
 use covey_state::{
     guard::{
         self, BreakerChange, BreakerPhase, BreakerRule, BreakerState, BulkheadEntry, BulkheadFull,
@@ -53,6 +53,8 @@ pub(super) struct GuardInner {
     pub(super) tokens: Arc<dyn TokenSource>,
     /// Number of nodes that share a cluster-wide rate limit without a majority.
     parties: AtomicU32,
+    /// Quota requests in progress.
+    pub(super) tasks: TaskSet,
 }
 
 /// Rules for all guards of a node.
@@ -113,6 +115,7 @@ impl Guard {
             unpublished: UnpublishedChanges::default(),
             tokens: draws,
             parties: AtomicU32::new(1),
+            tasks: TaskSet::default(),
         }))
     }
 

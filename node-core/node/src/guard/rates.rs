@@ -95,14 +95,14 @@ impl Guard {
         draw: TokenDraw,
     ) {
         let (guard, rule, actor) = (self.clone(), rule.clone(), actor.cloned());
-        drop(tokio::spawn(async move {
+        self.0.tasks.spawn(async move {
             let (key, quota) = (rate_key(&rule.operation, actor.as_ref()), rule.quota);
             let portion = QuotaRequest { key, quota, want: draw.want, clock: 0 };
             let drawn = guard.0.tokens.request_tokens(portion, Limiter::TOKEN_GRANT_TTL).await;
             let moments = (guard.now(), since);
             guard.limiter().on_grant(moments, (&rule, actor.as_ref()), drawn);
             guard.0.quota_answered.notify_waiters();
-        }));
+        });
     }
 
     /// Returns `true` if a rule names exactly this operation.

@@ -8,13 +8,20 @@ use covey_core::Input;
 use covey_raft::{ConsensusHandle, RaftGroup};
 use tokio::{sync::mpsc, time::sleep};
 
+use crate::base::Base;
+
 /// Delay for batching changes: one commit of the store per change would slow the Raft group down.
 const BATCH_DELAY: Duration = Duration::from_millis(50);
 /// Batch size that ends the delay early: the Raft group retains only a thousand changes.
 const BATCH_SIZE: u64 = 250;
 
+/// Starts the forwarding.
+pub(crate) fn start(base: &Base) {
+    base.supervise("change events", |base| follow(base.consensus, base.inputs));
+}
+
 /// Runs until the node or the consensus task ends.
-pub(crate) async fn follow(consensus: ConsensusHandle, inputs: mpsc::Sender<Input>) {
+async fn follow(consensus: ConsensusHandle, inputs: mpsc::Sender<Input>) {
     let mut opened = consensus.subscribe();
     loop {
         opened.mark_unchanged();

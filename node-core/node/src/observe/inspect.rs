@@ -1,14 +1,133 @@
-//! Details of an agent that only its node knows: calls by method, and exported state.
+//! Details that only one node knows: its links, its log, and the calls and states of its agents.
 
-use std::time::Duration;
+use std::{future::ready, time::Duration};
 
-use covey_core::monitor::Histogram;
+use covey_core::{
+    Node,
+    monitor::Histogram,
+    node::{LinkView, NodeState, NodeView},
+};
 use covey_host::{Host, MethodMeasure};
-use covey_types::{Name, agent::AgentState};
+use covey_types::{Name, NodeId, agent::AgentState, certificate::Role};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::timeout;
 use ts_rs::TS;
+
+use crate::{
+    base::{Base, logging, requests::RequestQueue},
+    rpc::{MAX_BODY_LEN, NodeRpc, PeerQuery},
+};
+
+/// Query for the links of a node to the other members.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct LinksQuery;
+
+/// Query for the newest lines of a node's log, oldest first; for operators alone.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct NodeLogQuery {
+    /// Maximum number of lines.
+    pub(crate) lines: u32,
+    /// Text that the lines contain, regardless of case.
+    pub(crate) search: String,
+}
+
+/// Query for the calls of each method of an agent; none if the node does not run the agent.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct MethodsQuery {
+    pub(crate) agent: Name,
+}
+
+/// Query for the state of an agent, which is `None` if the agent exports none in time; for operators
+/// alone.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct StateQuery {
+    pub(crate) agent: Name,
+}
+
+impl PeerQuery for LinksQuery {
+    const NAME: &'static str = "links";
+    const TIMEOUT: Duration = Duration::from_secs(1);
+    type Response = Vec<MemberLink>;
+}
+
+impl PeerQuery for NodeLogQuery {
+    const NAME: &'static str = "node_log";
+    const TIMEOUT: Duration = Duration::from_secs(5);
+    type Response = Vec<String>;
+}
+
+const _: () = assert!(logging::MAX_RECENT_LEN < MAX_BODY_LEN);
+
+impl PeerQuery for MethodsQuery {
+    const NAME: &'static str = "methods";
+    const TIMEOUT: Duration = Duration::from_secs(5);
+    type Response = Vec<MethodProfile>;
+}
+
+impl PeerQuery for StateQuery {
+    const NAME: &'static str = "agent_state";
+    const TIMEOUT: Duration = Duration::from_secs(5);
+    type Response = Option<AgentStateText>;
+}
+
+/// Answers the queries of this module.
+pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
+    let requests = base.requests.clone();
+    rpc.register(move |_, LinksQuery| links(requests.clone()));
+    let requests = base.requests.clone();
+    rpc.register(move |from, query: NodeLogQuery| {
+        let is_permitted = may_inspect(requests.clone(), from);
+        async move { is_permitted.await.then(|| logging::newest_lines(query.lines, &query.search)) }
+    });
+    let host = base.host.clone();
+    rpc.register(move |_, query: MethodsQuery| ready(Some(methods(&host, &query.agent))));
+    let requests = base.requests.clone();
+    let host = base.host.clone();
+    rpc.register(move |from, query: StateQuery| {
+        let is_permitted = may_inspect(requests.clone(), from);
+        let host = host.clone();
+        async move { if is_permitted.await { Some(state(&host, &query.agent).await) } else { None } }
+    });
+}
+
+/// Returns `true` for an operator, and for this node, whose commands have checked the role.
+async fn may_inspect(requests: RequestQueue, member: NodeId) -> bool {
+    let is_permitted = move |node: &Node| {
+        member == node.id()
+            || node.members().any(|(other, role, _)| other == member && role >= Role::Operator)
+    };
+    requests.read(is_permitted).await.unwrap_or(false)
+}
+
+async fn links(requests: RequestQueue) -> Option<Vec<MemberLink>> {
+    let views = requests.view_now().await.ok()?;
+    let link = |view: &NodeView| {
+        let traffic = views.traffic.iter().find(|row| row.id == view.id);
+        MemberLink {
+            node: view.id,
+            state: view.state,
+            link: view.link,
+            sent_per_s: traffic.map_or(0, |row| row.sent_per_s),
+            received_per_s: traffic.map_or(0, |row| row.received_per_s),
+        }
+    };
+    Some(views.nodes.iter().filter(|view| !view.this).map(link).collect())
+}
+
+/// Link to a member, as the reporting node measures it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct MemberLink {
+    pub node: NodeId,
+    /// Liveness, as judged by the reporting node.
+    pub state: NodeState,
+    /// Quality of the connection; `None` while disconnected.
+    pub link: Option<LinkView>,
+    /// Agent messages sent per second.
+    pub sent_per_s: u32,
+    /// Agent messages received per second.
+    pub received_per_s: u32,
+}
 
 /// Calls of one method since the start of the agent's instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -74,7 +193,7 @@ fn mask(value: &mut Value) {
 }
 
 /// Returns the calls of each method of an agent on this node.
-pub(super) fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
+fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
     let micros = |latency: &Histogram, parts| latency.quantile(parts).map(|ns| ns / 1_000);
     let profile = |measure: MethodMeasure| MethodProfile {
         method: measure.method.to_string(),
@@ -87,7 +206,7 @@ pub(super) fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
 }
 
 /// Returns the state of an agent on this node; `None` if the agent exports none, or not in time.
-pub(super) async fn state(host: &Host, name: &Name) -> Option<AgentStateText> {
+async fn state(host: &Host, name: &Name) -> Option<AgentStateText> {
     /// A person waits; an agent answers after the message in progress.
     const TIMEOUT: Duration = Duration::from_secs(1);
     let state = timeout(TIMEOUT, host.state(name)).await.ok()??.ok()?;
@@ -97,6 +216,26 @@ pub(super) async fn state(host: &Host, name: &Name) -> Option<AgentStateText> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn links_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<LinksQuery>();
+    }
+
+    #[test]
+    fn log_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<NodeLogQuery>();
+    }
+
+    #[test]
+    fn methods_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<MethodsQuery>();
+    }
+
+    #[test]
+    fn state_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<StateQuery>();
+    }
 
     #[test]
     fn state_is_shown_without_secrets() {

@@ -8,18 +8,14 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{Input, Node, supervision::placement::steward};
+use covey_core::{Node, supervision::placement::steward};
 use covey_host::Host;
 use covey_raft::MembershipSnapshot;
 use covey_types::{ClusterId, Name, NodeId, certificate::Role};
-use tokio::{
-    sync::{mpsc, watch},
-    task::spawn_blocking,
-};
+use tokio::{sync::watch, task::spawn_blocking};
 
 use crate::{
-    base::{requests::RequestQueue, ticks::Ticks},
-    driver::NodeParts,
+    base::{Base, ticks::Ticks},
     rpc::NodeRpc,
 };
 
@@ -36,7 +32,7 @@ const CLEANUP_INTERVALS: u32 = 3_600;
 
 /// Sender of log copies.
 #[derive(Debug)]
-pub(crate) struct LogCopier {
+struct LogCopier {
     host: Host,
     rpc: NodeRpc,
     membership: watch::Receiver<Option<(ClusterId, MembershipSnapshot)>>,
@@ -46,12 +42,15 @@ pub(crate) struct LogCopier {
     copied: BTreeMap<Name, (u64, u32)>,
 }
 
+/// Starts the copying of logs.
+pub(crate) fn start(base: &Base, rpc: NodeRpc) {
+    base.supervise_with("log copies", rpc, run);
+}
+
 /// Copies new log lines, and deletes logs of removed agents, until the node stops.
-pub(crate) async fn run(
-    mut copier: LogCopier,
-    requests: RequestQueue,
-    inputs: mpsc::Sender<Input>,
-) {
+async fn run(base: Base, rpc: NodeRpc) {
+    let mut copier = LogCopier::new(&base, rpc);
+    let Base { requests, inputs, .. } = base;
     let mut ticks = Ticks::new(INTERVAL, &inputs);
     loop {
         for _ in 0..CLEANUP_INTERVALS {
@@ -68,11 +67,11 @@ pub(crate) async fn run(
 }
 
 impl LogCopier {
-    pub(crate) fn new(parts: &NodeParts) -> Self {
+    fn new(base: &Base, rpc: NodeRpc) -> Self {
         Self {
-            host: parts.host.clone(),
-            rpc: parts.rpc.clone(),
-            membership: parts.consensus.membership(),
+            host: base.host.clone(),
+            rpc,
+            membership: base.consensus.membership(),
             others: BTreeSet::new(),
             copied: BTreeMap::new(),
         }

@@ -1,5 +1,4 @@
 //! Metrics of this node and its agents: collection, storage and queries; notifications about alerts.
-//! Queries for traces and for details of agents use the same protocol.
 //!
 //! A task collects metrics every second. The last fifteen minutes stay in memory
 //! (`covey_core::monitor::Recorder`), and the minutes of the last day in hourly files. Metrics of
@@ -22,17 +21,15 @@ mod history;
 mod machine;
 mod message;
 mod notify;
-mod prometheus;
-mod question;
+pub(crate) mod prometheus;
+mod query;
 mod reported;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use delivery::deliver;
 pub use history::MAX_LEN;
-pub(crate) use machine::{Monitor, run};
+pub(crate) use machine::{Monitor, start};
 pub(crate) use message::AlertMessage;
-pub(crate) use notify::notify;
-pub use question::{MemberLink, MetricAnswer, MetricQuestion, MetricValue, SeriesSubjects};
-pub(crate) use question::{decode, encode};
+pub use query::{MetricQuery, MetricResponse, MetricValue, SeriesSubjects};
 pub(crate) use reported::TooManyMetrics;

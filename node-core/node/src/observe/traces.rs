@@ -19,9 +19,23 @@
 
 mod collector;
 mod otlp;
+mod queries;
 mod recorder;
 mod span;
 
-pub(crate) use collector::export;
+pub(crate) use queries::{SpansQuery, TraceResponse, TracesQuery};
 pub(crate) use recorder::{OpenSpan, Traces};
 pub use span::{TraceSpan, TraceSummary};
+
+use crate::{base::Base, rpc::NodeRpc, settings::NodeSettings};
+
+/// Answers the queries for the traces of this node, and starts their export.
+pub(crate) fn start(base: &Base, rpc: &NodeRpc, settings: NodeSettings) -> Traces {
+    let traces = Traces::new();
+    queries::register(rpc, &traces);
+    let exported = traces.clone();
+    base.supervise("trace export", move |base| {
+        collector::export(exported.clone(), settings.changes(), (base.requests, base.inputs))
+    });
+    traces
+}

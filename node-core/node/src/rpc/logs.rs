@@ -78,7 +78,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let link = self.link(from);
         let Some(admitted) = link.admit(0) else { return self.refuse(from, id, RpcFault::Busy) };
         let rpc = self.clone();
-        drop(self.shared.runtime.spawn(async move {
+        self.spawn(async move {
             let lines = newest(rpc.read_logs(name, lines, stored).await, MAX_BODY_LEN);
             let body = wire::to_bytes(&lines).ok();
             let frame = body.and_then(|body| frame::encode(&FrameHead::Lines { id }, &body));
@@ -86,7 +86,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 rpc.answer(from, frame, Instant::now() + ANSWER_TIMEOUT).await;
             }
             drop(admitted);
-        }));
+        });
     }
 
     /// Reads log lines on this node, on a thread that may wait for the disk.

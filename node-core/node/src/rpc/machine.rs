@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
-        Arc, OnceLock,
+        Arc,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
     time::Duration,
@@ -11,6 +11,7 @@ use std::{
 
 use bytes::Bytes;
 use covey_core::outbox::Route;
+use covey_os::task::TaskSet;
 use covey_state::guard::BreakerChange;
 use covey_types::{Epoch, Name, NodeId, agent::TaskPriority, certificate::NodeSignature};
 use ed25519_dalek::SigningKey;
@@ -23,14 +24,15 @@ use tokio::{
 };
 
 use super::{
-    AgentCallError, AgentMessage, Agents, CallReply, FrameTransport, MAX_BODY_LEN, PeerQueries,
-    PreviousAttempt, RouteError, RouteRequest, Routes, RpcCall, UnsentReason, error,
+    AgentCallError, AgentMessage, Agents, CallReply, FrameTransport, MAX_BODY_LEN, PreviousAttempt,
+    RouteError, RouteRequest, Routes, RpcCall, UnsentReason, error,
     frame::{self, FrameHead},
     link::{PeerAnswerFrame, PeerLink},
+    queries::QueryHandler,
     serve::CallLimits,
     window::KeyWindow,
 };
-use crate::guard::Guard;
+use crate::{base::handlers::Handlers, guard::Guard};
 
 /// Agent messages of one node; cheap to clone.
 #[derive(Debug)]
@@ -51,16 +53,17 @@ pub(super) struct RpcShared<A, W> {
     pub(super) identity: SigningKey,
     pub(super) agents: A,
     transport: W,
-    routes: Routes,
+    routes: Arc<Routes>,
     links: RwLock<BTreeMap<NodeId, Arc<PeerLink>>>,
     /// Guard that outgoing calls pass.
     pub(super) guard: Guard,
     /// Set if the role of this node allows calls.
     may_call: AtomicBool,
     route_requests: mpsc::Sender<RouteRequest>,
-    /// Answers requests of members to this node itself.
-    pub(super) questions: OnceLock<Arc<dyn PeerQueries>>,
-    pub(super) runtime: Handle,
+    pub(super) queries: Handlers<QueryHandler>,
+    runtime: Handle,
+    /// Calls and queries that this node serves.
+    tasks: TaskSet,
     pub(super) window: KeyWindow,
 }
 
@@ -82,24 +85,29 @@ pub(super) enum FailedAttempt {
 }
 
 impl<A: Agents, W: FrameTransport> Rpc<A, W> {
-    /// Creates the agent messages of node `id`. Route requests go to `seek`, outgoing calls pass
-    /// `guard`, and calls of peers run on the current runtime.
+    /// Creates the agent messages of node `id`. Outgoing calls pass `guard`, and
+    /// calls of peers run on the current runtime.
     pub(crate) fn new(
-        (id, identity): (NodeId, SigningKey),
-        (agents, wire): (A, W),
-        (seek, guard): (mpsc::Sender<RouteRequest>, Guard),
+        id: NodeId,
+        identity: SigningKey,
+        agents: A,
+        transport: W,
+        routes: Arc<Routes>,
+        route_requests: mpsc::Sender<RouteRequest>,
+        guard: Guard,
     ) -> Self {
         let shared = RpcShared {
             id,
             identity,
             agents,
-            transport: wire,
-            routes: Routes::default(),
+            transport,
+            routes,
             links: RwLock::default(),
             guard,
             may_call: AtomicBool::new(false),
-            route_requests: seek,
-            questions: OnceLock::new(),
+            route_requests,
+            queries: Handlers::default(),
+            tasks: TaskSet::default(),
             runtime: Handle::current(),
             window: KeyWindow::default(),
         };
@@ -205,20 +213,24 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         closed
     }
 
-    /// Sets the handler for requests of members to this node; only the first call counts.
-    pub(crate) fn set_questions(&self, questions: Arc<dyn PeerQueries>) {
-        drop(self.shared.questions.set(questions));
-    }
-
     /// Returns the other members admitted to the fabric.
     pub(crate) fn peers(&self) -> Vec<NodeId> {
         let links = self.shared.links.read();
         links.keys().copied().filter(|peer| *peer != self.shared.id).collect()
     }
 
-    /// Sends a request to another node itself; `None` if the node is unreachable, has no answer, or
-    /// does not answer in time.
-    pub(crate) async fn question(
+    /// Spawns a task that serves a member, and ends with the node at the latest.
+    pub(super) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.shared.tasks.spawn_on(task, &self.shared.runtime);
+    }
+
+    /// Ends the calls that this node serves.
+    pub(crate) async fn shutdown(&self) {
+        self.shared.tasks.shutdown().await;
+    }
+
+    /// Sends an encoded query to another member, and returns the encoded response.
+    pub(super) async fn send_query(
         &self,
         node: NodeId,
         asked: &[u8],

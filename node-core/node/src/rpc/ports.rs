@@ -9,7 +9,6 @@ use covey_types::{
     agent::{LogFilter, LogLine, TaskPriority},
     trace::TraceContext,
 };
-use futures::future::BoxFuture;
 use tokio::{
     sync::{oneshot, watch},
     time::Instant,
@@ -52,12 +51,6 @@ pub(crate) trait Agents: Clone + Send + Sync + 'static {
 
     /// Stores copies of log lines that an agent wrote on the node `from`.
     fn store_log_copies(&self, from: NodeId, name: &Name, lines: Vec<LogLine>);
-}
-
-/// Answers requests of other members to this node itself.
-pub(crate) trait PeerQueries: std::fmt::Debug + Send + Sync {
-    /// Returns the answer to `from`; `None` if the request is unknown, or cannot be answered.
-    fn answer(&self, from: NodeId, asked: Bytes) -> BoxFuture<'_, Option<Bytes>>;
 }
 
 /// Frames to other nodes, batched and ordered per peer.

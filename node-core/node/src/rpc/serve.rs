@@ -116,7 +116,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                     self.shared.agents.store_log_copies(from, &name.parse()?, lines);
                 }
             }
-            (FrameHead::Ask { id }, asked) => self.serve_question((from, id), &asked),
+            (FrameHead::Ask { id }, asked) => self.serve_query((from, id), &asked),
             (FrameHead::Turn { name, turn }, _) => {
                 // A node without the right to call cannot judge agents.
                 if link.may_call.load(Ordering::Relaxed) {
@@ -159,7 +159,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let mut work = Box::pin(work);
         let mut nobody = Context::from_waker(Waker::noop());
         if work.as_mut().poll(&mut nobody).is_pending() {
-            drop(self.shared.runtime.spawn(work));
+            self.spawn(work);
         }
     }
 
@@ -232,18 +232,15 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         }
     }
 
-    fn serve_question(&self, (from, id): (NodeId, u64), asked: &Bytes) {
+    fn serve_query(&self, (from, id): (NodeId, u64), asked: &Bytes) {
         let link = self.link(from);
         let Some(admitted) = link.admit(asked.len()) else {
             return self.refuse(from, id, RpcFault::Busy);
         };
         let asked = Bytes::copy_from_slice(asked);
         let rpc = self.clone();
-        drop(self.shared.runtime.spawn(async move {
-            let answer = match rpc.shared.questions.get() {
-                Some(questions) => questions.answer(from, asked).await,
-                None => None,
-            };
+        self.spawn(async move {
+            let answer = rpc.answer_query(from, &asked).await;
             let answer = answer.filter(|answer| answer.len() <= MAX_BODY_LEN);
             let frame = match &answer {
                 Some(answer) => frame::encode(&FrameHead::Value { id, seal: None }, answer),
@@ -253,7 +250,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 rpc.answer(from, frame, Instant::now() + ANSWER_TIMEOUT).await;
             }
             drop(admitted);
-        }));
+        });
     }
 
     /// Sends an answer; retries on a full link until `until`.

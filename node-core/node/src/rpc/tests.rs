@@ -472,7 +472,7 @@ impl Pair {
             let guard = Guard::new(id, Rules::from(&Values::default()), Arc::new(NoGroup));
             let identity = SigningKey::from_bytes(&id.0);
             let parts = (agents.clone(), cable.clone());
-            let rpc = Rpc::new((id, identity), parts, (sender, guard));
+            let rpc = Rpc::new(id, identity, parts.0, parts.1, Arc::default(), sender, guard);
             rpc.set_callers(&BTreeSet::from([A, B]));
             cable.0.set((id, peer, OnceLock::new())).ok().unwrap();
             Side { comms: rpc, agents, seeks: route_requests }

@@ -38,13 +38,14 @@ use std::time::Duration;
 
 use covey_host::Host;
 use covey_net::{Net, Tunnel};
+use covey_os::task::TaskSet;
 use covey_types::{Name, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use self::connections::{Connections, InFlight, Instance};
 use crate::{
-    driver::NodeParts,
+    base::{Base, supervisor::Supervisor},
     observe::traces::Traces,
     rpc::{AgentCallError, NodeRpc, PreviousAttempt},
     serve::{models::Models, wake::WakeOnLan},
@@ -55,7 +56,6 @@ pub(crate) use lan::LanServices;
 pub(crate) use listeners::{PortClients, TcpListeners};
 pub(crate) use mcp::McpConnection;
 pub(crate) use server::{Downstream, MAX_STREAMS, serve};
-pub(crate) use tunnel::accept;
 
 /// Connections to the ports of agents; cheap to clone.
 #[derive(Clone, Debug)]
@@ -67,6 +67,9 @@ pub(crate) struct Gateway {
     traces: Traces,
     models: Models,
     wake: WakeOnLan,
+    supervisor: Supervisor,
+    /// Tasks of single connections.
+    tasks: TaskSet,
 }
 
 /// Port of an agent, as a client selects it.
@@ -121,11 +124,25 @@ enum ConnectFailure {
     NoPort,
 }
 
+/// Creates the gateway, and accepts the tunnels of other members to the agents of this node.
+pub(crate) fn start(
+    base: &Base,
+    rpc: NodeRpc,
+    traces: Traces,
+    models: Models,
+    wake: WakeOnLan,
+) -> Gateway {
+    let host = base.host.clone();
+    base.tunnels.register(move |_, request, stream| tunnel::accept(host.clone(), request, stream));
+    let Base { net, host, supervisor, tasks, .. } = base.clone();
+    let connections = Connections::default();
+    Gateway { net, host, rpc, connections, traces, models, wake, supervisor, tasks }
+}
+
 impl Gateway {
-    pub(crate) fn new(parts: &NodeParts) -> Self {
-        let NodeParts { net, host, rpc, monitor, wake, .. } = parts.clone();
-        let (traces, models) = (monitor.traces().clone(), monitor.models().clone());
-        Self { net, host, rpc, connections: Connections::default(), traces, models, wake }
+    /// Returns a gateway that pools and counts its connections apart from those of this one.
+    pub(crate) fn with_own_connections(&self) -> Self {
+        Self { connections: Connections::default(), ..self.clone() }
     }
 
     /// Opens a connection to an agent, or to its least busy replica. Waits until `deadline` for an

@@ -6,6 +6,8 @@
 mod follow;
 mod tools;
 
+pub(crate) use follow::start;
+
 use std::{collections::BTreeMap, sync::Arc};
 
 use covey_types::{
@@ -64,7 +66,7 @@ struct McpAnswer {
 const ATTEMPTS: u32 = 3;
 
 impl McpServers {
-    pub(crate) fn new(gateway: Gateway) -> Self {
+    fn new(gateway: Gateway) -> Self {
         Self { gateway, lists: Arc::new(watch::Sender::new(ServerLists::new())) }
     }
 

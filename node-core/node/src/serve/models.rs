@@ -10,6 +10,7 @@ mod choice;
 mod daily;
 mod error;
 mod follow;
+mod prometheus;
 mod query;
 mod report;
 mod servers;
@@ -21,15 +22,16 @@ use std::{
 };
 
 use covey_host::Host;
-use covey_os::entropy;
+use covey_os::{entropy, task::Task};
 use covey_types::{Name, NodeId};
 use parking_lot::Mutex;
-use tokio::{task::AbortHandle, time::Instant};
+use tokio::time::Instant;
 
 pub(crate) use answer::ModelAnswer;
 pub use daily::DailyTokens;
 pub(crate) use error::ModelError;
-pub(crate) use follow::follow;
+pub(crate) use follow::start;
+pub(crate) use prometheus::prometheus_text;
 pub(crate) use query::ModelQuery;
 pub use report::{ModelReport, ModelServer, ModelUsage, ModelUser, ServedModel};
 pub(crate) use servers::FoundServer;
@@ -244,12 +246,12 @@ pub(crate) struct ModelRequest {
     models: Models,
     user: ModelUser,
     /// Task of the connection to the server.
-    connection: Option<AbortHandle>,
+    connection: Option<Task>,
 }
 
 impl ModelRequest {
     /// Closes a connection with the end of the request: the server then stops its work.
-    pub(crate) fn hold(&mut self, connection: AbortHandle) {
+    pub(crate) fn hold(&mut self, connection: Task) {
         self.connection = Some(connection);
     }
 
@@ -275,9 +277,7 @@ impl ModelRequest {
 
 impl Drop for ModelRequest {
     fn drop(&mut self) {
-        if let Some(connection) = &self.connection {
-            connection.abort();
-        }
+        drop(self.connection.take());
         if let Some(usage) = self.models.table.lock().uses.get_mut(&self.user) {
             usage.in_flight -= 1;
         }

@@ -11,35 +11,51 @@ use covey_state::{
     settings::Values,
 };
 use covey_types::{NodeId, event::EventKind};
-use tokio::{
-    sync::{mpsc, oneshot, watch},
-    time::sleep,
-};
+use tokio::{sync::{mpsc, watch}, time::sleep};
 
 use super::{NodeSettings, PendingChange};
 use crate::{
-    base::{logging, requests::DriverRequest},
+    base::{
+        Base, logging,
+        requests::{DriverRequest, RequestQueue},
+    },
     content::Content,
     guard::{Guard, Rules},
 };
 
+/// Starts the task that applies the settings.
+pub(crate) fn start(base: &Base, settings: NodeSettings, guard: Guard, content: Content) {
+    base.supervise("settings", move |base| {
+        let Base { id: me, consensus, host, inputs, requests, .. } = base;
+        let targets = SettingsTargets {
+            me,
+            consensus,
+            host,
+            guard: guard.clone(),
+            content: content.clone(),
+            inputs,
+            requests,
+        };
+        SettingsFollower::new(settings.clone(), targets).run()
+    });
+}
+
 /// Components that settings apply to.
 #[derive(Debug)]
-pub(crate) struct SettingsTargets {
-    pub(crate) me: NodeId,
-    pub(crate) consensus: ConsensusHandle,
-    pub(crate) host: Host,
-    pub(crate) guard: Guard,
-    pub(crate) content: Content,
+struct SettingsTargets {
+    me: NodeId,
+    consensus: ConsensusHandle,
+    host: Host,
+    guard: Guard,
+    content: Content,
     /// Input channel of the node.
-    pub(crate) inputs: mpsc::Sender<Input>,
-    /// Command channel of the node; weak, because the node stops with its last handle.
-    pub(crate) requests: mpsc::WeakSender<DriverRequest>,
+    inputs: mpsc::Sender<Input>,
+    requests: RequestQueue,
 }
 
 /// Applies settings to the node, records local changes as events, and proposes pending changes.
 #[derive(Debug)]
-pub(crate) struct SettingsFollower {
+struct SettingsFollower {
     settings: NodeSettings,
     targets: SettingsTargets,
     values: watch::Receiver<Arc<Values>>,
@@ -58,14 +74,14 @@ impl SettingsFollower {
     /// Timeout of a proposal.
     const TRY_TIMEOUT: Duration = Duration::from_secs(2);
 
-    pub(crate) fn new(settings: NodeSettings, reach: SettingsTargets) -> Self {
+    fn new(settings: NodeSettings, reach: SettingsTargets) -> Self {
         let values = settings.changes();
         let fault = reach.consensus.fault();
         Self { settings, targets: reach, values, version: None, reset: None, raft_fault: fault }
     }
 
     /// Runs until the node stops.
-    pub(crate) async fn run(mut self) {
+    async fn run(mut self) {
         let mut opened = self.targets.consensus.subscribe();
         let mut changes: Option<watch::Receiver<u64>> = None;
         let mut group: Option<Arc<RaftGroup>> = None;
@@ -168,15 +184,9 @@ impl SettingsFollower {
     }
 
     async fn record_events(&self, facts: Vec<EventKind>) -> bool {
-        let Some(requests) = self.targets.requests.upgrade() else { return false };
-        let (reply, answer) = oneshot::channel();
         let command = Command::NoteSettings { facts };
-        let request = DriverRequest::Command { actor: self.targets.me, command, reply };
-        if requests.send(request).await.is_err() {
-            return false;
-        }
-        drop(requests);
-        matches!(answer.await, Ok(Ok(_)))
+let request = |reply| DriverRequest::Command { actor: self.targets.me, command, reply };
+matches!(self.targets.requests.request(request).await, Ok(Ok(_)))
     }
 
     /// Proposes pending changes in order; returns `true` if some remain.

@@ -15,7 +15,6 @@ use tokio::time::{sleep, timeout};
 use crate::{
     NodeHandle, StartOptions,
     control::{ApiError, Control},
-    driver,
 };
 
 /// Timeout of every wait. Most steps take milliseconds, but the machine may be busy.
@@ -46,7 +45,7 @@ impl Alone {
             ..StartOptions::default()
         };
         set(&mut options);
-        let node = driver::start(options).await.unwrap();
+        let node = crate::start(options).await.unwrap();
         let control = Control::new(node.clone());
         Self { folder, node, control }
     }

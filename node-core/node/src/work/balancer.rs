@@ -1,6 +1,6 @@
 //! Steward of tasks: calls the assigned agents, and proposes the results.
 //!
-//! Every node runs [`follow`] for the queues of which it is the steward. All state is in the log:
+//! Every node runs one for the queues of which it is the steward. All state is in the log:
 //! an attempt is committed before the call, with an idempotency key per task. Therefore a new
 //! steward resumes the same call under the same key, and a replaced steward does no harm, since the
 //! log accepts a single end per task.
@@ -16,5 +16,5 @@ mod follow;
 mod results;
 
 pub(crate) use check::Check;
-pub(crate) use follow::{StewardHandles, follow};
+pub(crate) use follow::start;
 pub(crate) use results::propose_results;

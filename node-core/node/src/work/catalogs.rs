@@ -3,20 +3,40 @@
 use std::{io, time::Duration};
 
 use covey_host::Host;
-use covey_net::Tunnel;
+use covey_net::{Net, Tunnel};
 use covey_types::{Name, NodeId, agent::DataSnapshot};
+use futures::FutureExt as _;
+use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use crate::{
-    base::{
-        requests::RequestQueue,
-        tunnel::{self, TunnelRequest},
-    },
-    driver::NodeParts,
+use crate::base::{
+    Base,
+    requests::RequestQueue,
+    tunnel::{self, TunnelRequest},
 };
 
 /// Time limit for the answer of a member, which it has in memory: some round trips on a slow network.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Request for the snapshots of an agent. Each follows as `Some`, and then `None`.
+#[derive(Debug, Serialize, Deserialize)]
+struct CatalogRequest {
+    agent: Name,
+}
+
+impl TunnelRequest for CatalogRequest {
+    const NAME: &'static str = "catalog";
+}
+
+/// Serves the catalogs of this node to other members.
+pub(crate) fn start(base: &Base) {
+    let host = base.host.clone();
+    let requests = base.requests.clone();
+    base.tunnels.register(move |from, CatalogRequest { agent }, tunnel| {
+        // The other side may have closed the tunnel.
+        serve(host.clone(), requests.clone(), from, agent, tunnel).map(drop)
+    });
+}
 
 /// Returns the snapshots of an agent on `node`.
 ///
@@ -24,16 +44,16 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// `node` is unreachable, or does not answer in time.
 pub(crate) async fn snapshots_on(
-    parts: &NodeParts,
+    net: &Net,
+    host: &Host,
     node: NodeId,
     agent: &Name,
 ) -> io::Result<Vec<DataSnapshot>> {
-    if node == parts.net.node() {
-        return Ok(stored(&parts.host, agent));
+    if node == net.node() {
+        return Ok(stored(host, agent));
     }
     let ask = async {
-        let mut tunnel = parts.net.open_tunnel(node).await.map_err(io::Error::other)?;
-        tunnel::write(&mut tunnel, &TunnelRequest::Snapshots { agent: agent.clone() }).await?;
+        let mut tunnel = tunnel::open(net, node, &CatalogRequest { agent: agent.clone() }).await?;
         let mut snapshots = Vec::new();
         while let Some(snapshot) = tunnel::read(&mut tunnel).await? {
             snapshots.push(snapshot);
@@ -44,14 +64,14 @@ pub(crate) async fn snapshots_on(
 }
 
 /// Sends the snapshots of an agent to the member `from`, if that member may have the agent's data.
-pub(crate) async fn serve(
-    host: &Host,
-    requests: &RequestQueue,
+async fn serve(
+    host: Host,
+    requests: RequestQueue,
     from: NodeId,
     agent: Name,
     mut tunnel: Tunnel,
 ) -> io::Result<()> {
-    let snapshots = stored(host, &agent);
+    let snapshots = stored(&host, &agent);
     if requests.read(move |node| node.may_read_data(&agent, from)).await.unwrap_or(false) {
         for snapshot in &snapshots {
             tunnel::write(&mut tunnel, &Some(snapshot)).await?;

@@ -3,9 +3,10 @@
 use std::io;
 
 use covey_core::{Node, data::DataError};
+use covey_host::Host;
 use covey_types::{ContentId, Name, agent::SnapshotCause};
 
-use crate::{NodeHandle, base::requests::RequestQueue};
+use crate::base::requests::RequestQueue;
 
 /// Reason why files did not become the data of an agent, whose data is as before.
 #[derive(Debug, thiserror::Error)]
@@ -21,17 +22,18 @@ pub(crate) enum PutError {
 /// Makes files in the store of this node the newest snapshot of a stopped agent, as a child of its
 /// present state. On return, a start of the agent by this node uses them.
 pub(crate) async fn put(
-    node: &NodeHandle,
+    host: &Host,
+    requests: &RequestQueue,
     name: &Name,
     content: ContentId,
     cause: SnapshotCause,
 ) -> Result<(), PutError> {
-    let (requests, agent) = (RequestQueue::new(node.requests.downgrade()), name.clone());
+    let agent = name.clone();
     let base = requests.read(move |node: &Node| node.data_base(&agent)).await;
     let base = base.map_err(io::Error::other)??;
-    node.parts.host.put_data(name, base, content, cause).await?;
+    host.put_data(name, base, content, cause).await?;
     // The report of the host and a following command reach the node through different queues.
-    let revision = node.parts.host.catalog(name).revision;
+    let revision = host.catalog(name).revision;
     loop {
         let agent = name.clone();
         let known = requests.read(move |node: &Node| node.catalog_revision(&agent)).await;

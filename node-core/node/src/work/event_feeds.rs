@@ -4,18 +4,16 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use covey_host::{AgentIdentity, Host, LocalCall, LocalCallError};
+use covey_os::task::Task;
 use covey_store::{Edge, EventReadError, FollowPosition, Store};
 use covey_types::Name;
 use parking_lot::Mutex;
 use serde_json::Value;
-use tokio::{
-    task::AbortHandle,
-    time::{Instant, sleep},
-};
+use tokio::time::{Instant, sleep};
 
 /// Running feeds by agent; cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct EventFeeds(Arc<Mutex<BTreeMap<Name, AbortHandle>>>);
+pub(crate) struct EventFeeds(Arc<Mutex<BTreeMap<Name, Task>>>);
 
 /// Delivery of new events to one instance of an agent.
 #[derive(Debug)]
@@ -43,20 +41,16 @@ impl EventFeeds {
     pub(crate) async fn start(&self, feed: EventFeed) -> Result<(), EventReadError> {
         let position = feed.store.event_position(Edge::Newest).await?;
         let name = feed.agent.name.clone();
-        let task = tokio::spawn(feed.run(position)).abort_handle();
+        let task = Task::spawn(feed.run(position));
         let mut feeds = self.0.lock();
         feeds.retain(|_, feed| !feed.is_finished());
-        if let Some(earlier) = feeds.insert(name, task) {
-            earlier.abort();
-        }
+        feeds.insert(name, task);
         Ok(())
     }
 
     /// Ends the feed of an agent, if there is one.
     pub(crate) fn stop(&self, agent: &Name) {
-        if let Some(feed) = self.0.lock().remove(agent) {
-            feed.abort();
-        }
+        self.0.lock().remove(agent);
     }
 }
 

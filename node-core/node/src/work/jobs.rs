@@ -21,7 +21,38 @@ mod output;
 mod results;
 mod runner;
 
-pub(crate) use execution::JobExecution;
-pub(crate) use inputs::keep_inputs;
-pub(crate) use output::{JobOutputError, JobOutputRequest, Jobs, OutputPart};
-pub(crate) use runner::JobRunner;
+pub(crate) use output::{JobOutputError, Jobs, OutputPart};
+
+use std::{io, path::PathBuf};
+
+use covey_state::cluster_state::StatePart;
+use covey_types::Name;
+
+use self::{execution::JobExecution, inputs::keep_inputs, runner::JobRunner};
+use crate::{base::Base, content::Content};
+
+/// Starts to run the jobs of this node below `folder`, `cpus` of each class at a time, and serves
+/// their output to other members.
+///
+/// # Errors
+///
+/// The folder is unusable; nothing was started.
+pub(crate) fn start(base: &Base, content: Content, folder: PathBuf, cpus: u16) -> io::Result<Jobs> {
+    let jobs = Jobs::new(base, content);
+    let execution = JobExecution::open(
+        folder,
+        (jobs.clone(), base.host.clone()),
+        (base.requests.clone(), cpus),
+    )?;
+    let served = jobs.clone();
+    base.tunnels.register(move |_, request, tunnel| served.clone().serve(request, tunnel));
+    base.supervise_with("job inputs", jobs.clone(), |base, jobs| {
+        keep_inputs(jobs, base.consensus, base.inputs)
+    });
+    let stewardship = base.stewardship(StatePart::Tasks);
+    let runner =
+        JobRunner::new(Name::of_node(base.id), execution, (stewardship, base.consensus.clone()));
+    // A new runner would not know which programs have begun (J3).
+    base.supervisor.spawn(base.supervisor.critical("job runner", runner.run()));
+    Ok(jobs)
+}

@@ -8,15 +8,17 @@ use covey_core::{
     registry::{MemberView, NameCommand, NameQuery, NameTerm},
 };
 use covey_host::Host;
-use covey_os::entropy;
+use covey_os::{entropy, task::TaskSet};
 use covey_state::balancer::{Queue, TaskCandidate};
 use covey_types::{Name, NodeId};
 use futures::future::join_all;
-use tokio::sync::mpsc;
 
 use super::event_feeds::EventFeeds;
 use crate::{
-    base::requests::{AskError, DriverRequest, RequestQueue},
+    base::{
+        Base,
+        requests::{AskError, RequestQueue},
+    },
     observe::traces::{OpenSpan, Traces},
     rpc::{AgentCallError, AsyncCalls, AsyncHandle, AsyncResult, CallReply, NodeRpc, RpcCall},
 };
@@ -30,6 +32,8 @@ pub struct Messages {
     async_calls: AsyncCalls,
     traces: Traces,
     event_feeds: EventFeeds,
+    /// Owner of the submitted calls.
+    tasks: TaskSet,
 }
 
 /// Error of selecting targets or of submitting a call.
@@ -53,13 +57,16 @@ impl Messages {
     /// Maximum number of targets of one message, as the response lists every target.
     pub const MAX_TARGETS: usize = 10_000;
 
-    pub(crate) fn new(
-        me: NodeId,
-        (rpc, traces): (NodeRpc, Traces),
-        requests: mpsc::WeakSender<DriverRequest>,
-    ) -> Self {
-        let (async_calls, event_feeds) = Default::default();
-        Self { me, rpc, requests: RequestQueue::new(requests), async_calls, traces, event_feeds }
+    pub(crate) fn new(base: &Base, rpc: NodeRpc, traces: Traces) -> Self {
+        Self {
+            me: base.id,
+            rpc,
+            requests: base.requests.clone(),
+            async_calls: AsyncCalls::default(),
+            traces,
+            event_feeds: EventFeeds::default(),
+            tasks: base.tasks.clone(),
+        }
     }
 
     /// Returns the id of this node.
@@ -133,7 +140,7 @@ impl Messages {
         let handle = AsyncHandle(entropy::bytes().ok().ok_or(SendMessageError::Busy)?);
         let ends = self.async_calls.begin(handle).ok_or(SendMessageError::Busy)?;
         let messages = self.clone();
-        drop(tokio::spawn(async move { ends.store(messages.call(call).await) }));
+        self.tasks.spawn(async move { ends.store(messages.call(call).await) });
         Ok(handle)
     }
 

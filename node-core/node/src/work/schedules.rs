@@ -10,4 +10,4 @@ mod tests;
 
 pub(crate) use calendar::Calendar;
 use calendar::Due;
-pub(crate) use follow::follow;
+pub(crate) use follow::start;

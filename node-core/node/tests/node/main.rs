@@ -122,7 +122,7 @@ async fn second_instance_reports_the_holder_of_the_folder() {
     let site = Site::new();
     let node = site.start("a").await;
 
-    let refused = driver::start(site.options("a")).await;
+    let refused = covey_node::start(site.options("a")).await;
 
     let pid = std::process::id();
     let Err(StartError::Locked { holder, .. }) = refused else { panic!("{refused:?}") };
@@ -137,7 +137,7 @@ async fn damaged_identity_keeps_a_node_from_starting() {
     let identity = site.options("a").path("identity");
     std::fs::write(&identity, b"not a key").unwrap();
 
-    let refused = driver::start(site.options("a")).await;
+    let refused = covey_node::start(site.options("a")).await;
 
     assert!(matches!(refused, Err(StartError::Identity(_))));
     assert_eq!(std::fs::read(&identity).unwrap(), b"not a key");

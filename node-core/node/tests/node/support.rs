@@ -4,7 +4,7 @@ use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use covey_core::{Command, node::NodeState, pairing::OwnRequestPhase};
-use covey_node::{NodeHandle, StartOptions, Views, driver, rpc::RpcCall};
+use covey_node::{NodeHandle, StartOptions, Views, rpc::RpcCall};
 use covey_types::{
     Name,
     agent::{AgentSpec, Builtin, Runtime},
@@ -50,7 +50,7 @@ impl Site {
     ) -> NodeHandle {
         let mut options = self.options(node);
         set(&mut options);
-        driver::start(options).await.unwrap()
+        covey_node::start(options).await.unwrap()
     }
 }
 

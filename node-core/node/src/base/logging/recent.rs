@@ -9,7 +9,8 @@ const CAPACITY: usize = 1_000;
 /// Maximum length of a line in bytes: all lines travel in one frame.
 const MAX_LEN: usize = 1_000;
 
-const _: () = assert!(CAPACITY * (MAX_LEN + size_of::<u64>()) < crate::rpc::MAX_BODY_LEN);
+/// Maximum encoded size of all lines in bytes.
+pub(crate) const MAX_RECENT_LEN: usize = CAPACITY * (MAX_LEN + size_of::<u64>());
 
 static LINES: Mutex<VecDeque<String>> = Mutex::new(VecDeque::new());
 

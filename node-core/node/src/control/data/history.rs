@@ -120,8 +120,9 @@ impl History {
         for member in &views.nodes {
             if member.this || may_answer(member.state) {
                 let id = member.id;
-                questions
-                    .push(async move { (id, catalogs::snapshots_on(&node.parts, id, name).await) });
+                questions.push(async move {
+                    (id, catalogs::snapshots_on(&node.parts.net, &node.parts.host, id, name).await)
+                });
             }
         }
         let (mut stored, mut silent) = (BTreeMap::new(), Vec::new());

@@ -129,7 +129,14 @@ pub(super) async fn start_agents(node: &NodeHandle, agents: Vec<NewAgent>) -> Ap
             node.command(node.id(), Command::CreateAgent { spec: Box::new(spec), pin }).await?;
             created.push(name);
             for (name, content) in folders {
-                let put = data::put(node, &name, content, SnapshotCause::Put).await;
+                let put = data::put(
+                    &node.parts.host,
+                    node.messages.request_queue(),
+                    &name,
+                    content,
+                    SnapshotCause::Put,
+                )
+                .await;
                 put.map_err(|error| put_error(&name, error))?;
             }
         }
@@ -200,7 +207,9 @@ async fn replace_stopped(node: &NodeHandle, name: &Name, files: Replacement) -> 
         Some(path) => with_path(&node.parts.content, &present, files.content, path).await?,
         None => files.content,
     };
-    data::put(node, name, content, files.cause).await.map_err(|error| put_error(name, error))
+    data::put(&node.parts.host, node.messages.request_queue(), name, content, files.cause)
+        .await
+        .map_err(|error| put_error(name, error))
 }
 
 /// Returns a tree with the present files, and with one path of the tree `source`.

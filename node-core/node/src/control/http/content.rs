@@ -84,10 +84,10 @@ pub(super) async fn put(State(shared): HttpContext, body: Body) -> ApiResult<Jso
     });
     let stored = stored.await?;
     content.provide(stored.id);
-    drop(tokio::spawn(async move {
+    shared.control.node.parts.tasks.spawn(async move {
         sleep(KEPT).await;
         drop(guard);
-    }));
+    });
     Ok(Json(stored))
 }
 

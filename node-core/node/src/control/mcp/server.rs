@@ -46,7 +46,7 @@ impl ClusterServer {
     }
 
     pub(super) fn servers(&self) -> &McpServers {
-        &self.control.node.mcp
+        &self.control.node.parts.mcp
     }
 
     /// Handles a request; `to` gets the notifications about its progress.

@@ -13,7 +13,7 @@ use ts_rs::TS;
 use super::{ApiResult, Control, MetricsWindow, chosen, present, query_nodes, series_in};
 use crate::{
     base::csv,
-    observe::monitor::{MetricQuestion, SeriesSubjects},
+    observe::monitor::{MetricQuery, SeriesSubjects},
 };
 
 /// Exports the metrics of every member that is up.
@@ -77,8 +77,8 @@ pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResu
     let metrics = chosen(metrics, of)?;
     let names = present(control).await?;
     let nodes: Vec<NodeId> = names.iter().map(|(node, _)| *node).collect();
-    let question = MetricQuestion::Series(which, SeriesQuery { own, ..window.read(metrics) });
-    let answers = query_nodes(control, &nodes, &question).await?;
+    let query = MetricQuery::Series(which, SeriesQuery { own, ..window.read(metrics) });
+    let answers = query_nodes(control, &nodes, &query).await?;
     let silent = answers.iter().filter(|(_, answer)| answer.is_none());
     let silent = silent.map(|(node, _)| *node).collect();
     let mut text = ExportText::new(format);

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, present, query_nodes};
-use crate::observe::monitor::{MetricAnswer, MetricQuestion, MetricValue};
+use crate::observe::monitor::{MetricQuery, MetricResponse, MetricValue};
 
 /// Reads the latest value of every metric of every node and agent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -37,9 +37,9 @@ pub struct MetricsNow {
 }
 
 pub(crate) async fn now(control: &Control, request: GetMetricsNow) -> ApiResult<Vec<MetricsNow>> {
-    let question = match request.average_s {
-        None => MetricQuestion::Latest,
-        Some(seconds @ 1..=GetMetricsNow::MAX_AVERAGE) => MetricQuestion::Averages(seconds),
+    let query = match request.average_s {
+        None => MetricQuery::Latest,
+        Some(seconds @ 1..=GetMetricsNow::MAX_AVERAGE) => MetricQuery::Averages(seconds),
         Some(other) => {
             return Err(ErrorCode::bad_value("average_s", other.to_string()).into());
         }
@@ -48,7 +48,7 @@ pub(crate) async fn now(control: &Control, request: GetMetricsNow) -> ApiResult<
         Some(node) => vec![node],
         None => present(control).await?.into_iter().map(|(node, _)| node).collect(),
     };
-    let answers = query_nodes(control, &nodes, &question).await?;
+    let answers = query_nodes(control, &nodes, &query).await?;
     let rows = answers.into_iter().flat_map(|(node, answer)| {
         let row = move |(subject, values)| MetricsNow { node, subject, values };
         subjects_in(answer).into_iter().map(row)
@@ -56,10 +56,10 @@ pub(crate) async fn now(control: &Control, request: GetMetricsNow) -> ApiResult<
     Ok(rows.collect())
 }
 
-fn subjects_in(answer: Option<MetricAnswer>) -> Vec<(Subject, Vec<MetricValue>)> {
+fn subjects_in(answer: Option<MetricResponse>) -> Vec<(Subject, Vec<MetricValue>)> {
     let latest = match answer {
-        Some(MetricAnswer::Averages(averages)) => return averages,
-        Some(MetricAnswer::Latest(latest)) => latest,
+        Some(MetricResponse::Averages(averages)) => return averages,
+        Some(MetricResponse::Latest(latest)) => latest,
         Some(_) | None => return Vec::new(),
     };
     let value = |(metric, value): (Metric, f32)| MetricValue { metric, value, change: None };

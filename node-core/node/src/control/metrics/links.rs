@@ -4,10 +4,10 @@ use covey_types::NodeId;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, present, query_nodes};
+use super::{ApiResult, Control, query_present};
 use crate::{
     control::ListLinks,
-    observe::monitor::{MemberLink, MetricAnswer, MetricQuestion},
+    observe::inspect::{LinksQuery, MemberLink},
 };
 
 /// Links of a member, as the member measures them.
@@ -19,11 +19,6 @@ pub struct NodeLinks {
 }
 
 pub(crate) async fn links(control: &Control, _: ListLinks) -> ApiResult<Vec<NodeLinks>> {
-    let nodes: Vec<NodeId> = present(control).await?.into_iter().map(|(node, _)| node).collect();
-    let answers = query_nodes(control, &nodes, &MetricQuestion::Links).await?;
-    let links = |(node, answer): (NodeId, Option<MetricAnswer>)| {
-        let Some(MetricAnswer::Links(links)) = answer else { return None };
-        Some(NodeLinks { node, links })
-    };
-    Ok(answers.into_iter().filter_map(links).collect())
+    let responses = query_present(control, &LinksQuery).await?.into_iter();
+    Ok(responses.filter_map(|(node, links)| Some(NodeLinks { node, links: links? })).collect())
 }

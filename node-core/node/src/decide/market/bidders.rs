@@ -11,8 +11,9 @@ mod round;
 use std::collections::BTreeMap;
 
 use covey_host::Host;
+use covey_os::task::reap;
 use covey_state::economics::{Economics, auction::AuctionPhase};
-use tokio::task::JoinHandle;
+use tokio::task::{AbortHandle, JoinSet};
 
 use super::Market;
 
@@ -22,7 +23,9 @@ pub(super) struct AuctionBidder {
     market: Market,
     host: Host,
     /// Bidding tasks by auction and phase, until the end of the phase.
-    tasks: BTreeMap<(u64, AuctionPhase), JoinHandle<()>>,
+    tasks: BTreeMap<(u64, AuctionPhase), AbortHandle>,
+    /// Owner of the bidding tasks.
+    running: JoinSet<()>,
 }
 
 impl AuctionBidder {
@@ -30,12 +33,13 @@ impl AuctionBidder {
     const MAX_CONCURRENT: usize = 1_024;
 
     pub(super) fn new(market: Market, host: Host) -> Self {
-        Self { market, host, tasks: BTreeMap::new() }
+        Self { market, host, tasks: BTreeMap::new(), running: JoinSet::new() }
     }
 
     /// Starts tasks for auctions that ask for bids, and aborts those of auctions that have moved
     /// on.
     pub(super) fn update_rounds(&mut self) {
+        reap(&mut self.running);
         let wanted =
             self.market.read_local(|economics, _| economics.auctions().soliciting().clone());
         let Some(wanted) = wanted else { return };
@@ -55,7 +59,9 @@ impl AuctionBidder {
             if self.tasks.len() >= Self::MAX_CONCURRENT {
                 return;
             }
-            self.tasks.entry(key).or_insert_with(|| begin(&self.market, &self.host, key));
+            self.tasks
+                .entry(key)
+                .or_insert_with(|| begin(&mut self.running, &self.market, &self.host, key));
         }
     }
 
@@ -70,18 +76,15 @@ impl AuctionBidder {
     }
 }
 
-fn begin(market: &Market, host: &Host, (auction, phase): (u64, AuctionPhase)) -> JoinHandle<()> {
+fn begin(
+    tasks: &mut JoinSet<()>,
+    market: &Market,
+    host: &Host,
+    (auction, phase): (u64, AuctionPhase),
+) -> AbortHandle {
     let (market, host) = (market.clone(), host.clone());
     if phase == AuctionPhase::Revealing {
-        return tokio::spawn(opening::open_all(market, host, auction));
+        return tasks.spawn(opening::open_all(market, host, auction));
     }
-    tokio::spawn(round::bid(market, host, auction))
-}
-
-impl Drop for AuctionBidder {
-    fn drop(&mut self) {
-        for task in self.tasks.values() {
-            task.abort();
-        }
-    }
+    tasks.spawn(round::bid(market, host, auction))
 }

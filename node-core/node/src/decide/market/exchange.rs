@@ -13,7 +13,6 @@ use covey_state::{
 use covey_types::{ClusterId, Name, NodeId, account::Account};
 
 use super::{BidOpening, SealedBidStore};
-use crate::handle::NodeHandle;
 
 /// Client for the ledger and the auctions; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
@@ -43,14 +42,6 @@ pub(crate) enum MarketError {
     /// The opening of the sealed bid could not be stored.
     #[error("the opening cannot be stored")]
     Disk(#[from] std::io::Error),
-}
-
-impl NodeHandle {
-    /// Returns the client for the ledger and the auctions.
-    #[must_use]
-    pub fn market(&self) -> Market {
-        Market::new(self.primitives(), self.parts.sealed_bids.clone())
-    }
 }
 
 impl TradingParty {

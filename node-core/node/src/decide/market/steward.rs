@@ -8,16 +8,16 @@
 use std::time::Duration;
 
 use covey_host::Host;
-use covey_raft::ProposeError;
+use covey_raft::{Primitives, ProposeError};
 use covey_state::{
-    cluster_state::{ApplyError, Proposal},
+    cluster_state::{ApplyError, Proposal, StatePart},
     economics::{EconomicsCommand, EconomicsError, auction, ledger},
 };
 use futures::{StreamExt as _, stream};
 use tokio::time::{Instant, sleep_until};
 
-use super::{Market, bidders::AuctionBidder};
-use crate::base::stewardship::Stewardship;
+use super::{Market, SealedBidStore, bidders::AuctionBidder};
+use crate::base::{Base, stewardship::Stewardship};
 
 /// Delay that batches further changes into one check.
 const BATCH_DELAY: Duration = Duration::from_millis(5);
@@ -26,8 +26,16 @@ const RETRY: Duration = Duration::from_millis(100);
 /// Maximum number of concurrent proposals, which can share a commit.
 const MAX_CONCURRENT: usize = 64;
 
+/// Starts the steward, and the bidding for the agents of this node.
+pub(crate) fn start(base: &Base, sealed_bids: SealedBidStore) {
+    let market = Market::new(Primitives::new(base.id, base.consensus.clone()), sealed_bids);
+    base.supervise_with("market steward", market, |base, market| {
+        run(base.stewardship(StatePart::Economics), market, base.host)
+    });
+}
+
 /// Runs the steward until the node stops.
-pub(crate) async fn run(mut stewardship: Stewardship, market: Market, host: Host) {
+async fn run(mut stewardship: Stewardship, market: Market, host: Host) {
     let mut bidders = AuctionBidder::new(market, host);
     loop {
         let looked = Instant::now();

@@ -2,16 +2,20 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use covey_os::task::reap;
 use covey_raft::RaftGroup;
-use covey_state::sessions::Session;
+use covey_state::{cluster_state::StatePart, sessions::Session};
 use tokio::{
     sync::watch,
-    task::JoinHandle,
+    task::{AbortHandle, JoinSet},
     time::{Instant, sleep, timeout},
 };
 
 use super::steward::{SessionContext, run_session};
-use crate::{base::stewardship::Stewardship, rpc::NodeRpc};
+use crate::{
+    base::{Base, stewardship::Stewardship},
+    rpc::NodeRpc,
+};
 
 /// Interval between stewardship checks while sessions run.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -20,14 +24,28 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 struct SessionJob {
     /// Number of the last proposal that changed the session.
     step: watch::Sender<u64>,
-    task: JoinHandle<()>,
+    task: AbortHandle,
+}
+
+/// Starts the stewards of sessions.
+pub(crate) fn start(base: &Base, rpc: NodeRpc) {
+    base.supervise_with("session steward", rpc, |base, rpc| {
+        follow(base.stewardship(StatePart::Sessions), rpc)
+    });
 }
 
 /// Runs until the node stops.
-pub(crate) async fn follow(stewardship: Stewardship, rpc: NodeRpc) {
+async fn follow(stewardship: Stewardship, rpc: NodeRpc) {
     let (jobs, running) = (BTreeMap::new(), false);
-    let mut follow =
-        SessionFollower { stewardship, rpc, jobs, group: None, last_check: None, running };
+    let mut follow = SessionFollower {
+        stewardship,
+        rpc,
+        jobs,
+        tasks: JoinSet::new(),
+        group: None,
+        last_check: None,
+        running,
+    };
     loop {
         follow.update_stewards();
         let changed = follow.stewardship.changed();
@@ -37,7 +55,6 @@ pub(crate) async fn follow(stewardship: Stewardship, rpc: NodeRpc) {
             changed.await
         };
         if !goes_on {
-            follow.end_all();
             return;
         }
     }
@@ -47,6 +64,8 @@ struct SessionFollower {
     stewardship: Stewardship,
     rpc: NodeRpc,
     jobs: BTreeMap<u64, SessionJob>,
+    /// Owner of the tasks in `jobs`.
+    tasks: JoinSet<()>,
     group: Option<Arc<RaftGroup>>,
     /// Last observed change of sessions, and the time of the last stewardship check.
     last_check: Option<(u64, Instant)>,
@@ -57,6 +76,7 @@ struct SessionFollower {
 impl SessionFollower {
     /// Starts and stops stewards.
     fn update_stewards(&mut self) {
+        reap(&mut self.tasks);
         let group = self.stewardship.group();
         if group.as_ref().map(Arc::as_ptr) != self.group.as_ref().map(Arc::as_ptr) {
             self.end_all();
@@ -92,7 +112,7 @@ impl SessionFollower {
                 let (sender, changes) = watch::channel(*step);
                 let (group, rpc) = (Arc::clone(&group), self.rpc.clone());
                 let task =
-                    tokio::spawn(run_session(SessionContext { group, rpc, id: *id }, changes));
+                    self.tasks.spawn(run_session(SessionContext { group, rpc, id: *id }, changes));
                 self.jobs.insert(*id, SessionJob { step: sender, task });
             }
         }

@@ -9,14 +9,23 @@ use std::time::{Duration, Instant};
 use covey_os::clock;
 use covey_types::{NodeId, Wall};
 use futures::future::join_all;
+use serde::{Deserialize, Serialize};
 
-use super::{MetricAnswer, MetricQuestion, question};
-use crate::rpc::NodeRpc;
+use crate::rpc::{NodeRpc, PeerQuery};
 
 /// Number of nodes queried in parallel.
 const ASKED: usize = 8;
-/// Query timeout: slower responses are too imprecise.
-const TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Query for the wall clock of a node.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct ClockQuery;
+
+impl PeerQuery for ClockQuery {
+    const NAME: &'static str = "clock";
+    /// Slower responses are too imprecise.
+    const TIMEOUT: Duration = Duration::from_secs(3);
+    type Response = Wall;
+}
 
 /// Returns the median offset of the other clocks in milliseconds; positive if they are ahead, and
 /// `None` without a response.
@@ -29,24 +38,14 @@ pub(super) async fn offset(rpc: &NodeRpc, turn: usize) -> Option<i64> {
 }
 
 async fn measure_offset(rpc: &NodeRpc, peer: NodeId) -> Option<i64> {
-    let question = question::encode(&MetricQuestion::Clock)?;
     let (began, wall) = (Instant::now(), clock::wall());
-    let answer = rpc.question(peer, &question, TIMEOUT).await?;
-    let MetricAnswer::Clock(theirs) = question::decode(&answer)? else { return None };
+    let theirs = rpc.query(peer, &ClockQuery).await?;
     Some(offset_of(theirs, wall, began.elapsed()))
 }
 
 fn offset_of(theirs: Wall, began: Wall, took: Duration) -> i64 {
     let half = i64::try_from(took.as_millis() / 2).unwrap_or(i64::MAX);
     theirs.0.cast_signed().saturating_sub(began.0.cast_signed()).saturating_sub(half)
-}
-
-/// Returns the offset of another clock in microseconds; zero if the round trip explains the
-/// difference.
-pub(super) fn offset_us(theirs: u64, began: u64, took: Duration) -> i64 {
-    let half = i64::try_from(took.as_micros() / 2).unwrap_or(i64::MAX);
-    let offset = theirs.cast_signed().saturating_sub(began.cast_signed()).saturating_sub(half);
-    if offset.saturating_abs() > half { offset } else { 0 }
 }
 
 /// Returns the median. Of two middle values, the one nearer zero is chosen, since either may be
@@ -66,19 +65,16 @@ mod tests {
     use super::*;
 
     #[test]
+    fn clock_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<ClockQuery>();
+    }
+
+    #[test]
     fn clock_is_compared_with_half_the_round_trip() {
         let took = Duration::from_millis(40);
 
         assert_eq!(offset_of(Wall(5_020), Wall(5_000), took), 0);
         assert_eq!(offset_of(Wall(2_020), Wall(5_000), took), -3_000);
-    }
-
-    #[test]
-    fn difference_that_the_round_trip_explains_is_no_offset() {
-        let took = Duration::from_micros(40);
-
-        assert_eq!(offset_us(5_039, 5_000, took), 0);
-        assert_eq!(offset_us(2_020, 5_000, took), -3_000);
     }
 
     #[test]

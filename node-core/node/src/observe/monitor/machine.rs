@@ -2,52 +2,49 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    future::ready,
     io,
     path::PathBuf,
     sync::{
-        Arc, OnceLock,
+        Arc,
         atomic::{AtomicI64, Ordering},
     },
     time::Duration,
 };
 
-use bytes::Bytes;
 use covey_core::{
-    Node,
     monitor::{
         AlertEvaluator, Histogram, Metric, NodeMinute, Point, Recorder, SeriesQuery, SubjectMinute,
         SubjectSeries,
     },
-    node::NodeView,
     records::Breach,
 };
-use covey_host::{Host, Sampler};
-use covey_os::clock;
+use covey_host::Sampler;
+use covey_os::{clock, task::propagate_panic};
 use covey_state::settings::Values;
 use covey_types::{
     Epoch, Instant, Name, NodeId, Now, ShortName, Wall, alert::Subject, node_summary::MachineLoad,
 };
-use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::{
-    runtime::Handle,
     sync::watch,
     task::spawn_blocking,
     time::{MissedTickBehavior, interval},
 };
 
 use super::{
-    MemberLink, MetricAnswer, MetricQuestion, MetricValue, SeriesSubjects, clocks,
+    MetricQuery, MetricResponse, MetricValue, SeriesSubjects,
+    clocks::{self, ClockQuery},
     gather::{CollectedMetrics, MetricsCollector},
     history::MetricHistory,
-    prometheus, question,
+    notify::notify,
+    prometheus,
     reported::{ReportedMetrics, TooManyMetrics},
 };
 use crate::{
-    base::{logging::newest_lines, requests::RequestQueue},
-    observe::{inspect, traces::Traces},
-    rpc::{NodeRpc, PeerQueries},
-    serve::models::Models,
+    base::{Base, ticks::Ticks},
+    rpc::NodeRpc,
+    settings::NodeSettings,
 };
 
 /// Metrics of this node; cheap to clone.
@@ -63,12 +60,8 @@ struct MonitorInner {
     /// Median time of the other clocks at the last comparison, and the moment.
     compared: Mutex<Option<(Wall, std::time::Instant)>>,
     metrics: Mutex<MetricsState>,
-    traces: Traces,
-    models: Models,
-    /// Reads the links of the node.
-    requests: OnceLock<RequestQueue>,
-    /// Set by [`run`].
-    host: OnceLock<Host>,
+    /// Zero of the monotonic clock by which alert rules are evaluated.
+    started: std::time::Instant,
 }
 
 #[derive(Debug)]
@@ -87,8 +80,8 @@ struct MetricsState {
 const UNKNOWN: i64 = i64::MIN;
 /// Collection interval.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Number of collections between two clock queries.
-const CLOCK_TURN: usize = 10;
+/// Interval between two comparisons of clocks.
+const CLOCK_INTERVAL: Duration = Duration::from_secs(10);
 
 impl Monitor {
     /// Creates a monitor that stores minutes in `folder`.
@@ -108,26 +101,8 @@ impl Monitor {
             clock_offset: AtomicI64::new(UNKNOWN),
             compared: Mutex::default(),
             metrics: Mutex::new(kept),
-            traces: Traces::new(),
-            models: Models::default(),
-            requests: OnceLock::new(),
-            host: OnceLock::new(),
+            started: std::time::Instant::now(),
         }))
-    }
-
-    /// Sets the queue by which the links of the node are read; only the first call counts.
-    pub(crate) fn set_requests(&self, requests: RequestQueue) {
-        drop(self.0.requests.set(requests));
-    }
-
-    /// Returns the traces that this node measures.
-    pub(crate) fn traces(&self) -> &Traces {
-        &self.0.traces
-    }
-
-    /// Returns the models that this node knows, and its requests to them.
-    pub(crate) fn models(&self) -> &Models {
-        &self.0.models
     }
 
     /// Returns the latest load, without the message rate; `None` before the first collection.
@@ -153,66 +128,25 @@ impl Monitor {
     pub(crate) fn prometheus(&self) -> String {
         let kept = self.0.metrics.lock();
         let latest = latest(&kept.recorder);
-        let text = prometheus::text(self.0.me, &latest, &kept.counted, &kept.latency);
-        text + &prometheus::models(&self.models().report().uses)
+        prometheus::text(self.0.me, &latest, &kept.counted, &kept.latency)
     }
 
     /// Answers a query. Files are read on a blocking thread.
-    pub(crate) async fn answer(&self, question: MetricQuestion) -> io::Result<MetricAnswer> {
+    pub(super) async fn answer(&self, query: MetricQuery) -> io::Result<MetricResponse> {
         let monitor = self.clone();
-        let links =
-            if question == MetricQuestion::Links { self.links().await? } else { Vec::new() };
-        let found = spawn_blocking(move || match question {
-            MetricQuestion::Clock => Ok(MetricAnswer::Clock(clock::wall())),
-            MetricQuestion::Links => Ok(MetricAnswer::Links(links)),
-            MetricQuestion::Models => Ok(MetricAnswer::Models(monitor.models().report())),
-            MetricQuestion::Latest => {
-                Ok(MetricAnswer::Latest(latest(&monitor.0.metrics.lock().recorder)))
+        let response = spawn_blocking(move || match query {
+            MetricQuery::Latest => {
+                Ok(MetricResponse::Latest(latest(&monitor.0.metrics.lock().recorder)))
             }
-            MetricQuestion::Averages(seconds) => {
-                Ok(MetricAnswer::Averages(averages(&monitor.0.metrics.lock().recorder, seconds)))
+            MetricQuery::Averages(seconds) => {
+                Ok(MetricResponse::Averages(averages(&monitor.0.metrics.lock().recorder, seconds)))
             }
-            MetricQuestion::Series(which, read) => monitor.series(&which, &read),
-            MetricQuestion::Traces => Ok(MetricAnswer::Traces {
-                clock_us: clock::wall_micros(),
-                traces: monitor.traces().newest(),
-            }),
-            MetricQuestion::Spans(trace) => Ok(MetricAnswer::Spans {
-                clock_us: clock::wall_micros(),
-                spans: monitor.traces().spans(trace),
-            }),
-            MetricQuestion::Log { lines, search } => {
-                Ok(MetricAnswer::Log(newest_lines(lines, &search)))
-            }
-            MetricQuestion::Methods(name) => {
-                let methods = monitor.0.host.get().map(|host| inspect::methods(host, &name));
-                Ok(MetricAnswer::Methods(methods.unwrap_or_default()))
-            }
-            MetricQuestion::State(name) => {
-                let state = |host: &Host| Handle::current().block_on(inspect::state(host, &name));
-                Ok(MetricAnswer::State(monitor.0.host.get().and_then(state)))
-            }
+            MetricQuery::Series(which, read) => monitor.series(&which, &read),
         });
-        found.await.map_err(io::Error::other)?
+        response.await.map_err(io::Error::other)?
     }
 
-    async fn links(&self) -> io::Result<Vec<MemberLink>> {
-        let requests = self.0.requests.get().ok_or(io::ErrorKind::NotConnected)?;
-        let views = requests.view_now().await.map_err(io::Error::other)?;
-        let link = |view: &NodeView| {
-            let traffic = views.traffic.iter().find(|row| row.id == view.id);
-            MemberLink {
-                node: view.id,
-                state: view.state,
-                link: view.link,
-                sent_per_s: traffic.map_or(0, |row| row.sent_per_s),
-                received_per_s: traffic.map_or(0, |row| row.received_per_s),
-            }
-        };
-        Ok(views.nodes.iter().filter(|view| !view.this).map(link).collect())
-    }
-
-    fn series(&self, which: &SeriesSubjects, read: &SeriesQuery) -> io::Result<MetricAnswer> {
+    fn series(&self, which: &SeriesSubjects, read: &SeriesQuery) -> io::Result<MetricResponse> {
         // Steps of whole minutes are always read from the minute files.
         let live = !u64::from(read.step).is_multiple_of(SubjectMinute::SECONDS);
         let each = u64::from(read.count).saturating_mul(read.metrics.len() as u64);
@@ -242,7 +176,7 @@ impl Monitor {
         let found: Vec<SubjectSeries> = subjects.iter().filter_map(of).collect();
         // Metrics that agents report themselves are known only now.
         let series = found.iter().map(|of| of.series.len()).sum();
-        Ok(refusal(read.count.into(), series).unwrap_or(MetricAnswer::Series(found)))
+        Ok(refusal(read.count.into(), series).unwrap_or(MetricResponse::Series(found)))
     }
 
     fn is_of(&self, which: &SeriesSubjects, subject: &Subject) -> bool {
@@ -318,72 +252,86 @@ impl Monitor {
     }
 }
 
-impl PeerQueries for Monitor {
-    fn answer(&self, from: NodeId, asked: Bytes) -> BoxFuture<'_, Option<Bytes>> {
-        Box::pin(async move {
-            let question: MetricQuestion = question::decode(&asked)?;
-            let is_permitted = move |node: &Node| question::is_operator(node, from);
-            if question.is_for_operators()
-                && !self.0.requests.get()?.read(is_permitted).await.ok()?
-            {
-                return None;
-            }
-            let answer = Self::answer(self, question).await.ok()?;
-            question::encode(&answer).map(Bytes::from)
-        })
-    }
+/// Starts the collection of metrics in the data folder `data_dir`, the comparison of clocks and the
+/// notifications, and answers the queries of members.
+pub(crate) fn start(
+    base: &Base,
+    rpc: &NodeRpc,
+    settings: &NodeSettings,
+    data_dir: PathBuf,
+    sampler: Sampler,
+) -> Monitor {
+    let monitor = Monitor::new(base.id, data_dir.join("measures"));
+    let queried = monitor.clone();
+    rpc.register(move |_, query: MetricQuery| {
+        let monitor = queried.clone();
+        async move { monitor.answer(query).await.ok() }
+    });
+    rpc.register(|_, ClockQuery| ready(Some(clock::wall())));
+    let collector = MetricsCollector::new(base.id, sampler, data_dir, base.host.clone());
+    let collector = Arc::new(Mutex::new(collector));
+    let collected = monitor.clone();
+    let values = settings.changes();
+    base.supervise("metrics", move |_| {
+        collect(collected.clone(), Arc::clone(&collector), values.clone())
+    });
+    let compared = monitor.clone();
+    let rpc = rpc.clone();
+    base.supervise("clock comparison", move |base| {
+        compare_clocks(base, compared.clone(), rpc.clone())
+    });
+    base.supervise_with("alert notifications", settings.changes(), |base, values| {
+        notify(base.requests, base.inputs, values)
+    });
+    monitor
 }
 
 /// Collects metrics every second until the task is aborted.
-pub(crate) async fn run(
+async fn collect(
     monitor: Monitor,
-    sampler: Sampler,
-    (host, rpc, folder): (Host, NodeRpc, PathBuf),
+    collector: Arc<Mutex<MetricsCollector>>,
     values: watch::Receiver<Arc<Values>>,
 ) {
-    let began = std::time::Instant::now();
-    let _set_before = monitor.0.host.set(host.clone());
-    let mut gatherer = MetricsCollector::new(monitor.0.me, sampler, folder, host);
     let mut ticks = interval(INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut turn = 0_usize;
     loop {
         ticks.tick().await;
-        if turn.is_multiple_of(CLOCK_TURN) {
-            drop(tokio::spawn(compare_clocks(monitor.clone(), rpc.clone(), turn)));
-        }
-        turn += 1;
         let values = Arc::clone(&values.borrow());
-        let of = monitor.clone();
+        let monitor = monitor.clone();
+        let collector = Arc::clone(&collector);
         let measure = move || {
             let started = std::time::Instant::now();
-            let gathered = gatherer.gather(of.clock_offset(), &values.monitor_exclude);
-            let now = Now { at: Instant::default() + began.elapsed(), wall: clock::wall() };
+            let gathered = collector.lock().gather(monitor.clock_offset(), &values.monitor_exclude);
+            let now =
+                Now { at: Instant::default() + monitor.0.started.elapsed(), wall: clock::wall() };
             let agents = gathered.agents.len();
-            of.store(gathered, (now, &values));
+            monitor.store(gathered, (now, &values));
             tracing::trace!(agents, took_us = started.elapsed().as_micros(), "measured");
-            gatherer
         };
-        match spawn_blocking(measure).await {
-            Ok(returned) => gatherer = returned,
-            Err(error) => return tracing::warn!(%error, "nothing is measured any more"),
-        }
+        propagate_panic(spawn_blocking(measure).await);
     }
 }
 
-async fn compare_clocks(monitor: Monitor, rpc: NodeRpc, turn: usize) {
-    let (wall, at) = (clock::wall(), std::time::Instant::now());
-    let offset = clocks::offset(&rpc, turn).await;
-    monitor.0.clock_offset.store(offset.unwrap_or(UNKNOWN), Ordering::Relaxed);
-    *monitor.0.compared.lock() =
-        offset.map(|offset| (Wall(wall.0.saturating_add_signed(offset)), at));
+/// Compares this clock with those of other members, until the node stops.
+async fn compare_clocks(base: Base, monitor: Monitor, rpc: NodeRpc) {
+    let mut ticks = Ticks::new(CLOCK_INTERVAL, &base.inputs);
+    let mut turn = 0_usize;
+    while ticks.next().await {
+        let wall = clock::wall();
+        let at = std::time::Instant::now();
+        let offset = clocks::offset(&rpc, turn).await;
+        monitor.0.clock_offset.store(offset.unwrap_or(UNKNOWN), Ordering::Relaxed);
+        *monitor.0.compared.lock() =
+            offset.map(|offset| (Wall(wall.0.saturating_add_signed(offset)), at));
+        turn += 1;
+    }
 }
 
 /// Returns an error response if the query exceeds the maximum number of points.
-fn refusal(each: u64, count: usize) -> Option<MetricAnswer> {
+fn refusal(each: u64, count: usize) -> Option<MetricResponse> {
     let points = each.saturating_mul(count as u64);
-    (points > MetricAnswer::MAX_POINTS)
-        .then_some(MetricAnswer::TooMuch { points, max: MetricAnswer::MAX_POINTS })
+    (points > MetricResponse::MAX_POINTS)
+        .then_some(MetricResponse::TooMuch { points, max: MetricResponse::MAX_POINTS })
 }
 
 fn latest(recorder: &Recorder) -> Vec<(Subject, Vec<(Metric, f32)>)> {

@@ -3,12 +3,13 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_core::{Input, Node, monitor::AlertNotice};
+use covey_os::task::reap;
 use covey_state::settings::{AlertTarget, AlertTargets, Values};
 use covey_types::alert::Subject;
 use futures::future::join_all;
 use tokio::{
     sync::{mpsc, watch},
-    task::JoinHandle,
+    task::{AbortHandle, JoinSet},
     time::{MissedTickBehavior, interval, sleep},
 };
 
@@ -31,16 +32,18 @@ const FIRST_PAUSE: Duration = Duration::from_secs(1);
 ///
 /// The node records each of them once the destinations have it, or after the last attempt. A crash
 /// before that lets the next steward send the notification again, under the same id.
-pub(crate) async fn notify(
+pub(super) async fn notify(
     requests: RequestQueue,
     inputs: mpsc::Sender<Input>,
     values: watch::Receiver<Arc<Values>>,
 ) {
-    let mut running: BTreeMap<String, JoinHandle<()>> = BTreeMap::new();
+    let mut deliveries = JoinSet::new();
+    let mut running: BTreeMap<String, AbortHandle> = BTreeMap::new();
     let mut ticks = interval(INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     while !inputs.is_closed() {
         ticks.tick().await;
+        reap(&mut deliveries);
         let targets = values.borrow().alert_targets.clone();
         if targets.as_slice().is_empty() {
             continue;
@@ -60,7 +63,7 @@ pub(crate) async fn notify(
             let name = name_of(&notice.alert.subject, &views);
             let message = AlertMessage::new(&notice, &name, &views.status.problems);
             let sending = send((notice, message), targets.clone(), inputs.clone());
-            running.insert(id, tokio::spawn(sending));
+            running.insert(id, deliveries.spawn(sending));
         }
     }
 }

@@ -12,17 +12,12 @@ use covey_types::{
     alert::{MetricSubject, Subject},
 };
 
-use crate::serve::models::{ModelUsage, ModelUser};
-
 /// Upper bounds of the response-time buckets in milliseconds, from an in-process call to a timeout.
 const EDGES_MS: [f64; 14] =
     [0.01, 0.1, 0.5, 1.0, 2.5, 5.0, 10.0, 25.0, 50.0, 100.0, 250.0, 1_000.0, 5_000.0, 30_000.0];
 
 /// Counter: name, description and source.
 type PrometheusCounter = (&'static str, &'static str, fn(&AgentMeasure) -> u64);
-
-/// Metric of models: name, description, type and source.
-type ModelMetric = (&'static str, &'static str, &'static str, fn(&ModelUsage) -> f64);
 
 /// Formats the latest metrics, and the counters since the start of the node.
 pub(super) fn text(
@@ -72,33 +67,6 @@ pub(super) fn text(
     text.0
 }
 
-/// Formats the requests of this node's programs to models.
-pub(super) fn models(uses: &[(ModelUser, ModelUsage)]) -> String {
-    let metrics: [ModelMetric; 5] = [
-        ("covey_model_requests", "Requests in flight.", "gauge", |it| it.in_flight.into()),
-        ("covey_model_requests_total", "Answered requests.", "counter", |it| float(it.requests)),
-        ("covey_model_input_tokens_total", "Tokens of the requests.", "counter", |it| {
-            float(it.input_tokens)
-        }),
-        ("covey_model_output_tokens_total", "Tokens of the answers.", "counter", |it| {
-            float(it.output_tokens)
-        }),
-        ("covey_model_output_seconds_total", "Time in which models answered.", "counter", |it| {
-            float(it.output_ms) / 1_000.0
-        }),
-    ];
-    let mut text = PrometheusText::default();
-    for (name, doc, kind, of) in metrics.into_iter().filter(|_| !uses.is_empty()) {
-        text.head(name, doc, kind);
-        for (ModelUser { agent, model, program }, usage) in uses {
-            let (model, program) = (model.as_str(), program.as_str());
-            let labels = [("agent", agent.as_str()), ("model", model), ("program", program)];
-            text.line(name, &labels, of(usage));
-        }
-    }
-    text.0
-}
-
 /// Returns the Prometheus name of a metric, and the factor to its base unit.
 fn name_of(metric: Metric) -> (String, f64) {
     let (unit, scale) = match metric.unit() {
@@ -117,14 +85,14 @@ fn name_of(metric: Metric) -> (String, f64) {
 }
 
 #[derive(Debug, Default)]
-struct PrometheusText(String);
+pub(crate) struct PrometheusText(pub(crate) String);
 
 impl PrometheusText {
-    fn head(&mut self, name: &str, doc: &str, kind: &str) {
+    pub(crate) fn head(&mut self, name: &str, doc: &str, kind: &str) {
         self.write(format_args!("# HELP {name} {}\n# TYPE {name} {kind}\n", escaped(doc, false)));
     }
 
-    fn line(&mut self, name: &str, labels: &[(&str, &str)], value: f64) {
+    pub(crate) fn line(&mut self, name: &str, labels: &[(&str, &str)], value: f64) {
         self.write(format_args!("{name}"));
         for (place, (label, said)) in labels.iter().enumerate() {
             let open = if place == 0 { '{' } else { ',' };
@@ -187,7 +155,7 @@ fn escaped(text: &str, quotes: bool) -> String {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "Prometheus counts in floats")]
-fn float(count: u64) -> f64 {
+pub(crate) fn float(count: u64) -> f64 {
     count as f64
 }
 

@@ -99,7 +99,7 @@ impl Gateway {
             let state = Arc::clone(&state);
             async move { state.0.serve_host(&state.1, request, &client).await }
         };
-        serve(listener, streams, pending(), answer).await;
+        serve(listener, &self.tasks, streams, pending(), answer).await;
     }
 
     async fn serve_host(

@@ -2,13 +2,13 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    mem,
     sync::Arc,
     time::Duration,
 };
 
 use axum::body::Body;
 use covey_core::outbox::Route;
+use covey_os::task::Task;
 use covey_types::{Name, NodeId};
 use hyper::client::conn::http1::SendRequest;
 use parking_lot::Mutex;
@@ -35,8 +35,8 @@ struct ConnectionTable {
     in_flight: BTreeMap<Name, usize>,
     /// Waiting connections. Some are still busy with the end of an answer.
     idle: VecDeque<HttpConnection>,
-    /// `true` while a task closes waiting connections at the end of their lifetime.
-    is_expiring: bool,
+    /// Task that closes waiting connections at the end of their lifetime, while there are any.
+    expiry: Option<Task>,
 }
 
 /// HTTP connection to an instance.
@@ -79,9 +79,7 @@ impl Connections {
             table.idle.pop_front();
         }
         table.idle.push_back(connection);
-        if !mem::replace(&mut table.is_expiring, true) {
-            drop(tokio::spawn(self.clone().expire()));
-        }
+        table.expiry.get_or_insert_with(|| Task::spawn(self.clone().expire()));
     }
 
     /// Returns a connection to the instance that is ready for a request.
@@ -99,7 +97,7 @@ impl Connections {
             let mut table = self.0.lock();
             table.idle.retain(|idle| idle.opened.elapsed() < LIFETIME);
             if table.idle.is_empty() {
-                table.is_expiring = false;
+                table.expiry = None;
                 return;
             }
         }

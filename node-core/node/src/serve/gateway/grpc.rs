@@ -12,6 +12,7 @@ use axum::{
 };
 use covey_core::outbox::Route;
 use covey_types::Name;
+use futures::FutureExt as _;
 use hyper::{
     body::Incoming,
     client::conn::http2::{Builder, SendRequest},
@@ -121,7 +122,7 @@ impl Gateway {
         builder.initial_connection_window_size(MAX_STREAMS * STREAM_WINDOW);
         let (sender, connection) = builder.handshake(TokioIo::new(tunnel)).await?;
         // Ends with the last sender, or with the tasks of the executor.
-        drop(tokio::spawn(connection));
+        self.tasks.spawn(connection.map(drop));
         client.grpc.keep(instance, sender.clone());
         Ok((sender, in_flight))
     }
@@ -138,7 +139,7 @@ struct InstanceExecutor {
 impl<F: Future<Output: Send> + Send + 'static> Executor<F> for InstanceExecutor {
     fn execute(&self, task: F) {
         let Self { gateway, instance } = self.clone();
-        drop(tokio::spawn(async move { gateway.run_connection(&instance, task).await }));
+        self.gateway.tasks.spawn(async move { gateway.run_connection(&instance, task).await });
     }
 }
 

@@ -175,11 +175,11 @@ impl Gateway {
             && let Some(route) = self.rpc.routes().get(&in_flight.instance)
         {
             let gateway = self.clone();
-            drop(tokio::spawn(async move {
+            self.tasks.spawn(async move {
                 let instance = (in_flight.instance.clone(), route);
                 gateway.run_connection(&instance, join(client, server)).await;
                 drop(in_flight);
-            }));
+            });
         }
         Response::from_parts(head, Body::empty())
     }
@@ -224,7 +224,7 @@ impl Gateway {
             connection.without_shutdown().map(drop).boxed()
         };
         let (gateway, to) = (self.clone(), instance.clone());
-        drop(tokio::spawn(async move { gateway.run_connection(&to, connection).await }));
+        self.tasks.spawn(async move { gateway.run_connection(&to, connection).await });
         Ok((HttpConnection { instance, opened: Instant::now(), sender }, in_flight))
     }
 }

@@ -9,8 +9,9 @@ use std::{
     time::Duration,
 };
 
+use covey_os::task::Task;
 use covey_types::{Name, agent::Port, network::NetworkId};
-use tokio::{net::TcpListener, sync::watch, task::JoinHandle, time::sleep};
+use tokio::{net::TcpListener, sync::watch, time::sleep};
 
 use super::{
     Gateway,
@@ -28,9 +29,9 @@ pub(crate) struct LanServices {
     /// Agents that are served if there is a home network.
     wanted: BTreeSet<Name>,
     access: watch::Sender<LanAccess>,
-    server: Option<JoinHandle<()>>,
+    server: Option<Task>,
     /// Tasks that announce the names.
-    names: BTreeMap<Name, JoinHandle<()>>,
+    names: BTreeMap<Name, Task>,
 }
 
 impl LanServices {
@@ -49,25 +50,33 @@ impl LanServices {
     /// Serves the agents to exactly these networks.
     pub(crate) fn admit(&mut self, networks: Vec<NetworkId>) {
         let agents = if networks.is_empty() { BTreeSet::new() } else { self.wanted.clone() };
-        let surplus = self.names.extract_if(.., |agent, _| !agents.contains(agent));
-        surplus.for_each(|(_, task)| task.abort());
+        self.names.retain(|agent, _| agents.contains(agent));
+        let supervisor = &self.gateway.supervisor;
         for agent in &agents {
             self.names.entry(agent.clone()).or_insert_with(|| {
-                let (gateway, agent) = (self.gateway.clone(), agent.clone());
-                tokio::spawn(async move { gateway.net.announce(&agent, Port::LAN).await })
+                let gateway = self.gateway.clone();
+                let agent = agent.clone();
+                let announce = move || gateway.clone().announce(agent.clone());
+                Task::spawn(supervisor.supervise("LAN name", announce))
             });
         }
-        if !agents.is_empty() && self.server.is_none() {
-            let serve = self.gateway.clone().serve_lan(self.access.subscribe());
-            self.server = Some(tokio::spawn(serve));
-        } else if let Some(server) = self.server.take_if(|_| agents.is_empty()) {
-            server.abort();
+        if agents.is_empty() {
+            self.server = None;
+        } else if self.server.is_none() {
+            let gateway = self.gateway.clone();
+            let access = self.access.subscribe();
+            let serve = move || gateway.clone().serve_lan(access.clone());
+            self.server = Some(Task::spawn(supervisor.supervise("LAN server", serve)));
         }
         self.access.send_replace(LanAccess { agents, networks });
     }
 }
 
 impl Gateway {
+    async fn announce(self, agent: Name) {
+        self.net.announce(&agent, Port::LAN).await;
+    }
+
     async fn serve_lan(self, access: watch::Receiver<LanAccess>) {
         let listener = loop {
             match TcpListener::bind((Ipv4Addr::UNSPECIFIED, Port::LAN)).await {

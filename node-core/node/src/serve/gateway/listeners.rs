@@ -9,11 +9,11 @@ use std::{
 };
 
 use axum::serve::Listener;
+use covey_os::task::Task;
 use covey_types::Name;
 use tokio::{
     net::{TcpListener, TcpStream},
     sync::{Semaphore, SemaphorePermit},
-    task::JoinHandle,
     time::{Instant, sleep},
 };
 
@@ -43,7 +43,7 @@ pub(crate) enum PortClients {
 pub(crate) struct TcpListeners {
     gateway: Gateway,
     clients: PortClients,
-    open: BTreeMap<u16, (Name, JoinHandle<()>)>,
+    open: BTreeMap<u16, (Name, Task)>,
 }
 
 impl TcpListeners {
@@ -62,8 +62,11 @@ impl TcpListeners {
         }
         for (number, agent) in ports {
             if let Entry::Vacant(place) = self.open.entry(number) {
-                let listen = self.gateway.clone().listen(self.clients, number, agent.clone());
-                let task = tokio::spawn(listen);
+                let gateway = self.gateway.clone();
+                let clients = self.clients;
+                let target = agent.clone();
+                let listen = move || gateway.clone().listen(clients, number, target.clone());
+                let task = Task::spawn(self.gateway.supervisor.supervise("TCP listener", listen));
                 place.insert((agent, task));
             }
         }
@@ -101,7 +104,7 @@ impl Gateway {
             // The semaphore is never closed.
             let Ok(place) = PLACES.acquire().await else { return };
             let client = (client, place);
-            drop(tokio::spawn(self.clone().serve_client(client, agent.clone(), number)));
+            self.tasks.spawn(self.clone().serve_client(client, agent.clone(), number));
         }
     }
 

@@ -16,9 +16,10 @@ use axum::{
     http::{HeaderMap, HeaderName, Method, StatusCode, Version, header, request::Parts},
     response::{IntoResponse as _, Response},
 };
+use covey_os::task::Task;
 use covey_types::Name;
 use futures::{
-    StreamExt as _,
+    FutureExt as _, StreamExt as _,
     stream::{self, BoxStream},
 };
 use http_body_util::{BodyExt as _, StreamBody};
@@ -244,7 +245,7 @@ impl Gateway {
         let opened = self.open(&instance.0, AgentPort::Models, instance.1).await;
         let tunnel = opened.ok().ok_or(ServerFailure::Unreachable)?;
         let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel)).await?;
-        in_flight.hold(tokio::spawn(connection.without_shutdown()).abort_handle());
+        in_flight.hold(Task::spawn(connection.without_shutdown().map(drop)));
         let sent = Instant::now();
         let mut request = Request::new(Body::from(body.clone()));
         *request.method_mut() = parts.method.clone();

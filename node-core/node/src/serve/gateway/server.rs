@@ -16,6 +16,7 @@ use axum::{
     response::Response,
     serve::Listener,
 };
+use covey_os::task::TaskSet;
 use futures::FutureExt as _;
 use hyper::{
     body::{Body as _, Incoming},
@@ -61,11 +62,12 @@ impl Downstream {
 }
 
 /// Answers the requests of a listener's clients until `closed` is ready, then waits for the answers that
-/// have begun. If the future is dropped, these answers are finished in the background.
+/// have begun. If the future is dropped, these answers are finished by `tasks`.
 ///
 /// `streams` is the maximum number of open requests on an HTTP/2 connection.
 pub(crate) async fn serve<F>(
     mut listener: impl Listener<Addr = SocketAddr>,
+    tasks: &TaskSet,
     streams: u32,
     closed: impl Future<Output = ()>,
     answer: impl Fn(Request, Arc<Downstream>) -> F + Clone + Send + Sync + 'static,
@@ -95,7 +97,7 @@ pub(crate) async fn serve<F>(
         });
         let connection = builder.serve_connection_with_upgrades(TokioIo::new(stream), service);
         // An error concerns the one client, which may leave at any time.
-        drop(tokio::spawn(connections.watch(connection.into_owned())));
+        tasks.spawn(connections.watch(connection.into_owned()).map(drop));
     }
     drop(listener);
     connections.shutdown().await;

@@ -17,9 +17,21 @@ use tokio::{
 };
 
 use super::{AgentPort, ConnectFailure, Gateway};
-use crate::base::tunnel::{TunnelRequest, read, write};
+use crate::base::tunnel::{TunnelRequest, open, read, write};
 
-/// Answer to [`TunnelRequest::Agent`].
+/// Request for a connection to a port of an instance.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct PortRequest {
+    agent: Name,
+    epoch: Epoch,
+    port: AgentPort,
+}
+
+impl TunnelRequest for PortRequest {
+    const NAME: &'static str = "port";
+}
+
+/// Answer to a [`PortRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum TunnelAnswer {
     /// The agent accepted the connection.
@@ -60,10 +72,8 @@ impl Gateway {
             };
         }
         let opening = async {
-            let mut tunnel = self.net.open_tunnel(route.node).await.ok()?;
-            let (agent, epoch) = (agent.clone(), route.epoch);
-            let request = TunnelRequest::Agent { agent, epoch, port };
-            write(&mut tunnel, &request).await.ok()?;
+            let request = PortRequest { agent: agent.clone(), epoch: route.epoch, port };
+            let mut tunnel = open(&self.net, route.node, &request).await.ok()?;
             let answer = read(&mut tunnel).await.ok()?;
             Some((tunnel, answer))
         };
@@ -77,13 +87,9 @@ impl Gateway {
 }
 
 /// Connects a tunnel that a member opened to a port of an instance, until either side closes it.
-pub(crate) async fn accept(
-    host: &Host,
-    instance: (&Name, Epoch),
-    port: AgentPort,
-    mut tunnel: Tunnel,
-) {
-    let connected = local(host, instance, port).await;
+pub(super) async fn accept(host: Host, request: PortRequest, mut tunnel: Tunnel) {
+    let PortRequest { agent, epoch, port } = request;
+    let connected = local(&host, (&agent, epoch), port).await;
     let answer = connected.as_ref().err().copied().unwrap_or(TunnelAnswer::Connected);
     if write(&mut tunnel, &answer).await.is_ok()
         && let Ok(mut stream) = connected

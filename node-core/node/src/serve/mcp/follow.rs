@@ -7,6 +7,7 @@ use std::{
 };
 
 use covey_core::{Node, records::SharedValue};
+use covey_os::task::Task;
 use covey_types::{
     Name,
     mcp::{MAX_PAGES, Members},
@@ -15,12 +16,11 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use tokio::{
     sync::{mpsc, watch},
-    task::JoinHandle,
     time::{sleep, timeout},
 };
 
 use super::{McpEntry, McpError, McpList, McpServers, unusable};
-use crate::base::requests::RequestQueue;
+use crate::{base::Base, serve::gateway::Gateway};
 
 /// Minimum interval between two searches for servers: names of agents change in bursts.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
@@ -38,30 +38,37 @@ struct McpDescription {
     capabilities: Members,
 }
 
+/// Starts to follow the MCP servers of the cluster. `names` changes when an agent starts or ends.
+pub(crate) fn start(base: &Base, gateway: Gateway, names: watch::Receiver<u64>) -> McpServers {
+    let servers = McpServers::new(gateway);
+    let followed = servers.clone();
+    base.supervise("MCP servers", move |base| followed.clone().follow(base, names.clone()));
+    servers
+}
+
 impl McpServers {
-    /// Follows the servers of all agents that should run, until the node stops. `names` changes when an
-    /// agent starts or ends.
-    pub(crate) async fn follow(self, requests: RequestQueue, mut names: watch::Receiver<u64>) {
-        let mut followers: BTreeMap<Name, JoinHandle<()>> = BTreeMap::new();
-        while let Ok(servers) = requests.read(servers).await {
-            let surplus = followers.extract_if(.., |agent, _| !servers.contains(agent));
-            surplus.for_each(|(_, follower)| follower.abort());
+    /// Follows the servers of all agents that should run, until the node stops.
+    async fn follow(self, base: Base, mut names: watch::Receiver<u64>) {
+        let mut followers: BTreeMap<Name, Task> = BTreeMap::new();
+        while let Ok(servers) = base.requests.read(servers).await {
+            followers.retain(|agent, _| servers.contains(agent));
             self.lists.send_if_modified(|lists| {
                 let before = lists.len();
                 lists.retain(|agent, _| servers.contains(agent));
                 lists.len() < before
             });
             for agent in servers {
-                followers
-                    .entry(agent.clone())
-                    .or_insert_with(|| tokio::spawn(self.clone().follow_server(agent)));
+                followers.entry(agent.clone()).or_insert_with(|| {
+                    let servers = self.clone();
+                    let follow = move || servers.clone().follow_server(agent.clone());
+                    Task::spawn(base.supervisor.supervise("MCP server", follow))
+                });
             }
             sleep(SEARCH_INTERVAL).await;
             if names.changed().await.is_err() {
                 break;
             }
         }
-        followers.into_values().for_each(|follower| follower.abort());
     }
 
     /// Reads the lists of a server at each of its starts and changes, until the task is aborted.

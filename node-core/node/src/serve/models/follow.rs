@@ -1,33 +1,49 @@
 //! Keeps the known models current.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, future::ready, time::Duration};
 
-use covey_core::{Input, Node, records::SharedValue};
+use covey_core::{Node, records::SharedValue};
 use covey_types::{Name, NodeId};
-use futures::future::join_all;
-use tokio::sync::mpsc;
+use serde::{Deserialize, Serialize};
 
 use super::{ModelReport, Models, servers::LocalServers};
 use crate::{
-    base::{requests::RequestQueue, ticks::Ticks},
-    driver::NodeParts,
-    observe::monitor::{MetricAnswer, MetricQuestion, decode, encode},
-    rpc::NodeRpc,
+    base::{Base, ticks::Ticks},
+    rpc::{NodeRpc, PeerQuery},
 };
 
 /// Interval between two reports of a member: the choice of a server depends on the requests in flight.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Time limit for a report: a silent member delays the others only so long.
-const TIMEOUT: Duration = Duration::from_millis(500);
 /// Number of reports between two looks at the servers of the agents on this node.
 const LOOK_TURN: usize = 3;
 /// Members that are asked for a report at a time. In a larger cluster, members take turns.
 const ASKED: usize = 32;
 
+/// Query for the models of a node's servers, and for its requests to all servers.
+#[derive(Debug, Serialize, Deserialize)]
+struct ModelsQuery;
+
+impl PeerQuery for ModelsQuery {
+    const NAME: &'static str = "models";
+    /// A silent member delays the reports of the others for this long.
+    const TIMEOUT: Duration = Duration::from_millis(500);
+    type Response = ModelReport;
+}
+
+/// Starts the search for models, and answers the queries of members.
+pub(crate) fn start(base: &Base, rpc: NodeRpc) -> Models {
+    let models = Models::default();
+    let queried = models.clone();
+    rpc.register(move |_, ModelsQuery| ready(Some(queried.report())));
+    let followed = models.clone();
+    base.supervise("models", move |base| follow(base, followed.clone(), rpc.clone()));
+    models
+}
+
 /// Asks the servers on this node for their models, and exchanges reports while the cluster has a model
 /// server, until the node stops.
-pub(crate) async fn follow(parts: NodeParts, requests: RequestQueue, inputs: mpsc::Sender<Input>) {
-    let models = parts.monitor.models().clone();
+async fn follow(base: Base, models: Models, rpc: NodeRpc) {
+    let Base { host, requests, inputs, .. } = base;
     let (mut servers, mut turn, mut is_shared) = (LocalServers::default(), 0_usize, false);
     let mut ticks = Ticks::new(INTERVAL, &inputs);
     while ticks.next().await {
@@ -36,10 +52,10 @@ pub(crate) async fn follow(parts: NodeParts, requests: RequestQueue, inputs: mps
             is_shared = !budgets.is_empty();
             let limited = budgets.into_iter().filter_map(|(agent, tokens)| Some((agent, tokens?)));
             models.set_budgets(limited.collect());
-            models.set_local(servers.look(&parts.host).await);
+            models.set_local(servers.look(&host).await);
         }
         if is_shared {
-            exchange(&models, &parts.rpc, turn).await;
+            exchange(&models, &rpc, turn).await;
         }
         turn = turn.wrapping_add(1);
     }
@@ -59,18 +75,23 @@ fn budgets_of_servers(node: &Node) -> BTreeMap<Name, Option<u64>> {
 
 /// Requests the reports of some members.
 async fn exchange(models: &Models, rpc: &NodeRpc, turn: usize) {
-    let Some(question) = encode(&MetricQuestion::Models) else { return };
     let peers = rpc.peers();
     let first = turn.wrapping_mul(ASKED).checked_rem(peers.len()).unwrap_or_default();
-    let asked = peers.iter().cycle().skip(first).take(ASKED.min(peers.len()));
-    let reports = join_all(asked.map(|peer| report_of(rpc, *peer, &question))).await;
-    for (peer, report) in reports.into_iter().flatten() {
-        models.set_report(peer, report);
+    let asked: Vec<NodeId> =
+        peers.iter().copied().cycle().skip(first).take(ASKED.min(peers.len())).collect();
+    for (peer, report) in rpc.query_all(&asked, &ModelsQuery).await {
+        if let Some(report) = report {
+            models.set_report(peer, report);
+        }
     }
 }
 
-async fn report_of(rpc: &NodeRpc, peer: NodeId, question: &[u8]) -> Option<(NodeId, ModelReport)> {
-    let answer = rpc.question(peer, question, TIMEOUT).await?;
-    let MetricAnswer::Models(report) = decode(&answer)? else { return None };
-    Some((peer, report))
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn models_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<ModelsQuery>();
+    }
 }

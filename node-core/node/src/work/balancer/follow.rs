@@ -5,24 +5,31 @@ use std::{
     time::Duration,
 };
 
-use covey_os::entropy;
+use covey_os::{
+    entropy,
+    task::{Task, propagate_panic, reap},
+};
 use covey_raft::ConsensusHandle;
 use covey_state::{
     balancer::{
         AttemptEnd, DispatchRound, Dispatcher, LoadLimits, OpenTasks, Queue, Settlement,
         TaskCandidate, TaskCommand, TaskState, Tasks,
     },
-    cluster_state::ClusterState,
+    cluster_state::{ClusterState, StatePart},
 };
 use covey_types::NodeId;
 use tokio::{
     sync::mpsc,
-    task::AbortHandle,
+    task::{AbortHandle, JoinSet},
     time::{Instant, sleep},
 };
 
 use super::{attempt, results::propose_results};
-use crate::{base::stewardship::Stewardship, settings::NodeSettings, work::messages::Messages};
+use crate::{
+    base::{Base, stewardship::Stewardship},
+    settings::NodeSettings,
+    work::messages::Messages,
+};
 
 /// Lifetime of cached task candidates: a search for a thousand agents occupies the event loop of
 /// the node for a millisecond.
@@ -38,11 +45,11 @@ const ENDS: usize = 1_024;
 
 /// Handles of the node that the steward uses.
 #[derive(Debug)]
-pub(crate) struct StewardHandles {
-    pub(crate) stewardship: Stewardship,
-    pub(crate) consensus: ConsensusHandle,
-    pub(crate) messages: Messages,
-    pub(crate) settings: NodeSettings,
+struct StewardHandles {
+    stewardship: Stewardship,
+    consensus: ConsensusHandle,
+    messages: Messages,
+    settings: NodeSettings,
 }
 
 /// State of the steward.
@@ -52,23 +59,40 @@ struct TaskSteward {
     dispatcher: Dispatcher,
     candidates: BTreeMap<Queue, (Instant, Vec<TaskCandidate>)>,
     calls: HashMap<u64, AbortHandle>,
+    /// Owner of the calls.
+    tasks: JoinSet<()>,
     results: mpsc::Sender<Settlement>,
 }
 
+/// Starts the steward of tasks.
+pub(crate) fn start(base: &Base, messages: Messages, settings: NodeSettings) {
+    base.supervise("task steward", move |base| {
+        follow(StewardHandles {
+            stewardship: base.stewardship(StatePart::Tasks),
+            consensus: base.consensus,
+            messages: messages.clone(),
+            settings: settings.clone(),
+        })
+    });
+}
+
 /// Runs until the node stops.
-pub(crate) async fn follow(reach: StewardHandles) {
+async fn follow(reach: StewardHandles) {
     // Randomness spreads the assignments; without entropy, a constant seed is sufficient.
     let seed = entropy::bytes().map_or(0, u64::from_be_bytes);
-    let (ends, told) = mpsc::channel(ENDS);
-    drop(tokio::spawn(propose_results(reach.consensus.clone(), told, Duration::ZERO)));
+    let (ends, results) = mpsc::channel(ENDS);
+    let mut proposer =
+        Task::spawn(propose_results(reach.consensus.clone(), results, Duration::ZERO));
     let mut steward = TaskSteward {
         handles: reach,
         dispatcher: Dispatcher::new(seed),
         candidates: BTreeMap::new(),
         calls: HashMap::new(),
+        tasks: JoinSet::new(),
         results: ends,
     };
     loop {
+        reap(&mut steward.tasks);
         let pause = steward.run_round().await;
         let pause = async {
             match pause {
@@ -79,6 +103,7 @@ pub(crate) async fn follow(reach: StewardHandles) {
         tokio::select! {
             runs = steward.handles.stewardship.changed() => if !runs { return },
             () = pause => {}
+            ended = &mut proposer => return propagate_panic(ended).unwrap_or_default(),
         }
     }
 }
@@ -176,13 +201,13 @@ impl TaskSteward {
         for call in calls {
             let (messages, ends) = (self.handles.messages.clone(), self.results.clone());
             let task = call.task;
-            let call = tokio::spawn(async move {
+            let call = self.tasks.spawn(async move {
                 if let Some(end) = attempt::run(messages, call).await {
                     // The channel is closed when the node stops.
                     drop(ends.send(end).await);
                 }
             });
-            self.calls.insert(task, call.abort_handle());
+            self.calls.insert(task, call);
         }
         let mut acts = Vec::new();
         if !choices.is_empty() {

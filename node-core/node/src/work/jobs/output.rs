@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 use covey_content::{ContentError, ContentStore, FileChunk, ObjectId};
 use covey_host::{JobSpool, JobStream, OutputFrame};
 use covey_net::{Net, Tunnel};
+use covey_os::task::TaskSet;
 use covey_raft::{ConsensusHandle, ProposeError};
 use covey_state::{
     balancer::{Task, TaskPhase},
@@ -20,7 +21,10 @@ use tokio::{
 };
 
 use crate::{
-    base::tunnel::{self, TunnelRequest},
+    base::{
+        Base,
+        tunnel::{self, TunnelRequest},
+    },
     content::{Content, ContentFetchError},
 };
 
@@ -32,6 +36,8 @@ pub(crate) struct Jobs {
     content: Content,
     /// Output of the jobs that run here.
     spools: Arc<Mutex<BTreeMap<u64, JobSpool>>>,
+    /// Owner of the tasks that serve readers on this node.
+    tasks: TaskSet,
 }
 
 /// Request for the output of a job at the node that runs the job.
@@ -41,6 +47,10 @@ pub(crate) struct JobOutputRequest {
     /// Position to start from.
     offset: u64,
     part: OutputPart,
+}
+
+impl TunnelRequest for JobOutputRequest {
+    const NAME: &'static str = "job_output";
 }
 
 /// Part of the output of a job.
@@ -82,8 +92,9 @@ const END_CHUNKS: usize = 5;
 const BUFFER_SIZE: usize = 64 << 10;
 
 impl Jobs {
-    pub(crate) fn new(net: Net, consensus: ConsensusHandle, content: Content) -> Self {
-        Self { net, consensus, content, spools: Arc::default() }
+    pub(super) fn new(base: &Base, content: Content) -> Self {
+        let Base { net, consensus, tasks, .. } = base.clone();
+        Self { net, consensus, content, spools: Arc::default(), tasks }
     }
 
     /// Returns the id of this node.
@@ -118,7 +129,7 @@ impl Jobs {
 
     /// Sends the output of a job that runs here, until the reader closes the tunnel. Closes the
     /// tunnel at once if the job does not run here.
-    pub(crate) async fn serve(&self, request: JobOutputRequest, tunnel: Tunnel) {
+    pub(super) async fn serve(self, request: JobOutputRequest, tunnel: Tunnel) {
         let JobOutputRequest { job, offset, part } = request;
         let Some(spool) = self.spools.lock().get(&job).cloned() else { return };
         let offset = if part == OutputPart::End { spool.end().await } else { offset };
@@ -210,13 +221,10 @@ impl Jobs {
     async fn open(&self, node: NodeId, request: JobOutputRequest) -> Option<Tunnel> {
         if node == self.node() {
             let (near, far) = duplex(BUFFER_SIZE);
-            let jobs = self.clone();
-            drop(tokio::spawn(async move { jobs.serve(request, Box::new(far)).await }));
+            self.tasks.spawn(self.clone().serve(request, Box::new(far)));
             return Some(Box::new(near));
         }
-        let mut tunnel = self.net.open_tunnel(node).await.ok()?;
-        tunnel::write(&mut tunnel, &TunnelRequest::Job(request)).await.ok()?;
-        Some(tunnel)
+        tunnel::open(&self.net, node, &request).await.ok()
     }
 
     /// Sends the output in a result from `position` on.

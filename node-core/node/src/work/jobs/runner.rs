@@ -5,6 +5,7 @@ use std::{
     time::Duration,
 };
 
+use covey_os::task::{Task, propagate_panic};
 use covey_raft::ConsensusHandle;
 use covey_state::{
     balancer::{AttemptEnd, Settlement},
@@ -37,6 +38,8 @@ pub(crate) struct JobRunner {
     /// Jobs that had begun when this node ended the last time, without a reported end.
     interrupted: BTreeSet<u64>,
     ends: mpsc::Sender<Settlement>,
+    /// Task that proposes the ends.
+    proposer: Task,
 }
 
 #[derive(Debug)]
@@ -64,9 +67,9 @@ impl JobRunner {
         (cluster, consensus): (Stewardship, ConsensusHandle),
     ) -> Self {
         let (ends, reported) = mpsc::channel(ENDS);
-        drop(tokio::spawn(propose_results(consensus, reported, REPORT_INTERVAL)));
+        let proposer = Task::spawn(propose_results(consensus, reported, REPORT_INTERVAL));
         let (jobs, running) = Default::default();
-        Self { name, execution, cluster, jobs, running, interrupted, ends }
+        Self { name, execution, cluster, jobs, running, interrupted, ends, proposer }
     }
 
     /// Runs until the node stops.
@@ -83,13 +86,11 @@ impl JobRunner {
                     }
                     true
                 }
-                Some(ended) = self.running.join_next() => match ended {
-                    Ok((id, end)) => self.on_end(id, end).await,
-                    Err(error) => {
-                        tracing::error!(%error, "a job is lost");
-                        false
-                    }
+                Some(ended) = self.running.join_next() => match propagate_panic(ended) {
+                    Some((id, end)) => self.on_end(id, end).await,
+                    None => false,
                 },
+                ended = &mut self.proposer => return propagate_panic(ended).unwrap_or_default(),
             };
         }
     }

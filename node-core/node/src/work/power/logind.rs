@@ -10,8 +10,10 @@ use futures::StreamExt as _;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use zbus::{Connection, Message, Proxy, proxy::SignalStream, zvariant::OwnedFd};
 
-use super::PowerTargets;
-use crate::base::requests::DriverRequest;
+use crate::{
+    base::{Base, requests::DriverRequest},
+    work::jobs::Jobs,
+};
 
 /// Delay that logind grants unless `InhibitDelayMaxSec` is set.
 const DEFAULT_DELAY: Duration = Duration::from_secs(5);
@@ -27,17 +29,18 @@ const JOB_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Connection to logind.
 struct Logind {
     manager: Proxy<'static>,
-    node: PowerTargets,
+    base: Base,
+    jobs: Jobs,
 }
 
 /// Follows logind until the task is aborted, which releases all locks. Without logind, a node notices
 /// a sleep at the resume, and a shutdown by its signal.
-pub(crate) async fn follow(node: PowerTargets) {
+pub(super) async fn follow(base: Base, jobs: Jobs) {
     let run = async {
         let bus = Connection::system().await?;
         let (name, path) = ("org.freedesktop.login1", "/org/freedesktop/login1");
         let manager = Proxy::new(&bus, name, path, "org.freedesktop.login1.Manager").await?;
-        let logind = Logind { manager, node };
+        let logind = Logind { manager, base, jobs };
         tokio::select! {
             ended = logind.follow_sleep() => ended,
             ended = logind.follow_shutdown() => ended,
@@ -78,7 +81,7 @@ impl Logind {
         wait_for(&mut signals, Stage::Begins).await?;
         self.hand_over().await;
         let stop = DriverRequest::Stop { reason: "the computer shuts down".to_owned() };
-        self.node.requests.send(stop).await;
+        self.base.requests.send(stop).await;
         pending().await
     }
 
@@ -90,7 +93,7 @@ impl Logind {
         let mut lock: Option<Option<OwnedFd>> = None;
         loop {
             checks.tick().await;
-            if !self.node.jobs.is_any_running() {
+            if !self.jobs.is_any_running() {
                 lock = None;
             } else if lock.is_none() {
                 lock = Some(self.inhibit("idle", "block", "Runs a job").await);
@@ -103,7 +106,7 @@ impl Logind {
         let granted = self.manager.get_property::<u64>("InhibitDelayMaxUSec").await;
         let granted = granted.map_or(DEFAULT_DELAY, Duration::from_micros);
         let limit = granted.min(MAX_DELAY).saturating_sub(RESERVE);
-        let PowerTargets { me, requests, consensus, .. } = &self.node;
+        let Base { id: me, requests, consensus, .. } = &self.base;
         let command = Command::HandOver { before: HandOverReason::Sleep, limit };
         let agents =
             requests.request(|reply| DriverRequest::Command { actor: *me, command, reply });
@@ -118,7 +121,7 @@ impl Logind {
 
     async fn report(&self, input: Input) {
         // A closed queue means that the node has stopped.
-        drop(self.node.inputs.send(input).await);
+        drop(self.base.inputs.send(input).await);
     }
 
     /// Takes a lock, which lasts until it is dropped; `None` if logind is missing or refuses.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_os::clock;
 use covey_state::{
-    cluster_state::ClusterState,
+    cluster_state::{ClusterState, StatePart},
     schedules::{Schedule, ScheduleCommand, Schedules},
 };
 use covey_types::{Name, Wall};
@@ -12,15 +12,26 @@ use futures::future::join_all;
 use tokio::time::{Instant, sleep_until};
 
 use super::{Calendar, Due};
-use crate::{base::stewardship::Stewardship, observe::monitor::Monitor, rpc::NodeRpc};
+use crate::{
+    base::{Base, stewardship::Stewardship},
+    observe::monitor::Monitor,
+    rpc::NodeRpc,
+};
 
 /// Maximum time between two rounds: the clock of a computer may be set at any moment.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Pause after a proposal, unless the cluster state changes earlier.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Starts the steward of schedules.
+pub(crate) fn start(base: &Base, monitor: Monitor, rpc: NodeRpc) {
+    base.supervise("schedule steward", move |base| {
+        follow(base.stewardship(StatePart::Schedules), monitor.clone(), rpc.clone())
+    });
+}
+
 /// Runs until the node stops.
-pub(crate) async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
+async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
     let (mut seen, mut next) = (None, Instant::now());
     loop {
         let changes = stewardship.read_local(|agreed| agreed.schedules().changes());

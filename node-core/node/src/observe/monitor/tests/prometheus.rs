@@ -7,8 +7,8 @@ use covey_host::AgentMeasure;
 use covey_types::{Epoch, NodeId, alert::Subject};
 
 use crate::{
-    observe::monitor::prometheus::{models, text},
-    serve::models::{ModelUsage, ModelUser},
+    observe::monitor::prometheus::text,
+    serve::models::{ModelUsage, ModelUser, prometheus_text},
 };
 
 #[test]
@@ -65,7 +65,7 @@ fn names_are_documented() {
         program: "curl".to_owned(),
     };
     let text = text(NodeId([1; 32]), &every, &[agent()], &latency())
-        + &models(&[(user, ModelUsage::default())]);
+        + &prometheus_text(&[(user, ModelUsage::default())]);
 
     for name in parse(&text).kinds.keys() {
         assert!(guide.contains(&format!("`{name}`")), "{name}");

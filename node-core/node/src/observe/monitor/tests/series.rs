@@ -3,7 +3,7 @@
 use covey_core::monitor::{Metric, Sample, SeriesQuery};
 use covey_types::{NodeId, alert::Subject};
 
-use crate::observe::monitor::{MetricAnswer, MetricQuestion, Monitor, SeriesSubjects};
+use crate::observe::monitor::{MetricQuery, MetricResponse, Monitor, SeriesSubjects};
 
 const ME: NodeId = NodeId([1; 32]);
 /// Begins a minute.
@@ -47,11 +47,11 @@ async fn agents_that_are_gone_are_found_in_the_minutes() {
 #[tokio::test]
 async fn response_larger_than_a_frame_is_refused() {
     let (monitor, _folder) = measured(2);
-    let asked = MetricQuestion::Series(SeriesSubjects::Node, read(START, 1, 60_000));
+    let asked = MetricQuery::Series(SeriesSubjects::Node, read(START, 1, 60_000));
 
     let answer = monitor.answer(asked).await.unwrap();
 
-    assert_eq!(answer, MetricAnswer::TooMuch { points: 60_000, max: MetricAnswer::MAX_POINTS });
+    assert_eq!(answer, MetricResponse::TooMuch { points: 60_000, max: MetricResponse::MAX_POINTS });
 }
 
 #[tokio::test]
@@ -63,10 +63,10 @@ async fn average_of_a_minute_has_its_change_since_the_minute_before() {
         monitor.record(second, vec![sample]);
     }
 
-    let answer = monitor.answer(MetricQuestion::Averages(60)).await.unwrap();
+    let answer = monitor.answer(MetricQuery::Averages(60)).await.unwrap();
 
     // The agent is gone.
-    let MetricAnswer::Averages(rows) = answer else { panic!("{answer:?}") };
+    let MetricResponse::Averages(rows) = answer else { panic!("{answer:?}") };
     let [(subject, values)] = &rows[..] else { panic!("{rows:?}") };
     assert_eq!(*subject, Subject::Node(ME));
     assert_eq!((values[0].value, values[0].change), (30.0, Some(18.0)));
@@ -86,8 +86,8 @@ fn measured(seconds: u64) -> (Monitor, tempfile::TempDir) {
 
 /// Returns the number of steps with a sample.
 async fn known(monitor: &Monitor, which: SeriesSubjects, read: SeriesQuery) -> usize {
-    let answer = monitor.answer(MetricQuestion::Series(which, read)).await.unwrap();
-    let MetricAnswer::Series(series) = answer else { panic!("{answer:?}") };
+    let answer = monitor.answer(MetricQuery::Series(which, read)).await.unwrap();
+    let MetricResponse::Series(series) = answer else { panic!("{answer:?}") };
     series.iter().flat_map(|of| &of.series).flat_map(|(_, points)| points).flatten().count()
 }
 

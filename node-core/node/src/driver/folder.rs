@@ -1,0 +1,69 @@
+//! Data folder of a starting node, and the reasons why a node does not start.
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
+
+use covey_host::SampleError;
+use covey_net::NetError;
+use covey_os::{entropy::EntropyError, folder};
+use covey_store::StoreError;
+
+use super::{
+    identity::IdentityError,
+    lock::{Holder, Lock, LockFailure},
+    quarantine,
+};
+use crate::StartOptions;
+
+/// Reason why a node did not start. Nothing runs and nothing listens; the data folder is unchanged,
+/// except for a possible new identity and an empty store.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    /// Stop the other instance, or use another profile.
+    #[error("the data folder {} is used by another instance ({holder})", path.display())]
+    Locked { path: PathBuf, holder: Holder },
+    /// Repair the folder's permissions, or choose another folder.
+    #[error("the folder {} cannot be used", path.display())]
+    Folder { path: PathBuf, source: io::Error },
+    /// The identity is unusable.
+    #[error("there is no identity to start with")]
+    Identity(#[from] IdentityError),
+    /// The store is unusable.
+    #[error("the store cannot be used")]
+    Store(#[from] StoreError),
+    /// The networks did not start.
+    #[error("the networks did not start")]
+    Net(#[from] NetError),
+    /// The operating system is not supported.
+    #[error(transparent)]
+    Sample(#[from] SampleError),
+    /// The system does not report the location of this executable.
+    #[error("this program cannot find its own file")]
+    Guard(#[source] io::Error),
+    /// No random bytes are available.
+    #[error(transparent)]
+    Entropy(#[from] EntropyError),
+}
+
+/// Name of the database file in the data folder.
+pub(crate) const DATABASE: &str = "covey.db";
+/// Name of the identity file in the data folder.
+pub(crate) const IDENTITY: &str = "identity";
+
+/// Creates missing folders and locks the data folder.
+pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
+    let at = |path: &Path| {
+        let path = path.to_owned();
+        move |source| StartError::Folder { path, source }
+    };
+    let path = &options.data_dir;
+    folder::create_private(path).map_err(at(path))?;
+    let lock = Lock::take(path).map_err(|failure| match failure {
+        LockFailure::Held(holder) => StartError::Locked { path: path.clone(), holder },
+        LockFailure::Io(source) => at(path)(source),
+    })?;
+    quarantine::archive_lost_identity(options).map_err(at(path))?;
+    Ok(lock)
+}

@@ -1,0 +1,55 @@
+//! Components of a running node.
+
+use std::{net::IpAddr, sync::Arc};
+
+use covey_host::Host;
+use covey_net::Net;
+use covey_os::task::{TaskPanic, TaskSet};
+use covey_raft::ConsensusHandle;
+use covey_store::Store;
+
+use super::NameLeaseClock;
+use crate::{
+    archive::Archives,
+    base::supervisor::Supervisor,
+    content::Content,
+    decide::market::SealedBidStore,
+    observe::monitor::Monitor,
+    rpc::NodeRpc,
+    serve::{gateway::Gateway, mcp::McpServers, models::Models, wake::WakeOnLan},
+    work::{jobs::Jobs, messages::Messages},
+};
+
+/// Components of a node other than the event loop; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct NodeParts {
+    pub(crate) net: Net,
+    pub(crate) store: Store,
+    pub(crate) host: Host,
+    pub(crate) rpc: NodeRpc,
+    pub(crate) consensus: ConsensusHandle,
+    /// Owner of the long-lived tasks.
+    pub(crate) supervisor: Supervisor,
+    /// Owner of the tasks of single requests and connections.
+    pub(crate) tasks: TaskSet,
+    pub(crate) archives: Archives,
+    pub(crate) name_lease: NameLeaseClock,
+    pub(crate) sealed_bids: SealedBidStore,
+    pub(crate) monitor: Monitor,
+    pub(crate) content: Content,
+    pub(crate) jobs: Jobs,
+    pub(crate) gateway: Gateway,
+    pub(crate) mcp: McpServers,
+    pub(crate) messages: Messages,
+    pub(crate) models: Models,
+    /// Addresses at which the node listens.
+    pub(crate) listen: Arc<[IpAddr]>,
+    pub(crate) wake: WakeOnLan,
+}
+
+impl NodeParts {
+    /// Returns the panic of a task without which the node cannot work.
+    pub(super) fn fatal_panic(&self) -> Option<TaskPanic> {
+        self.supervisor.fatal_panic().or_else(|| self.net.tasks().panic())
+    }
+}

@@ -1,0 +1,70 @@
+//! State of a starting node: its stored state, and the options that change it.
+
+use covey_core::{
+    Command, Node, Restore,
+    node::{Machine, StoredState},
+    pairing::PairingSettings,
+    records::Profile,
+};
+use covey_os::{clock::Clock, entropy};
+use covey_state::settings::Values;
+use covey_types::{Incarnation, NodeId};
+use ed25519_dalek::SigningKey;
+
+use super::{StartError, default_name};
+use crate::StartOptions;
+
+/// Restores the node from its last state, and starts its clock.
+pub(crate) fn restore_node(
+    options: &StartOptions,
+    stored: StoredState,
+    key: SigningKey,
+    incarnation: Incarnation,
+    machine: Machine,
+    values: &Values,
+) -> Result<(Clock, Node), StartError> {
+    let id = NodeId(key.verifying_key().to_bytes());
+    let restore = Restore {
+        key,
+        seed: entropy::bytes()?,
+        default_name: options.name.clone().unwrap_or_else(|| default_name::name_of(id)),
+        stored: StoredState { incarnation, ..stored },
+        retention: options.retention(),
+        machine: with_share(machine, values),
+        pairing: PairingSettings {
+            join_key: options.join_key.as_ref().map(|key| key.0.clone()),
+        },
+    };
+    let clock = Clock::start();
+    let node = Node::new(clock.now(), restore);
+    Ok((clock, node))
+}
+
+/// Adds the configured weight and limits to the description of the machine.
+fn with_share(machine: Machine, values: &Values) -> Machine {
+    let weight = u8::try_from(values.weight).unwrap_or(u8::MAX);
+    Machine { weight, max_agents: values.max_agents, ask: values.market_ask, ..machine }
+}
+
+/// Returns the settings that differ from the node's stored profile, as commands of the owner, so
+/// that they are persisted and published like any other change.
+pub(crate) fn profile_commands(options: &StartOptions, last: Option<&Profile>) -> Vec<Command> {
+    let name = options.name.clone().filter(|name| last.is_some_and(|last| last.name != *name));
+    let labels = options
+        .labels
+        .clone()
+        .filter(|labels| last.map_or(!labels.is_empty(), |last| last.labels != *labels));
+    let programs =
+        options.programs.filter(|programs| last.and_then(|last| last.programs) != Some(*programs));
+    let chosen = last.and_then(|last| last.whereabouts.portable);
+    let portable = options.portable.filter(|portable| chosen != Some(*portable));
+    [
+        name.map(|name| Command::Rename { name }),
+        labels.map(|labels| Command::SetLabels { labels }),
+        programs.map(|programs| Command::SetPrograms { programs }),
+        portable.map(|portable| Command::SetPortable { portable: Some(portable) }),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
+}

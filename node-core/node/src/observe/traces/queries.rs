@@ -1,0 +1,105 @@
+//! Queries for the traces that a node has measured.
+
+use std::{future::ready, time::Duration};
+
+use covey_os::clock;
+use covey_types::ids::TraceId;
+use serde::{Deserialize, Serialize};
+
+use super::{TraceSpan, TraceSummary, Traces};
+use crate::rpc::{NodeRpc, PeerQuery, RoundTrip};
+
+/// Time limit for traces, which a node has in memory.
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Query for the newest traces.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct TracesQuery;
+
+/// Query for the spans of a trace.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct SpansQuery {
+    pub(crate) trace: TraceId,
+}
+
+/// Traces or spans of a node.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct TraceResponse<T> {
+    /// Wall clock of the node, in microseconds.
+    clock_us: u64,
+    pub(crate) items: Vec<T>,
+}
+
+impl PeerQuery for TracesQuery {
+    const NAME: &'static str = "traces";
+    const TIMEOUT: Duration = TIMEOUT;
+    type Response = TraceResponse<TraceSummary>;
+
+    fn correct_times(response: &mut Self::Response, round_trip: RoundTrip) {
+        response.correct(round_trip, |trace| &mut trace.start_us);
+    }
+}
+
+impl PeerQuery for SpansQuery {
+    const NAME: &'static str = "spans";
+    const TIMEOUT: Duration = TIMEOUT;
+    type Response = TraceResponse<TraceSpan>;
+
+    fn correct_times(response: &mut Self::Response, round_trip: RoundTrip) {
+        response.correct(round_trip, |span| &mut span.start_us);
+    }
+}
+
+impl<T> TraceResponse<T> {
+    fn new(items: Vec<T>) -> Self {
+        Self { clock_us: clock::wall_micros(), items }
+    }
+
+    fn correct(&mut self, round_trip: RoundTrip, start_of: fn(&mut T) -> &mut u64) {
+        let offset = offset_us(self.clock_us, round_trip.sent_us, round_trip.took);
+        for start_us in self.items.iter_mut().map(start_of) {
+            *start_us = start_us.saturating_add_signed(offset.saturating_neg());
+        }
+    }
+}
+
+/// Answers the queries from `traces`.
+pub(super) fn register(rpc: &NodeRpc, traces: &Traces) {
+    let listed = traces.clone();
+    rpc.register(move |_, TracesQuery| ready(Some(TraceResponse::new(listed.newest()))));
+    let traces = traces.clone();
+    rpc.register(move |_, SpansQuery { trace }| {
+        ready(Some(TraceResponse::new(traces.spans(trace))))
+    });
+}
+
+/// Returns the offset of another clock in microseconds; zero if the round trip explains the
+/// difference.
+fn offset_us(theirs: u64, began: u64, took: Duration) -> i64 {
+    let half = i64::try_from(took.as_micros() / 2).unwrap_or(i64::MAX);
+    let offset = theirs.cast_signed().saturating_sub(began.cast_signed()).saturating_sub(half);
+    if offset.saturating_abs() > half { offset } else { 0 }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn difference_that_the_round_trip_explains_is_no_offset() {
+        let took = Duration::from_micros(40);
+
+        assert_eq!(offset_us(5_039, 5_000, took), 0);
+        assert_eq!(offset_us(2_020, 5_000, took), -3_000);
+    }
+
+    #[test]
+    fn traces_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<TracesQuery>();
+    }
+
+    #[test]
+    fn spans_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<SpansQuery>();
+    }
+}

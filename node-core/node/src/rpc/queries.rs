@@ -1,0 +1,105 @@
+//! Queries: requests to a member itself, with a response that fits into one frame.
+//!
+//! A feature defines a [`PeerQuery`], registers its handler when it starts, and asks one member or
+//! several. Streams and larger data go through a [tunnel](crate::base::tunnel).
+
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use covey_os::clock;
+use covey_types::{NodeId, wire};
+use futures::{
+    FutureExt as _,
+    future::{BoxFuture, join_all},
+};
+use serde::{Serialize, de::DeserializeOwned};
+
+use super::{Agents, FrameTransport, Rpc};
+use crate::base::handlers;
+
+/// Request to a member itself. It changes nothing there, and any member may send it.
+pub(crate) trait PeerQuery: Serialize + DeserializeOwned + Sync {
+    /// Name by which the other member finds the handler.
+    const NAME: &'static str;
+    /// Time limit for the response of another member.
+    const TIMEOUT: Duration;
+
+    type Response: Serialize + DeserializeOwned + Send;
+
+    /// Converts the times in the response of another member to the clock of this node.
+    fn correct_times(_response: &mut Self::Response, _round_trip: RoundTrip) {}
+}
+
+/// Timing of a query, on the clock of this node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RoundTrip {
+    /// Wall clock when the query was sent, in microseconds.
+    pub(crate) sent_us: u64,
+    /// Time until the response arrived.
+    pub(crate) took: Duration,
+}
+
+/// Decodes a query of a member, and returns the future of the encoded response.
+pub(super) type QueryHandler =
+    dyn Fn(NodeId, &[u8]) -> Option<BoxFuture<'static, Option<Vec<u8>>>> + Send + Sync;
+
+impl<A: Agents, W: FrameTransport> Rpc<A, W> {
+    /// Answers the queries of the type `Q`. The handler also gets the member that asks, and returns
+    /// `None` to refuse.
+    pub(crate) fn register<Q, F>(&self, handler: impl Fn(NodeId, Q) -> F + Send + Sync + 'static)
+    where
+        Q: PeerQuery,
+        F: Future<Output = Option<Q::Response>> + Send + 'static,
+    {
+        let decoding = move |from, fields: &[u8]| {
+            let response = handler(from, wire::from_bytes(fields).ok()?);
+            Some(async move { wire::to_bytes(&response.await?).ok() }.boxed())
+        };
+        self.shared.queries.insert(Q::NAME, Arc::new(decoding));
+    }
+
+    /// Asks a member, which may be this node; `None` if it is unreachable, refuses, or times out.
+    pub(crate) async fn query<Q: PeerQuery>(&self, node: NodeId, query: &Q) -> Option<Q::Response> {
+        let request = handlers::encode(Q::NAME, query).ok()?;
+        if node == self.shared.id {
+            return wire::from_bytes(&self.answer_query(node, &request).await?).ok();
+        }
+        let sent = Instant::now();
+        let sent_us = clock::wall_micros();
+        let response = self.send_query(node, &request, Q::TIMEOUT).await?;
+        let round_trip = RoundTrip { sent_us, took: sent.elapsed() };
+        let mut response = wire::from_bytes(&response).ok()?;
+        Q::correct_times(&mut response, round_trip);
+        Some(response)
+    }
+
+    /// Asks several members at once, and returns their responses in the order of `nodes`.
+    pub(crate) async fn query_all<Q: PeerQuery>(
+        &self,
+        nodes: &[NodeId],
+        query: &Q,
+    ) -> Vec<(NodeId, Option<Q::Response>)> {
+        let responses = join_all(nodes.iter().map(|node| self.query(*node, query))).await;
+        nodes.iter().copied().zip(responses).collect()
+    }
+
+    /// Returns the encoded response to a query of the member `from`.
+    pub(super) async fn answer_query(&self, from: NodeId, request: &[u8]) -> Option<Vec<u8>> {
+        let (handler, fields) = self.shared.queries.find(request)?;
+        handler(from, fields)?.await
+    }
+}
+
+/// Checks a query and its response against the corpus of encoded messages.
+#[cfg(test)]
+pub(crate) fn check_corpus<Q>()
+where
+    Q: PeerQuery<Response: std::fmt::Debug> + std::fmt::Debug,
+{
+    let write = |exchange: &(Q, Q::Response)| wire::to_bytes(exchange).unwrap();
+    let read = |bytes| wire::from_bytes(bytes).ok();
+    let name = format!("{}_query", Q::NAME);
+    covey_sim::corpus::check(&name, |from| serde::Deserialize::deserialize(from), write, read);
+}

@@ -1,0 +1,34 @@
+//! Use of models, in the text format of Prometheus.
+
+use super::{ModelUsage, ModelUser};
+use crate::observe::monitor::prometheus::{PrometheusText, float};
+
+/// Metric of models: name, description, type and source.
+type ModelMetric = (&'static str, &'static str, &'static str, fn(&ModelUsage) -> f64);
+
+/// Formats the requests of this node's programs to models.
+pub(crate) fn prometheus_text(uses: &[(ModelUser, ModelUsage)]) -> String {
+    let metrics: [ModelMetric; 5] = [
+        ("covey_model_requests", "Requests in flight.", "gauge", |it| it.in_flight.into()),
+        ("covey_model_requests_total", "Answered requests.", "counter", |it| float(it.requests)),
+        ("covey_model_input_tokens_total", "Tokens of the requests.", "counter", |it| {
+            float(it.input_tokens)
+        }),
+        ("covey_model_output_tokens_total", "Tokens of the answers.", "counter", |it| {
+            float(it.output_tokens)
+        }),
+        ("covey_model_output_seconds_total", "Time in which models answered.", "counter", |it| {
+            float(it.output_ms) / 1_000.0
+        }),
+    ];
+    let mut text = PrometheusText::default();
+    for (name, doc, kind, of) in metrics.into_iter().filter(|_| !uses.is_empty()) {
+        text.head(name, doc, kind);
+        for (ModelUser { agent, model, program }, usage) in uses {
+            let (model, program) = (model.as_str(), program.as_str());
+            let labels = [("agent", agent.as_str()), ("model", model), ("program", program)];
+            text.line(name, &labels, of(usage));
+        }
+    }
+    text.0
+}

@@ -1,0 +1,301 @@
+//! Start of a node: the only file that knows all layers.
+//!
+//! [`start`] opens the data folder and the networks, builds the `Base`, starts each feature by one
+//! line, and hands the node to the event loop.
+
+use std::sync::Arc;
+
+use covey_content::ContentStore;
+use covey_core::node::{Machine, StoredState};
+use covey_host::{GuardProgram, Host, HostConfig, Sampler};
+use covey_net::{Net, NetConfig};
+use covey_os::{clock, descriptors, folder, task::TaskSet};
+use covey_raft::ConsensusHandle;
+use covey_store::Store;
+use covey_types::NodeId;
+use tokio::sync::{mpsc, watch};
+
+use crate::{
+    NodeHandle, StartOptions,
+    archive::Archives,
+    base::{Base, requests::RequestQueue, supervisor::Supervisor, tunnel::Tunnels},
+    content::{self, Content},
+    control::AgentApi,
+    decide::{
+        market::{self, SealedBidStore},
+        questions, sessions,
+    },
+    driver::{
+        self, DATABASE, Driver, DriverInputs, IDENTITY, NameLeaseClock, NodeParts, StartError,
+        ViewPublisher,
+        adapters::{self, FabricSink, FabricTransport},
+        identity,
+    },
+    guard::{self, Guard, Rules},
+    observe::{change_events, doctor::DoctorConfig, inspect, log_copies, monitor, traces},
+    rpc::{NodeRpc, Routes, Rpc},
+    serve::{gateway, mcp, models, wake::WakeOnLan},
+    settings::{self, NodeSettings, SettingsFile},
+    work::{balancer, catalogs, jobs, messages::Messages, power, schedules},
+};
+
+/// Capacity of each input queue of the event loop: a burst of one second.
+const QUEUE: usize = 1_024;
+
+/// Parts that exist before the features start.
+struct Foundation {
+    base: Base,
+    store: Store,
+    rpc: NodeRpc,
+    content: Content,
+    settings: NodeSettings,
+    sampler: Sampler,
+    cpus: u16,
+    /// Changes when an agent starts or ends.
+    names: watch::Receiver<u64>,
+}
+
+/// Starts a node on the current runtime.
+///
+/// # Errors
+///
+/// See [`StartError`].
+#[expect(clippy::too_many_lines, reason = "puts the parts together, one after the other")]
+pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
+    descriptors::raise();
+    let lock = driver::open_folder(&options)?;
+    let key = identity::load_or_create(&options.path(IDENTITY))?;
+    let id = NodeId(key.verifying_key().to_bytes());
+    let (store_events, from_store) = mpsc::channel(QUEUE);
+    let (store, stored) = Store::open(&options.path(DATABASE), id, store_events).await?;
+    let guard_program = guard_of(&options)?;
+    let (net, from_net, fabric) = covey_net::start(net_config(&options, key.to_bytes(), &stored))?;
+    let incarnation = store.next_incarnation().await?;
+
+    let (request_sender, from_handles) = mpsc::channel(QUEUE);
+    let requests = RequestQueue::new(request_sender.downgrade());
+    let routes = Arc::new(Routes::default());
+    let transport = FabricTransport {
+        net: net.clone(),
+        routes: Arc::clone(&routes),
+        requests: requests.clone(),
+    };
+    let consensus = start_consensus(&options, id, transport)?;
+    let settings = load_settings(&options, id)?;
+    let guard = Guard::new(id, Rules::from(&*settings.values()), Arc::new(consensus.clone()));
+    let content = open_content(&options, &settings, &net)?;
+    let agent_api = Arc::new(AgentApi::new(guard.clone(), content.clone()));
+    let (host, from_host) =
+        Host::start(host_config(&options, id, &content, guard_program, Arc::clone(&agent_api)));
+    let (route_sender, route_requests) = mpsc::channel(QUEUE);
+    let rpc = Rpc::new(id, key.clone(), host.clone(), net.clone(), routes, route_sender, guard);
+
+    let (sampler, machine) = Sampler::new()?;
+    let machine = Machine { battery: !options.is_local() && power::has_battery(), ..machine };
+    let cpus = machine.cpus;
+    let commands = driver::profile_commands(&options, stored.profile.as_ref());
+    let events = stored.events.clone();
+    let stored = StoredState { catalogs: host.catalogs(), ..stored };
+    let (clock, node) =
+        driver::restore_node(&options, stored, key, incarnation, machine, &settings.values())?;
+    let views = ViewPublisher::new(&node, &events, consensus.clone());
+
+    let (inputs, results) = mpsc::channel(QUEUE);
+    let base = Base {
+        id,
+        net,
+        host,
+        consensus,
+        requests,
+        inputs,
+        tunnels: Tunnels::default(),
+        supervisor: Supervisor::default(),
+        tasks: TaskSet::default(),
+    };
+    let foundation = Foundation {
+        base: base.clone(),
+        store,
+        rpc,
+        content,
+        settings: settings.clone(),
+        sampler,
+        cpus,
+        names: views.names(),
+    };
+    let parts = start_features(&options, foundation)?;
+    fabric.start(Arc::new(FabricSink::new(&base, parts.rpc.clone())));
+
+    let (stopped, has_stopped) = watch::channel(None);
+    let (lobby, lobby_addresses) = watch::channel(Vec::new());
+    let handle = NodeHandle {
+        id,
+        requests: request_sender,
+        parts: parts.clone(),
+        views: views.views().clone(),
+        names: views.names(),
+        lobby: lobby_addresses,
+        settings,
+        messages: parts.messages.clone(),
+        doctor_config: Arc::new(doctor_config(&options)),
+        stopped: has_stopped,
+    };
+    agent_api.open(&handle);
+    let inputs = DriverInputs {
+        net: from_net,
+        store: from_store,
+        host: from_host,
+        requests: Some(from_handles),
+        route_requests,
+        results,
+    };
+    Driver::new(&base, node, clock, parts, views, lobby).spawn(inputs, commands, lock, stopped);
+    tracing::info!(node = ?id, ?incarnation, "node started");
+    Ok(handle)
+}
+
+/// Starts each feature after those that it needs.
+fn start_features(options: &StartOptions, foundation: Foundation) -> Result<NodeParts, StartError> {
+    let Foundation { base, store, rpc, content, settings, sampler, cpus, names } = foundation;
+    // The steps that can fail come first, so that a failed start leaves no task behind.
+    let sealed_bids = open_sealed_bid_store(options)?;
+    let path = options.path("jobs");
+    let jobs = jobs::start(&base, content.clone(), path.clone(), cpus)
+        .map_err(|source| StartError::Folder { path, source })?;
+
+    guard::start(&base, rpc.guard().clone());
+    content::start(&base, &content);
+    settings::start(&base, settings.clone(), rpc.guard().clone(), content.clone());
+
+    change_events::start(&base);
+    inspect::start(&base, &rpc);
+    log_copies::start(&base, rpc.clone());
+    let monitor = monitor::start(&base, &rpc, &settings, options.data_dir.clone(), sampler);
+    let traces = traces::start(&base, &rpc, settings.clone());
+
+    let models = models::start(&base, rpc.clone());
+    let wake = WakeOnLan::new(base.requests.clone());
+    let gateway = gateway::start(&base, rpc.clone(), traces.clone(), models.clone(), wake.clone());
+    let mcp = mcp::start(&base, gateway.with_own_connections(), names);
+
+    let messages = Messages::new(&base, rpc.clone(), traces);
+    balancer::start(&base, messages.clone(), settings);
+    catalogs::start(&base);
+    schedules::start(&base, monitor.clone(), rpc.clone());
+    if !options.is_local() {
+        power::start(&base, jobs.clone());
+    }
+
+    market::start(&base, sealed_bids.clone());
+    questions::start(&base);
+    sessions::start(&base, rpc.clone());
+
+    let Base { net, host, consensus, supervisor, tasks, .. } = base;
+    Ok(NodeParts {
+        net,
+        store,
+        host,
+        rpc,
+        consensus,
+        supervisor,
+        tasks,
+        archives: Archives::new(options.path("archive")),
+        name_lease: NameLeaseClock::default(),
+        sealed_bids,
+        monitor,
+        content,
+        jobs,
+        gateway,
+        mcp,
+        messages,
+        models,
+        listen: options.listen.as_slice().into(),
+        wake,
+    })
+}
+
+/// Starts consensus for the cluster of this node, with a separate store for each cluster.
+fn start_consensus(
+    options: &StartOptions,
+    id: NodeId,
+    transport: FabricTransport,
+) -> Result<ConsensusHandle, StartError> {
+    let path = options.path("group");
+    folder::create_private(&path)
+        .map_err(|source| StartError::Folder { path: path.clone(), source })?;
+    Ok(ConsensusHandle::start(path, id, Arc::new(transport)))
+}
+
+fn host_config(
+    options: &StartOptions,
+    node: NodeId,
+    content: &Content,
+    guard: GuardProgram,
+    agent_api: Arc<AgentApi>,
+) -> HostConfig {
+    HostConfig {
+        home: options.data_dir.clone(),
+        work_dir: options.path("agents"),
+        log_dir: options.path("logs"),
+        data_dir: options.path("data"),
+        content: content.store().clone(),
+        guard,
+        node,
+        agent_api,
+        wall: clock::wall,
+    }
+}
+
+fn doctor_config(options: &StartOptions) -> DoctorConfig {
+    DoctorConfig {
+        join_key: options.join_key.is_some(),
+        unusable: options.unusable.clone(),
+        listen: options.listen.clone(),
+    }
+}
+
+/// Loads the settings as of the node's last run.
+fn load_settings(options: &StartOptions, id: NodeId) -> Result<NodeSettings, StartError> {
+    let path = options.path("settings");
+    let opened = SettingsFile::open(path.clone());
+    let opened = opened.map_err(|source| StartError::Folder { path, source })?;
+    Ok(NodeSettings::new(id, options.cluster_defaults(), opened))
+}
+
+/// Opens the store for unopened sealed bids of this node's user.
+fn open_sealed_bid_store(options: &StartOptions) -> Result<SealedBidStore, StartError> {
+    let path = options.path("market");
+    SealedBidStore::open(path.clone()).map_err(|source| StartError::Folder { path, source })
+}
+
+/// Opens the content store with the quota of the node's last run.
+fn open_content(
+    options: &StartOptions,
+    settings: &NodeSettings,
+    net: &Net,
+) -> Result<Content, StartError> {
+    let path = options.path("content");
+    let quota = u64::from(settings.values().content_mib) << 20;
+    let opened = ContentStore::open(path.clone(), quota);
+    let store = opened.map_err(|source| StartError::Folder { path, source })?;
+    Ok(Content::new(store, net.clone()))
+}
+
+fn guard_of(options: &StartOptions) -> Result<GuardProgram, StartError> {
+    let stated = options.guard.clone().map(GuardProgram::at);
+    stated.map_or_else(|| GuardProgram::installed().map_err(StartError::Guard), Ok)
+}
+
+fn net_config(options: &StartOptions, key: [u8; 32], stored: &StoredState) -> NetConfig {
+    NetConfig {
+        key,
+        lobby_port: options.lobby_port,
+        fabric_port: options.fabric_port,
+        listen: options.listen.clone(),
+        mdns: options.mdns,
+        same_machine: options.same_machine.clone(),
+        static_addresses: options.peers.clone(),
+        dns_names: options.dns.clone(),
+        dns_servers: options.dns_servers.clone(),
+        address_book: adapters::from_store(&stored.addresses),
+    }
+}
