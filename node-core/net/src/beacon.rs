@@ -19,12 +19,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+use covey_os::task::Task;
 use covey_types::NodeId;
 use parking_lot::Mutex;
 use tokio::{
     net::UdpSocket,
     sync::{Notify, mpsc},
-    task::AbortHandle,
 };
 
 use self::{
@@ -135,16 +135,6 @@ struct ReceivedBeacon {
     from: SocketAddr,
 }
 
-/// Task that reads a socket; aborted on drop.
-#[derive(Debug)]
-struct BeaconListener(AbortHandle);
-
-impl Drop for BeaconListener {
-    fn drop(&mut self) {
-        self.0.abort();
-    }
-}
-
 /// Sends beacons and receives those of other nodes, for ever. Cancel safe.
 pub(super) async fn run(
     (node, instance): (NodeId, u64),
@@ -193,14 +183,14 @@ pub(super) async fn run(
 /// Updates the set of links and opens missing sockets.
 fn listen(
     beacons: &Beacons,
-    ears: &mut BTreeMap<MulticastLink, BeaconListener>,
+    ears: &mut BTreeMap<MulticastLink, Task>,
     arrivals: &mpsc::Sender<ReceivedBeacon>,
 ) {
     let links = interfaces::links().unwrap_or_else(|error| {
         tracing::debug!(%error, "interfaces cannot be listed");
         Vec::new()
     });
-    ears.retain(|link, ear| links.contains(link) && !ear.0.is_finished());
+    ears.retain(|link, ear| links.contains(link) && !ear.is_finished());
     beacons.with(|state| state.set_links(&links, Instant::now()));
     for link in links {
         if ears.contains_key(&link) {
@@ -208,8 +198,8 @@ fn listen(
         }
         let deaf = match socket::open(&link) {
             Ok(socket) => {
-                let hearing = tokio::spawn(receive_beacons(socket, link.clone(), arrivals.clone()));
-                ears.insert(link.clone(), BeaconListener(hearing.abort_handle()));
+                let hearing = Task::spawn(receive_beacons(socket, link.clone(), arrivals.clone()));
+                ears.insert(link.clone(), hearing);
                 None
             }
             Err(error) => Some(MulticastFailure::from(&error)),

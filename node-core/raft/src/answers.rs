@@ -32,19 +32,19 @@ impl RaftGroup {
                     return;
                 }
                 let group = Arc::clone(self);
-                drop(tokio::spawn(async move {
+                self.calls.tasks.spawn(async move {
                     let answer = group.answer(from, question).await;
                     group.calls.answer(from, id, answer);
-                }));
+                });
             }
             Some(RaftPacket::Tell { of, to, append }) => {
                 if of == self.of() && to == self.id {
                     self.hear_leader(from, append.vote);
                     let raft = self.raft.clone();
-                    drop(tokio::spawn(async move {
+                    self.calls.tasks.spawn(async move {
                         // A former leader learns of a later term from its next request.
                         drop(raft.append_entries(append).await);
-                    }));
+                    });
                 }
             }
             None => tracing::debug!(peer = ?from, "a message of the group cannot be read"),

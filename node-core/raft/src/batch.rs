@@ -44,11 +44,14 @@ impl ProposalBatcher {
     pub(super) fn new(
         raft: Raft,
         around: watch::Receiver<MembershipSnapshot>,
-        calls: Arc<RaftCalls>,
+        calls: &Arc<RaftCalls>,
     ) -> Self {
         let (queue, proposals) = mpsc::channel(QUEUE);
         let copies = LearnerAcks::new(&raft, around);
-        drop(tokio::spawn(write_all(raft, calls, copies, proposals)));
+        calls.tasks.spawn_critical(
+            "Raft proposals",
+            write_all(raft, Arc::clone(calls), copies, proposals),
+        );
         Self { queue }
     }
 
@@ -145,9 +148,9 @@ pub(super) struct ReadIndexBatcher {
 }
 
 impl ReadIndexBatcher {
-    pub(super) fn new(raft: Raft, calls: Arc<RaftCalls>) -> Self {
+    pub(super) fn new(raft: Raft, calls: &Arc<RaftCalls>) -> Self {
         let (queue, readers) = mpsc::channel(QUEUE);
-        drop(tokio::spawn(read_all(raft, calls, readers)));
+        calls.tasks.spawn_critical("Raft reads", read_all(raft, Arc::clone(calls), readers));
         Self { queue }
     }
 

@@ -11,7 +11,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_os::entropy;
+use covey_os::{entropy, task::TaskSet};
 use covey_state::cluster_state::Assertion;
 use covey_types::{Epoch, Name, NodeId, limits::SILENCE_TIMEOUT};
 use futures::future::{BoxFuture, ready};
@@ -58,6 +58,8 @@ pub(super) struct RaftCalls {
     /// Requests whose response measures a round trip, also after their timeout.
     measured: Mutex<BTreeMap<u64, MeasuredRequest>>,
     timing: Timing,
+    /// Tasks of the group. They end when Raft stops or their queues close.
+    pub(super) tasks: TaskSet,
 }
 
 #[derive(Debug)]
@@ -104,6 +106,7 @@ impl RaftCalls {
         Ok(Self {
             transport,
             group: of,
+            tasks: TaskSet::default(),
             next,
             waiting: Mutex::default(),
             replaced: Mutex::default(),

@@ -19,6 +19,7 @@ use std::{
     },
 };
 
+use covey_os::task::TaskSet;
 use tokio::sync::{mpsc, oneshot};
 
 use durable::DurableLog;
@@ -87,6 +88,8 @@ enum DiskOrder {
 #[derive(Clone, Debug)]
 pub(super) struct LogDisk {
     jobs: mpsc::Sender<DiskOrder>,
+    /// Owner of the writing task.
+    pub(super) tasks: TaskSet,
     durable: Arc<DurableLog>,
     /// Number of append requests.
     requested: Arc<AtomicU64>,
@@ -126,7 +129,7 @@ impl LogDisk {
     pub(super) async fn open(path: &Path) -> Result<(Self, LoadedLog), ConsensusError> {
         let (store, loaded) = store::open(path).await?;
         let (disk, serve) = Self::serve(store, &loaded);
-        drop(tokio::spawn(serve));
+        disk.tasks.spawn_critical("Raft store", serve);
         Ok((disk, loaded))
     }
 
@@ -141,6 +144,7 @@ impl LogDisk {
         let purging = Arc::new(LogPurge::new(snapshot));
         let disk = Self {
             jobs: orders,
+            tasks: TaskSet::default(),
             durable: Arc::clone(&durable),
             requested: Arc::default(),
             purge: purging,

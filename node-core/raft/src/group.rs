@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use covey_os::clock;
+use covey_os::{clock, task::TaskSet};
 use covey_state::{
     balancer,
     cluster_state::{
@@ -24,7 +24,6 @@ use covey_state::{
     workflows::WorkflowCommand,
 };
 use covey_types::{ClusterId, Name, NodeId, certificate::Role, event::EventRecord};
-use futures::future::join;
 use openraft::{Config, ServerState, SnapshotPolicy};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::{sync::watch, time::Instant};
@@ -165,11 +164,11 @@ impl RaftGroup {
         // Until a majority is reachable; the reconciler updates this setting.
         raft.runtime_config().elect(false);
         let numbers = Arc::new(ProposalNumbers::new()?);
-        let leader = follow_leader(raft.server_metrics());
+        let leader = follow_leader(&calls.tasks, raft.server_metrics());
         let yields = AtomicBool::new(false);
         let (writes, reads) = (
-            ProposalBatcher::new(raft.clone(), around.clone(), Arc::clone(&calls)),
-            ReadIndexBatcher::new(raft.clone(), Arc::clone(&calls)),
+            ProposalBatcher::new(raft.clone(), around.clone(), &calls),
+            ReadIndexBatcher::new(raft.clone(), &calls),
         );
         let group = Arc::new(Self {
             me,
@@ -194,7 +193,8 @@ impl RaftGroup {
             leavers: Mutex::default(),
         });
         let reconciler = VoterReconciler::new(&group, thresholds).run();
-        drop(tokio::spawn(join(reconciler, election::run(Arc::downgrade(&group)))));
+        group.calls.tasks.spawn_critical("Raft voters", reconciler);
+        group.calls.tasks.spawn_critical("Raft elections", election::run(Arc::downgrade(&group)));
         Ok(group)
     }
 
@@ -675,14 +675,17 @@ pub(super) fn required_role(proposal: &Proposal) -> Role {
 }
 
 /// Publishes the current leader for as long as Raft runs.
-fn follow_leader(mut metrics: watch::Receiver<ServerMetrics>) -> watch::Receiver<Option<RaftId>> {
+fn follow_leader(
+    tasks: &TaskSet,
+    mut metrics: watch::Receiver<ServerMetrics>,
+) -> watch::Receiver<Option<RaftId>> {
     let (sender, leader) = watch::channel(metrics.borrow_and_update().current_leader);
-    drop(tokio::spawn(async move {
+    tasks.spawn_critical("Raft leader", async move {
         while metrics.changed().await.is_ok() {
             let now = metrics.borrow_and_update().current_leader;
             sender.send_if_modified(|leader| std::mem::replace(leader, now) != now);
         }
-    }));
+    });
     leader
 }
 

@@ -4,11 +4,13 @@ use std::{fmt, path::PathBuf, sync::Arc, time::Duration};
 
 use arc_swap::ArcSwapOption;
 use bytes::Bytes;
-use covey_os::entropy;
+use covey_os::{
+    entropy,
+    task::{Task, TaskSet},
+};
 use covey_types::{ClusterId, NodeId};
 use tokio::{
     sync::{mpsc, oneshot, watch},
-    task::JoinHandle,
     time::timeout,
 };
 
@@ -32,7 +34,9 @@ pub struct ConsensusHandle {
     thresholds: watch::Sender<VoterThresholds>,
     fault: watch::Receiver<Option<RaftStoreFault>>,
     orders: mpsc::Sender<QuarantineRequest>,
-    task: Arc<tokio::sync::Mutex<Option<JoinHandle<()>>>>,
+    task: Arc<tokio::sync::Mutex<Option<Task>>>,
+    /// Tasks that outlive a group.
+    pub(super) tasks: TaskSet,
 }
 
 impl ConsensusHandle {
@@ -57,9 +61,10 @@ impl ConsensusHandle {
             fault: saying,
             target: None,
         };
-        let task = tokio::spawn(follow.run(changes, queue));
+        let tasks = TaskSet::default();
+        let task = Task::spawn(tasks.critical("consensus", follow.run(changes, queue)));
         let task = Arc::new(tokio::sync::Mutex::new(Some(task)));
-        Self { current, opened, context: around, folder, thresholds, fault, orders, task }
+        Self { current, opened, context: around, folder, thresholds, fault, orders, task, tasks }
     }
 
     /// Wraps an open group.
@@ -69,8 +74,16 @@ impl ConsensusHandle {
         let (around, opened, thresholds) = Default::default();
         let (orders, _) = mpsc::channel(1);
         let fault = watch::channel(None).1;
-        let (folder, task) = Default::default();
-        Self { current, opened, context: around, folder, thresholds, fault, orders, task }
+        let (folder, task, tasks) = Default::default();
+        Self { current, opened, context: around, folder, thresholds, fault, orders, task, tasks }
+    }
+
+    /// Returns the sets of tasks of consensus, which does not work after a [panic](TaskSet::panic) in one.
+    #[must_use]
+    pub fn tasks(&self) -> Vec<TaskSet> {
+        let of_group =
+            |group: Arc<RaftGroup>| [group.calls.tasks.clone(), group.disk.tasks.clone()];
+        self.group().into_iter().flat_map(of_group).chain([self.tasks.clone()]).collect()
     }
 
     /// Updates the membership of the cluster.

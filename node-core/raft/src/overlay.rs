@@ -17,7 +17,7 @@ use std::{
     time::Duration,
 };
 
-use covey_os::clock;
+use covey_os::{clock, task::Task};
 use covey_state::{
     balancer::Queue,
     cluster_state::{ApplyResponse, ClusterState, Overlay, Proposal, ProposalEntry},
@@ -27,7 +27,7 @@ use covey_types::{ClusterId, NodeId, certificate::Role};
 use parking_lot::{Mutex, RwLock};
 use tokio::{
     sync::OwnedMutexGuard,
-    task::{JoinHandle, spawn_blocking},
+    task::spawn_blocking,
     time::{Instant, sleep, timeout},
 };
 
@@ -62,7 +62,7 @@ pub(super) struct OverlayStore {
     current: RwLock<Option<RunningOverlay>>,
     /// Locked during each change of `current`, and while the overlay is entered into the log.
     journal: Arc<tokio::sync::Mutex<Journal>>,
-    task: Mutex<Option<JoinHandle<()>>>,
+    task: Mutex<Option<Task>>,
     /// Set from the evidence of a loss until the return of the other member.
     was_alone: AtomicBool,
 }
@@ -248,7 +248,8 @@ impl RaftGroup {
 
     /// Starts the task that creates and enters overlays, until the group is closed.
     pub(super) fn follow_majority(self: &Arc<Self>) {
-        *self.overlay.task.lock() = Some(tokio::spawn(follow(Arc::downgrade(self))));
+        let follow = self.calls.tasks.critical("Raft overlay", follow(Arc::downgrade(self)));
+        *self.overlay.task.lock() = Some(Task::spawn(follow));
     }
 
     async fn lock_journal(&self) -> LockedJournal {

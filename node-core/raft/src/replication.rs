@@ -84,11 +84,11 @@ impl ReplicationStream {
         if !minded {
             let (calls, (peer, id), waiting) =
                 (Arc::clone(&self.calls), self.target, self.waiting.clone());
-            drop(tokio::spawn(async move {
+            self.calls.tasks.spawn(async move {
                 if let Some(append) = waiting.wait_until_deadline().await {
                     calls.send_one_way(peer.node(), id, append);
                 }
-            }));
+            });
         }
     }
 }

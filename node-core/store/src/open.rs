@@ -6,6 +6,7 @@ use covey_core::{
     node::StoredState,
     outbox::{Expiry, StoreRecord},
 };
+use covey_os::task::Task;
 use covey_types::{Incarnation, NodeId, Ticket, event::EventRecord};
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -64,6 +65,8 @@ pub struct Store {
     path: Arc<Path>,
     commits: watch::Receiver<u64>,
     fault: watch::Receiver<Option<StoreFault>>,
+    /// Search for damage after the start.
+    _check: Arc<Task>,
 }
 
 impl Store {
@@ -106,8 +109,16 @@ impl Store {
         let file = DatabaseFile { connection, options, ids, recovery_file: keeper };
         let writer = StoreWriter::new(file, queue, events.clone(), (commits, say));
         writer.start().map_err(|error| fail(error.into()))?;
-        let store = Self { jobs, events, readers, path: path.into(), commits: news, fault };
-        drop(tokio::spawn(check_soon(store.readers.clone(), store.jobs.downgrade())));
+        let check = Task::spawn(check_soon(readers.clone(), jobs.downgrade()));
+        let store = Self {
+            jobs,
+            events,
+            readers,
+            path: path.into(),
+            commits: news,
+            fault,
+            _check: Arc::new(check),
+        };
         Ok((store, loaded))
     }
 

@@ -8,8 +8,9 @@ use std::{
     time::Instant,
 };
 
+use covey_os::task::Task;
 use libp2p::{PeerId, Stream, swarm::ConnectionId};
-use tokio::{sync::mpsc, task::JoinHandle};
+use tokio::sync::mpsc;
 
 use crate::{lanes::Lane, limits::SPARE_GRACE};
 
@@ -30,7 +31,7 @@ pub(super) struct ConnectedMember {
 pub(super) struct MemberStreams {
     writers: [mpsc::Sender<(ConnectionId, Stream)>; Lane::COUNT],
     connections: [Option<ConnectionId>; Lane::COUNT],
-    readers: [Option<JoinHandle<()>>; Lane::COUNT],
+    readers: [Option<Task>; Lane::COUNT],
 }
 
 #[derive(Debug)]
@@ -199,11 +200,7 @@ impl ConnectedMember {
 
 impl MemberStreams {
     /// Replaces the reader of a lane; `start` receives the previous reader.
-    pub(super) fn replace_reader(
-        &mut self,
-        lane: Lane,
-        start: impl FnOnce(Option<JoinHandle<()>>) -> JoinHandle<()>,
-    ) {
+    pub(super) fn replace_reader(&mut self, lane: Lane, start: impl FnOnce(Option<Task>) -> Task) {
         if let Some(reader) = self.readers.get_mut(lane.index()) {
             *reader = Some(start(reader.take()));
         }

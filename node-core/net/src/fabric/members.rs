@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
 use covey_core::Input;
+use covey_os::task::TaskSet;
 use covey_types::NodeId;
 use libp2p::{PeerId, Stream, swarm::ConnectionId};
 use tokio::sync::mpsc;
@@ -26,6 +27,8 @@ pub(super) struct ConnectedMembers {
     events: mpsc::Sender<NetEvent>,
     sink: Arc<dyn FrameSink>,
     broken_streams: mpsc::Sender<BrokenStream>,
+    /// Owner of the writers of all lanes.
+    writers: TaskSet,
 }
 
 /// Result of closing a connection.
@@ -112,7 +115,7 @@ impl ConnectedMembers {
             if let Some(queue) = queues.next() {
                 let broken = self.broken_streams.clone();
                 let writer = LaneWriter { peer: node, lane, queue, streams: receiver, broken };
-                tokio::spawn(writer.run());
+                self.writers.spawn(writer.run());
             }
             streams
         });

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use covey_os::task::Task;
 use covey_types::NodeId;
 use libp2p::Stream;
-use tokio::{sync::mpsc, task::JoinHandle};
+use tokio::sync::mpsc;
 
 use crate::{
     event::{FrameSink, NetEvent},
@@ -17,9 +18,9 @@ pub(super) fn spawn_frames(
     reader: LaneReader<Stream>,
     from: NodeId,
     sink: Arc<dyn FrameSink>,
-    before: Option<JoinHandle<()>>,
-) -> JoinHandle<()> {
-    tokio::spawn(after(before, from, read_frames(reader, from, sink)))
+    before: Option<Task>,
+) -> Task {
+    Task::spawn(after(before, from, read_frames(reader, from, sink)))
 }
 
 /// Reads messages after the previous reader has ended.
@@ -27,15 +28,15 @@ pub(super) fn spawn_messages(
     reader: LaneReader<Stream>,
     from: NodeId,
     events: mpsc::Sender<NetEvent>,
-    before: Option<JoinHandle<()>>,
-) -> JoinHandle<()> {
-    tokio::spawn(after(before, from, read_messages(reader, from, events)))
+    before: Option<Task>,
+) -> Task {
+    Task::spawn(after(before, from, read_messages(reader, from, events)))
 }
 
 /// Lets the previous reader drain its stream for up to [`READER_HANDOVER`], which keeps the order
 /// when the peer moves to a newer connection. The reader of a dead connection would never end.
 async fn after(
-    before: Option<JoinHandle<()>>,
+    before: Option<Task>,
     from: NodeId,
     read: impl Future<Output = Result<(), LaneReadError>>,
 ) {

@@ -3,6 +3,7 @@
 use std::{future::poll_fn, pin::Pin, time::Duration};
 
 use bytes::{Buf as _, BufMut as _, BytesMut};
+use covey_os::task::TaskSet;
 use covey_types::NodeId;
 use futures::{AsyncWrite as _, AsyncWriteExt as _};
 use libp2p::{Stream, swarm::ConnectionId};
@@ -37,12 +38,13 @@ impl LaneWriter {
     /// Writes until the member's queues or connections are dropped.
     pub(crate) async fn run(mut self) {
         let mut batch = FrameBatch::default();
+        let closing = TaskSet::default();
         let Some(mut stream) = self.streams.recv().await else { return };
         loop {
             let next = match self.drain_into(&mut batch, &mut stream.1).await {
                 WriterExit::Move(next) => {
                     let (_, old) = std::mem::replace(&mut stream, next);
-                    close(old);
+                    closing.spawn(close(old));
                     batch.rewind();
                     continue;
                 }
@@ -161,11 +163,9 @@ impl FrameBatch {
 }
 
 /// Closes an abandoned stream, so that its reader ends at once.
-fn close(mut stream: Stream) {
-    tokio::spawn(async move {
-        // Dropping a stream that cannot be closed ends the stream as well.
-        drop(tokio::time::timeout(CLOSE_TIMEOUT, stream.close()).await);
-    });
+async fn close(mut stream: Stream) {
+    // Dropping a stream that cannot be closed ends the stream as well.
+    drop(tokio::time::timeout(CLOSE_TIMEOUT, stream.close()).await);
 }
 
 #[cfg(test)]

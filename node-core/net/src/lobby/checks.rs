@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_os::clock;
+use covey_os::{clock, task::TaskSet};
 use covey_types::{NodeId, Wall, wire};
 use libp2p::{
     PeerId, StreamProtocol,
@@ -95,6 +95,7 @@ pub(super) struct PeerChecks {
     next_round: u64,
     active_probes: usize,
     last_probes: BTreeMap<IpAddr, Instant>,
+    probes: TaskSet,
     probe_results: mpsc::Sender<ProbedQuestion>,
     /// Last failed dial, with the addresses that were tried.
     last_failed_dial: Option<(ConnectionId, Vec<IpAddr>)>,
@@ -129,6 +130,7 @@ impl PeerChecks {
             next_round: 0,
             active_probes: 0,
             last_probes: BTreeMap::new(),
+            probes: TaskSet::default(),
             probe_results: tried,
             last_failed_dial: None,
         };
@@ -331,7 +333,7 @@ impl Lobby {
         match (ports, at) {
             (Some(ports), Some(at)) if self.checks.may_try(ip) => {
                 let tried = self.checks.probe_results.clone();
-                tokio::spawn(async move {
+                self.checks.probes.spawn(async move {
                     let reached = tokio::join!(probe_port(at, ports.0), probe_port(at, ports.1));
                     // Sending fails only after the lobby has stopped.
                     drop(tried.send(ProbedQuestion { channel, reached }).await);

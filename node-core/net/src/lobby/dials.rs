@@ -6,6 +6,7 @@ use covey_core::{
     message::{DiscoveryMethod, Hello, LobbyRequest},
     outbox::DialFailure,
 };
+use covey_os::task::TaskSet;
 use covey_types::NodeId;
 use libp2p::{
     Multiaddr,
@@ -53,6 +54,8 @@ pub(super) struct DialAttempts {
     connections: BTreeMap<ConnectionId, DialId>,
     next_id: u64,
     resolved: mpsc::Sender<Resolved>,
+    /// Resolutions of addresses, and removals of stale files.
+    tasks: TaskSet,
 }
 
 /// Dial attempt: several addresses are dialled in parallel until a connection succeeds.
@@ -90,7 +93,7 @@ impl DialAttempts {
     /// Resolves an address in a separate task.
     fn resolve(&self, target: TargetId, typed: Typed) {
         let resolved = self.resolved.clone();
-        tokio::spawn(async move {
+        self.tasks.spawn(async move {
             let addresses = typed.resolve().await;
             // Sending fails only after the lobby has stopped.
             drop(resolved.send(Resolved { target, addresses }).await);
@@ -281,7 +284,7 @@ impl Lobby {
         tracing::debug!(?place, %failure, "nobody found there");
         if let (SearchPlace::SameMachine { file, .. }, DialAddressError::Refused) = (place, failure)
         {
-            tokio::spawn(same_machine::remove_stale(file.clone()));
+            self.dials.tasks.spawn(same_machine::remove_stale(file.clone()));
         }
     }
 }

@@ -50,6 +50,15 @@ pub(crate) struct NodeParts {
 impl NodeParts {
     /// Returns the panic of a task without which the node cannot work.
     pub(super) fn fatal_panic(&self) -> Option<TaskPanic> {
-        self.supervisor.fatal_panic().or_else(|| self.net.tasks().panic())
+        self.supervisor
+            .fatal_panic()
+            .or_else(|| self.critical_tasks().iter().find_map(TaskSet::panic))
+    }
+
+    /// Returns the tasks of the lower crates, none of which can be restarted.
+    pub(super) fn critical_tasks(&self) -> Vec<TaskSet> {
+        let mut tasks = self.consensus.tasks();
+        tasks.push(self.net.tasks().clone());
+        tasks
     }
 }

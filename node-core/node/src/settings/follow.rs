@@ -11,7 +11,10 @@ use covey_state::{
     settings::Values,
 };
 use covey_types::{NodeId, event::EventKind};
-use tokio::{sync::{mpsc, watch}, time::sleep};
+use tokio::{
+    sync::{mpsc, watch},
+    time::sleep,
+};
 
 use super::{NodeSettings, PendingChange};
 use crate::{
@@ -185,8 +188,8 @@ impl SettingsFollower {
 
     async fn record_events(&self, facts: Vec<EventKind>) -> bool {
         let command = Command::NoteSettings { facts };
-let request = |reply| DriverRequest::Command { actor: self.targets.me, command, reply };
-matches!(self.targets.requests.request(request).await, Ok(Ok(_)))
+        let request = |reply| DriverRequest::Command { actor: self.targets.me, command, reply };
+        matches!(self.targets.requests.request(request).await, Ok(Ok(_)))
     }
 
     /// Proposes pending changes in order; returns `true` if some remain.

@@ -263,7 +263,7 @@ impl Drop for WithdrawOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(act) = self.act.take() {
             let node = self.node.clone();
-            drop(tokio::spawn(async move {
+            self.node.consensus.tasks.spawn(async move {
                 let deadline = Instant::now() + Self::PATIENCE;
                 while let Err(error) = node.propose(act.clone(), None).await {
                     tracing::debug!(%error, "one that waits no more could not say so");
@@ -272,7 +272,7 @@ impl Drop for WithdrawOnDrop<'_> {
                     }
                     tokio::time::sleep(Self::PAUSE).await;
                 }
-            }));
+            });
         }
     }
 }
