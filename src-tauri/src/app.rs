@@ -4,12 +4,15 @@ use tauri::{App, AppHandle, Builder, Context, Manager as _, RunEvent, Wry, plugi
 
 use crate::{
     arguments::Arguments,
-    closing,
     core::{Core, End},
-    ipc::{self, Subscriptions},
-    links,
-    notice::{self, Choice, Notice, Notices},
-    tray, watch, window,
+    ipc, links,
+    subscriptions::Subscriptions,
+    tray::{self, watch},
+    tray_support,
+    window::{
+        self, closing,
+        notice::{self, Choice, Notice, Notices},
+    },
 };
 
 /// Runs until the app is quit.
@@ -118,7 +121,7 @@ fn start(app: &App, arguments: &Arguments) {
         Err(error) => tracing::error!(%error, "node cannot be followed"),
     }
     app.manage(core);
-    if !arguments.hidden || !tray::is_shown(app) {
+    if !arguments.hidden || !tray_support::is_shown(app) {
         show(app, arguments.link.as_deref());
     }
 }

@@ -9,13 +9,15 @@ use std::{
 
 use covey_node::{
     NodeHandle, StartOptions,
-    base::threads,
-    control::{Control, Local, endpoint::EndpointFile, http::HttpEndpoint},
-    driver::{self, StopCause},
+    base::{options::OptionsError, threads},
+    control::{
+        Control, Local,
+        endpoint::EndpointFile,
+        http::{HttpEndpoint, HttpEndpointError},
+    },
+    driver::{self, StartError, StopCause},
 };
 use tokio::runtime::Handle;
-
-use crate::failure::StartFailure;
 
 /// A running node and its endpoints.
 #[derive(Debug)]
@@ -212,4 +214,21 @@ async fn termination_signal() {
         tracing::warn!(%error, "Ctrl-C will end the node without a graceful leave");
         std::future::pending::<()>().await;
     }
+}
+
+/// Error of starting the node. No part of the node keeps running.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum StartFailure {
+    /// Invalid settings file or profile.
+    #[error("the settings cannot be used")]
+    Options(#[from] OptionsError),
+    /// The node reported an error.
+    #[error("the node did not start")]
+    Node(#[from] StartError),
+    /// The control endpoint reported an error.
+    #[error("the control interface did not start")]
+    Door(#[from] HttpEndpointError),
+    /// The system refused another thread.
+    #[error("no thread could be started for the node")]
+    Thread(#[source] io::Error),
 }

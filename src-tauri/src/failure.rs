@@ -1,29 +1,13 @@
-//! Start failures, and the notice that explains each to a person.
+//! Notices that explain a failed start to a person.
 
-use std::{error::Error, io};
+use std::error::Error;
 
-use covey_node::{
-    base::options::OptionsError, control::http::HttpEndpointError, driver::StartError,
+use covey_node::driver::StartError;
+
+use crate::{
+    core::StartFailure,
+    window::notice::{Choice, Notice},
 };
-
-use crate::notice::{Choice, Notice};
-
-/// Error of starting the node. No part of the node keeps running.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum StartFailure {
-    /// Invalid settings file or profile.
-    #[error("the settings cannot be used")]
-    Options(#[from] OptionsError),
-    /// The node reported an error.
-    #[error("the node did not start")]
-    Node(#[from] StartError),
-    /// The control endpoint reported an error.
-    #[error("the control interface did not start")]
-    Door(#[from] HttpEndpointError),
-    /// The system refused another thread.
-    #[error("no thread could be started for the node")]
-    Thread(#[source] io::Error),
-}
 
 impl StartFailure {
     /// Notice that is shown in place of the panel.
@@ -66,6 +50,8 @@ pub(crate) fn chain(error: &dyn Error) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::io;
+
     use super::*;
 
     #[test]

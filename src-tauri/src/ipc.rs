@@ -6,41 +6,18 @@
     reason = "Tauri's macro calls a command by value, and drops what it has sent"
 )]
 
-use std::{
-    collections::BTreeMap,
-    sync::{
-        Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicU64, Ordering},
-    },
-};
+use std::sync::atomic::Ordering;
 
-use covey_node::control::{ApiError, Frame, Watching};
+use covey_node::control::{ApiError, Frame};
 use serde_json::Value;
 use tauri::{AppHandle, State, WebviewWindow, ipc::Channel};
 
 use crate::{
     core::Core,
+    subscriptions::Subscriptions,
     switches::{self, Switch},
+    tray,
 };
-
-/// Subscriptions of the panel, with the labels of their windows; they end with the page that made
-/// them.
-#[derive(Debug, Default)]
-pub(crate) struct Subscriptions {
-    last: AtomicU64,
-    open: Mutex<BTreeMap<u64, (String, Watching)>>,
-}
-
-impl Subscriptions {
-    /// Ends the subscriptions of a window whose page is gone.
-    pub(crate) fn end(&self, window: &str) {
-        self.open().retain(|_, (owner, _)| owner != window);
-    }
-
-    fn open(&self) -> MutexGuard<'_, BTreeMap<u64, (String, Watching)>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
 
 /// Executes a command of the control interface.
 #[tauri::command]
@@ -94,5 +71,6 @@ pub(crate) fn read_switches(app: AppHandle) -> Vec<Switch> {
 #[tauri::command]
 pub(crate) fn set_switch(app: AppHandle, caption: &str, on: bool) -> Vec<Switch> {
     switches::set(&app, caption, on);
+    tray::show_switches(&app);
     switches::all(&app)
 }

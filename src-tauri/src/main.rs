@@ -5,19 +5,18 @@
 mod app;
 mod arguments;
 mod autostart;
-mod closing;
 mod core;
 mod environment;
 mod failure;
 mod headless;
 mod ipc;
 mod links;
-mod notice;
 mod notification;
 mod preferences;
+mod subscriptions;
 mod switches;
 mod tray;
-mod watch;
+mod tray_support;
 mod window;
 
 use std::process::ExitCode;

@@ -10,7 +10,6 @@ use tauri::AppHandle;
 use crate::{
     autostart,
     preferences::{self, Subject},
-    tray,
 };
 
 /// Caption of the switch for the start at login.
@@ -34,6 +33,8 @@ pub(crate) fn all(app: &AppHandle) -> Vec<Switch> {
 }
 
 /// Sets a switch; an unknown caption changes nothing. Main thread only.
+///
+/// The caller updates the menu of the tray, which returns to the state of the system after a fault.
 pub(crate) fn set(app: &AppHandle, caption: &str, on: bool) {
     let subject = Subject::ALL.into_iter().find(|(_, known)| *known == caption);
     if let Some((subject, _)) = subject {
@@ -49,6 +50,4 @@ pub(crate) fn set(app: &AppHandle, caption: &str, on: bool) {
     {
         tracing::warn!(%error, "start at login could not be changed");
     }
-    // After a fault, the menu returns to the state of the system.
-    tray::show_switches(app);
 }

@@ -3,8 +3,11 @@
 //! A desktop without a tray, or without the tray library, is no error: the window then asks before
 //! it closes.
 
+pub(crate) mod watch;
+
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use covey_os::task::TaskSet;
 use serde_json::json;
 use tauri::{
     AppHandle, Manager as _, async_runtime,
@@ -14,7 +17,13 @@ use tauri::{
     tray::{MouseButton, MouseButtonState, TrayIcon, TrayIconBuilder, TrayIconEvent},
 };
 
-use crate::{closing, core::Core, switches, watch::Status, window};
+use crate::{
+    core::Core,
+    switches,
+    tray::watch::Status,
+    tray_support::IconCreated,
+    window::{self, closing},
+};
 
 /// Id of the switch that freezes placement.
 const FREEZE: &str = "freeze";
@@ -32,6 +41,8 @@ struct Tray {
     freeze: CheckMenuItem<tauri::Wry>,
     /// Switches of the app, in the order of [`switches::all`].
     switches: Vec<CheckMenuItem<tauri::Wry>>,
+    /// Commands of the menu that are in progress.
+    commands: TaskSet,
 }
 
 /// State that the icon shows.
@@ -54,6 +65,7 @@ pub(crate) fn create(app: &AppHandle) {
     match made {
         Ok(Ok(tray)) => {
             app.manage(tray);
+            app.manage(IconCreated);
         }
         Ok(Err(error)) => tracing::warn!(%error, "no tray"),
         Err(_panic) => tracing::warn!("no tray: the library for it is missing"),
@@ -85,33 +97,6 @@ pub(crate) fn show_switches(app: &AppHandle) {
             tracing::warn!(%error, "tray could not be changed");
         }
     }
-}
-
-/// Returns `true` if the icon exists and the desktop has a tray.
-pub(crate) fn is_shown(app: &AppHandle) -> bool {
-    app.try_state::<Tray>().is_some() && desktop_has_tray()
-}
-
-/// Returns `true` if a tray is registered on the session bus.
-#[cfg(target_os = "linux")]
-fn desktop_has_tray() -> bool {
-    let asked = zbus::blocking::Connection::session().and_then(|bus| {
-        let answer = bus.call_method(
-            Some("org.freedesktop.DBus"),
-            "/org/freedesktop/DBus",
-            Some("org.freedesktop.DBus"),
-            "NameHasOwner",
-            &"org.kde.StatusNotifierWatcher",
-        )?;
-        answer.body().deserialize::<bool>()
-    });
-    asked.unwrap_or(false)
-}
-
-/// Systems other than Linux always have a tray.
-#[cfg(not(target_os = "linux"))]
-fn desktop_has_tray() -> bool {
-    true
 }
 
 fn build(app: &AppHandle) -> tauri::Result<Tray> {
@@ -155,7 +140,7 @@ fn build(app: &AppHandle) -> tauri::Result<Tray> {
             }
         })
         .build(app)?;
-    Ok(Tray { icon, peers, problems, freeze, switches })
+    Ok(Tray { icon, peers, problems, freeze, switches, commands: TaskSet::default() })
 }
 
 /// Executes the item with this id.
@@ -164,7 +149,10 @@ fn on_chosen(app: &AppHandle, id: &str) {
     match (id, switch) {
         ("quit", _) => closing::quit(app),
         (FREEZE, _) => freeze(app),
-        (_, Some(switch)) => switches::set(app, switch.caption, !switch.on),
+        (_, Some(switch)) => {
+            switches::set(app, switch.caption, !switch.on);
+            show_switches(app);
+        }
         (place, None) if place.starts_with('#') => window::show_at(app, place),
         (_, None) => window::show(app),
     }
@@ -177,13 +165,14 @@ fn freeze(app: &AppHandle) {
     };
     let (item, local) = (tray.freeze.clone(), core.local().clone());
     let on = item.is_checked().unwrap_or_default();
-    async_runtime::spawn(async move {
+    let command = async move {
         let result = local.call("placement.freeze".to_owned(), json!({ "on": on })).await;
         if let Err(error) = result {
             tracing::warn!(%error, "placement could not be changed");
             drop(item.set_checked(!on));
         }
-    });
+    };
+    tray.commands.spawn_on(command, async_runtime::handle().inner());
 }
 
 fn state(status: Option<&Status>) -> TrayState {

@@ -1,5 +1,8 @@
 //! Windows of the panel: opened, hidden, and reloaded after a crash of their page.
 
+pub(crate) mod closing;
+pub(crate) mod notice;
+
 use std::{
     sync::atomic::{AtomicU32, Ordering},
     thread,
@@ -15,10 +18,9 @@ use tauri::{
 #[cfg(target_os = "linux")]
 use crate::environment;
 use crate::{
-    closing,
     core::Core,
-    ipc::Subscriptions,
     preferences::{self, WindowSize},
+    subscriptions::Subscriptions,
 };
 
 /// Label of the panel's first window; the capability file refers to this label.

@@ -5,9 +5,8 @@ use std::{fs, path::Path};
 
 use crate::{
     bundle::{self, Profile},
-    depends, files, places,
+    depends, files, javascript, places,
     shell::{Failure, cmd, io_failure, print_line},
-    test,
 };
 
 /// Files that the package installs, besides icons.
@@ -54,7 +53,7 @@ pub(crate) fn check() -> Result<(), Failure> {
         return Err(Failure::Findings { check: "package", lines });
     }
     cmd("env").arg(unpacked.join("usr/bin/covey")).arg("--version").run()?;
-    test::window_of(&unpacked.join("usr/bin/covey-desktop"))
+    javascript::test_window(&unpacked.join("usr/bin/covey-desktop"))
 }
 
 fn findings(unpacked: &Path, declared: &str) -> Result<Vec<String>, Failure> {

@@ -110,6 +110,20 @@ fn parse(text: &str) -> Option<(u32, u32)> {
     Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
 }
 
+/// Tests the window of `app` with a virtual display and a session bus.
+pub(crate) fn test_window(app: &Path) -> Result<(), Failure> {
+    js("xvfb-run")?
+        .args(&["-a", "-s", "-screen 0 1280x800x24", "dbus-run-session", "--"])
+        // Without the option, a process that outlives its test keeps the run waiting.
+        .args(&["node", "--test", "--test-force-exit"])
+        .arg(Path::new("tests/panel").join(WINDOW))
+        .env("COVEY_DESKTOP", app)
+        .run()
+}
+
+/// Panel test that needs a display.
+pub(crate) const WINDOW: &str = "window.test.mjs";
+
 #[cfg(test)]
 mod tests {
     use super::*;

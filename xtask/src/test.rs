@@ -7,7 +7,6 @@
 
 use std::{
     collections::BTreeSet,
-    path::Path,
     time::{Duration, Instant},
 };
 
@@ -442,7 +441,7 @@ fn panel_browser(run: &mut Run) -> Result<(), Failure> {
     scripts.sort_by_key(|script| !script.ends_with("pages.test.mjs"));
     for script in scripts {
         let Some(name) = script.file_name().and_then(|name| name.to_str()) else { continue };
-        if name != WINDOW {
+        if name != javascript::WINDOW {
             let call = javascript::js("node")?.arg("--test").arg(&script).env("COVEY_BIN", &covey);
             jobs.push(Job { name: format!("panel {name}"), command: call.into_command() });
         }
@@ -454,20 +453,6 @@ fn panel_browser(run: &mut Run) -> Result<(), Failure> {
     let (alone, others) = jobs.into_iter().partition(is_alone);
     let beside = run.jobs(others, PLACES);
     run.jobs(alone, 1).and(beside)
-}
-
-/// Panel test that needs a display.
-const WINDOW: &str = "window.test.mjs";
-
-/// Tests the window of `app` with a virtual display and a session bus.
-pub(crate) fn window_of(app: &Path) -> Result<(), Failure> {
-    javascript::js("xvfb-run")?
-        .args(&["-a", "-s", "-screen 0 1280x800x24", "dbus-run-session", "--"])
-        // Without the option, a process that outlives its test keeps the run waiting.
-        .args(&["node", "--test", "--test-force-exit"])
-        .arg(Path::new("tests/panel").join(WINDOW))
-        .env("COVEY_DESKTOP", app)
-        .run()
 }
 
 #[cfg(test)]

@@ -13,10 +13,9 @@ use tempfile::SpooledTempFile;
 use crate::{
     ContentError, ContentStore,
     builder::TreeBuilder,
-    disk,
     index::Class,
     page::{Attributes, Entry, EntryKind, FileContent},
-    path::{Bytes, PathCheck, TreePath},
+    path::{Bytes, PathCheck, TreePath, system_name},
     tree::OnDamage,
 };
 
@@ -162,7 +161,7 @@ impl ContentStore {
             }
             EntryKind::Link { target } => {
                 header.set_entry_type(EntryType::Symlink);
-                archive.append_link(&mut header, path, disk::name(&target.0))?;
+                archive.append_link(&mut header, path, system_name(&target.0))?;
             }
             EntryKind::File { same_as: Some(first), .. } if files.contains(first) => {
                 header.set_entry_type(EntryType::Link);

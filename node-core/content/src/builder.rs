@@ -11,7 +11,7 @@ use crate::{
     ContentError, ContentStore, StoredFolder,
     index::Class,
     page::{Attributes, Child, Entry, EntryKind, FileContent, Page, Part, PartList, Root},
-    record::KnownLeaf,
+    record::{KnownLeaf, Totals},
     version::LARGE,
     walk::Stamp,
 };
@@ -28,16 +28,6 @@ const MAX_BRANCH_SIZE: usize = 32 << 10;
 /// Maximum number of items that a root or an entry lists itself.
 const MAX_TOP: usize = 16;
 
-/// Sums over entries.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Totals {
-    /// Sum of the digests of the entries, in two halves: unlike a hash over them, it does not depend on
-    /// the cuts between leaves, which attributes may move.
-    digest: [u128; 2],
-    pub(crate) size: u64,
-    files: u64,
-}
-
 /// Tree in the making.
 #[derive(Debug)]
 pub(crate) struct TreeBuilder<'a> {
@@ -48,28 +38,6 @@ pub(crate) struct TreeBuilder<'a> {
     entries: Vec<Entry>,
     stamps: Vec<Option<Stamp>>,
     size: usize,
-}
-
-impl Totals {
-    /// Returns the sums over `entries`.
-    pub(crate) fn of(entries: &[Entry]) -> Self {
-        let one = |entry: &Entry| {
-            let digest = entry.digest();
-            let halves = [digest.first_chunk(), digest.last_chunk()];
-            let digest = halves.map(|half| half.map_or(0, |half| u128::from_le_bytes(*half)));
-            Self { digest, size: entry.size(), files: u64::from(entry.kind != EntryKind::Folder) }
-        };
-        entries.iter().map(one).fold(Self::default(), Self::add)
-    }
-
-    fn add(self, other: Self) -> Self {
-        let ([low, high], [other_low, other_high]) = (self.digest, other.digest);
-        Self {
-            digest: [low.wrapping_add(other_low), high.wrapping_add(other_high)],
-            size: self.size.saturating_add(other.size),
-            files: self.files + other.files,
-        }
-    }
 }
 
 impl<'a> TreeBuilder<'a> {

@@ -33,6 +33,7 @@ mod owners;
 mod page;
 mod path;
 mod record;
+mod record_cache;
 mod restore;
 mod scan;
 mod space;

@@ -8,7 +8,7 @@ use std::{
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Visitor};
 
-use crate::{ContentError, disk};
+use crate::ContentError;
 
 /// Separator of names: it sorts before all bytes of a name, so that a folder's files follow the folder.
 const SEPARATOR: u8 = 0;
@@ -65,7 +65,7 @@ impl TreePath {
 
     /// Returns the path in the form of the system.
     pub(crate) fn to_path(&self) -> PathBuf {
-        self.names().map(disk::name).collect()
+        self.names().map(system_name).collect()
     }
 
     /// Returns the encoding.
@@ -159,4 +159,16 @@ impl Visitor<'_> for BytesVisitor {
     fn visit_bytes<E>(self, bytes: &[u8]) -> Result<Bytes, E> {
         Ok(Bytes(bytes.to_vec()))
     }
+}
+
+/// Returns a name or a path with these bytes.
+#[cfg(unix)]
+pub(crate) fn system_name(bytes: &[u8]) -> PathBuf {
+    <OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(bytes).into()
+}
+
+/// Returns a name or a path with these bytes, as far as they are UTF-8.
+#[cfg(not(unix))]
+pub(crate) fn system_name(bytes: &[u8]) -> PathBuf {
+    String::from_utf8_lossy(bytes).into_owned().into()
 }

@@ -1,22 +1,13 @@
 //! Memory of the trees that folders equal: files with unchanged stamps are neither read nor written.
 
-use std::{cmp::Reverse, sync::Arc};
-
-use covey_types::{ContentId, content::ObjectId};
+use std::sync::Arc;
 
 use crate::{
-    ContentError, ContentStore,
-    builder::Totals,
     disk::FileId,
-    page::{Child, Entry},
+    page::{Child, Entry, EntryKind},
     path::TreePath,
     walk::{Found, Stamp},
 };
-
-/// Remembered folders: more than a node has data folders. Files of a forgotten folder are read again.
-const RECORDS: usize = 1_024;
-/// Maximum number of leaves of a record whose entries are in memory: half a megabyte.
-const HELD_LEAVES: usize = 16;
 
 /// Folder as the last scan or update in this run of the node left it.
 #[derive(Debug, Default)]
@@ -42,24 +33,6 @@ pub(crate) struct KnownLeaf {
     pub(crate) entries: Option<Arc<[Entry]>>,
 }
 
-/// Reader of the entries of a record, for paths in ascending order.
-#[derive(Debug)]
-pub(crate) struct RecordReader<'a> {
-    store: &'a ContentStore,
-    record: &'a FolderRecord,
-    /// Leaf that was read last, and its entries.
-    leaf: Option<ObjectId>,
-    entries: Arc<[Entry]>,
-}
-
-/// Entry that a record has for the path of a file.
-#[derive(Debug)]
-pub(crate) struct EarlierEntry {
-    pub(crate) entry: Entry,
-    /// `true` if the file still equals the entry.
-    pub(crate) is_current: bool,
-}
-
 impl FolderRecord {
     /// Returns the leaf whose entries are the first of `found`, all unchanged.
     pub(crate) fn unchanged_leaf(&self, found: &[Found]) -> Option<&KnownLeaf> {
@@ -76,67 +49,40 @@ impl FolderRecord {
             && self.leaf_of(&file.path).is_some_and(|leaf| leaf.stamps.contains(&file.stamp))
     }
 
-    fn leaf_of(&self, path: &TreePath) -> Option<&KnownLeaf> {
+    pub(crate) fn leaf_of(&self, path: &TreePath) -> Option<&KnownLeaf> {
         let after = self.leaves.partition_point(|leaf| leaf.child.first <= *path);
         self.leaves.get(after.checked_sub(1)?)
     }
 }
 
-impl<'a> RecordReader<'a> {
-    /// Begins before the first entry.
-    pub(crate) fn new(store: &'a ContentStore, record: &'a FolderRecord) -> Self {
-        Self { store, record, leaf: None, entries: Arc::default() }
-    }
-
-    /// Returns the entry with the path of a file; `None` if there is none, or its leaf is deleted.
-    pub(crate) fn entry(&mut self, file: &Found) -> Result<Option<EarlierEntry>, ContentError> {
-        let Some(leaf) = self.record.leaf_of(&file.path) else { return Ok(None) };
-        if self.leaf != Some(leaf.child.id) {
-            self.entries = match &leaf.entries {
-                Some(entries) => Arc::clone(entries),
-                None => self.store.entries(&leaf.child)?.unwrap_or_default().into(),
-            };
-            self.leaf = Some(leaf.child.id);
-        }
-        let place = self.entries.binary_search_by(|entry| entry.path.cmp(&file.path)).ok();
-        Ok(place.and_then(|place| {
-            let is_current = file.stamp.is_some() && leaf.stamps.get(place) == Some(&file.stamp);
-            Some(EarlierEntry { entry: self.entries.get(place)?.clone(), is_current })
-        }))
-    }
+/// Sums over entries.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Totals {
+    /// Sum of the digests of the entries, in two halves: unlike a hash over them, it does not depend on
+    /// the cuts between leaves, which attributes may move.
+    pub(crate) digest: [u128; 2],
+    pub(crate) size: u64,
+    pub(crate) files: u64,
 }
 
-impl ContentStore {
-    /// Returns the record of a folder.
-    pub(crate) fn record(&self, folder: Option<FileId>) -> Option<Arc<FolderRecord>> {
-        let records = self.0.records.lock();
-        records.iter().find(|record| folder.is_some() && record.folder == folder).cloned()
-    }
-
-    /// Returns a record without stamps: its files are earlier versions, if they are here.
-    pub(crate) fn record_of_tree(&self, id: ContentId) -> Result<FolderRecord, ContentError> {
-        let leaves = match self.root(id) {
-            Err(ContentError::Missing(_) | ContentError::Corrupt(_)) => Vec::new(),
-            root => self.leaves(&root?)?,
+impl Totals {
+    /// Returns the sums over `entries`.
+    pub(crate) fn of(entries: &[Entry]) -> Self {
+        let one = |entry: &Entry| {
+            let digest = entry.digest();
+            let halves = [digest.first_chunk(), digest.last_chunk()];
+            let digest = halves.map(|half| half.map_or(0, |half| u128::from_le_bytes(*half)));
+            Self { digest, size: entry.size(), files: u64::from(entry.kind != EntryKind::Folder) }
         };
-        let (totals, is_closed) = (Totals::default(), false);
-        let known =
-            |child| KnownLeaf { child, totals, is_closed, stamps: Vec::new(), entries: None };
-        Ok(FolderRecord {
-            leaves: leaves.into_iter().map(known).collect(),
-            ..FolderRecord::default()
-        })
+        entries.iter().map(one).fold(Self::default(), Self::add)
     }
 
-    /// Replaces the record of a folder.
-    pub(crate) fn remember(&self, mut record: FolderRecord) {
-        let mut held: Vec<_> =
-            record.leaves.iter_mut().filter(|leaf| leaf.entries.is_some()).collect();
-        held.sort_by_key(|leaf| Reverse(leaf.totals.size));
-        held.into_iter().skip(HELD_LEAVES).for_each(|leaf| leaf.entries = None);
-        let mut records = self.0.records.lock();
-        records.retain(|other| other.folder != record.folder);
-        records.truncate(RECORDS - 1);
-        records.push_front(Arc::new(record));
+    pub(crate) fn add(self, other: Self) -> Self {
+        let ([low, high], [other_low, other_high]) = (self.digest, other.digest);
+        Self {
+            digest: [low.wrapping_add(other_low), high.wrapping_add(other_high)],
+            size: self.size.saturating_add(other.size),
+            files: self.files + other.files,
+        }
     }
 }

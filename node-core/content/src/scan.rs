@@ -20,7 +20,8 @@ use crate::{
     index::Class,
     page::{Attributes, Entry, EntryKind, FileContent},
     path::{Bytes, TreePath},
-    record::{FolderRecord, RecordReader},
+    record::FolderRecord,
+    record_cache::RecordReader,
     version::LARGE,
     walk::{self, Found},
 };

@@ -13,12 +13,12 @@ use covey_os::{clock, folder};
 use covey_types::ContentId;
 
 use crate::{
-    ContentError, ContentStore,
-    builder::{self, Totals},
+    ContentError, ContentStore, builder,
     disk::{self, Stat, StatKind},
     page::{Attributes, Child, Entry, EntryKind, FileContent, Root},
     path::{PathCheck, TreePath},
-    record::{FolderRecord, KnownLeaf, RecordReader},
+    record::{FolderRecord, KnownLeaf, Totals},
+    record_cache::RecordReader,
     restore::set_attributes,
     version::still_there,
     walk::{self, Found},

@@ -10,7 +10,7 @@ use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 use super::{
     config::DEFAULT_LOBBY_PORT,
     error::DialAddressError,
-    interfaces,
+    interfaces::{self, is_link_local},
     limits::{LISTED_ADDRESSES, MAX_DIAL_ADDRESSES},
 };
 
@@ -159,11 +159,6 @@ pub(super) fn tcp_port(address: &Multiaddr) -> Option<u16> {
 
 pub(super) fn is_loopback(address: &Multiaddr) -> bool {
     ip_of(address).is_some_and(|ip| ip.is_loopback())
-}
-
-/// Returns `true` for addresses valid on a single interface only (RFC 4291, section 2.5.6).
-pub(super) fn is_link_local(ip: IpAddr) -> bool {
-    matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local())
 }
 
 fn is_tcp(address: &Multiaddr) -> bool {

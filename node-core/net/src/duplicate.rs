@@ -31,6 +31,7 @@ use super::{
     address,
     beacon::DuplicateSighting,
     event::NetEvent,
+    instance::ProcessInstance,
     lobby::{self, CheckQuestion, CheckReply, LobbyBehaviourEvent},
     report::DuplicateIdentity,
     translate::{keypair, peer_of},
@@ -50,19 +51,7 @@ const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 /// Time for which a detected duplicate is reported.
 const REMEMBERED: Duration = Duration::from_mins(5);
 
-/// Process instance of a node.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct ProcessInstance {
-    /// Random number that identifies the process.
-    pub(super) number: u64,
-    pub(super) started: Instant,
-}
-
 impl ProcessInstance {
-    pub(super) fn uptime(&self) -> Duration {
-        self.started.elapsed()
-    }
-
     /// Returns `true` if this process stops in favour of the duplicate.
     fn yields_to(&self, other: u64, other_up: Duration) -> bool {
         let up = self.uptime();

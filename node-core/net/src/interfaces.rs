@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, io, net::IpAddr};
 
 use if_addrs::{IfAddr, IfOperStatus, Interface};
 
-use super::{address::is_link_local, report::InterfaceAddress};
+use super::report::InterfaceAddress;
 
 /// Interface and address family usable for multicast.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -187,4 +187,9 @@ mod tests {
         assert_eq!(first[..2], [(1, [10, 0, 0, 1].into()), (2, "fd77::1".parse().unwrap())]);
         assert!(is_link_local(first[2].1));
     }
+}
+
+/// Returns `true` for addresses valid on a single interface only (RFC 4291, section 2.5.6).
+pub(super) fn is_link_local(ip: IpAddr) -> bool {
+    matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local())
 }

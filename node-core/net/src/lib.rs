@@ -25,6 +25,7 @@ mod event;
 mod fabric;
 mod handle;
 mod hedged;
+mod instance;
 mod interfaces;
 mod lanes;
 mod limits;

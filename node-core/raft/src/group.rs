@@ -1,5 +1,12 @@
 //! Member of the Raft group on this node.
 
+mod batch;
+mod copies;
+mod election;
+pub(crate) mod overlay;
+mod trust;
+pub(crate) mod voters;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
@@ -28,23 +35,25 @@ use openraft::{Config, ServerState, SnapshotPolicy};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::{sync::watch, time::Instant};
 
-use super::{
+use self::{
     batch::{ProposalBatcher, ReadIndexBatcher, size_of},
+    election::Eligibility,
+    overlay::OverlayStore,
+    trust::StewardHistory,
+    voters::{MembershipSnapshot, VoterReconciler, VoterThresholds},
+};
+use super::{
     calls::{RaftCallError, RaftCalls, RaftTransport},
     clock::LeaderClock,
     disk::LogDisk,
-    election::{self, Eligibility},
     error::{ConsensusError, ProposeError},
     log::RaftLog,
     network::{HEARD, RaftLinks},
     numbers::{ProposalNumber, ProposalNumbers},
-    overlay::OverlayStore,
     packet::{RaftRequest, RaftResponse},
     state::{AppliedEnd, StateMachine},
-    trust::StewardHistory,
     types::{Metrics, Raft, RaftGroupId, RaftId, ServerMetrics},
     view::{GroupView, RaftMemberView, RaftRole},
-    voters::{MembershipSnapshot, VoterReconciler, VoterThresholds},
 };
 
 /// Default timeout of a proposal or a linearizable read: an election takes less than two seconds.

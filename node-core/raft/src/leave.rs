@@ -11,10 +11,12 @@ use openraft::ChangeMembers;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
-    group::{RaftGroup, leader_of},
+    group::{
+        RaftGroup, leader_of,
+        voters::{MembershipSnapshot, VoterReconciler},
+    },
     packet::{RaftRequest, RaftResponse},
     types::{Metrics, RaftId},
-    voters::{MembershipSnapshot, VoterReconciler},
 };
 
 impl RaftGroup {

@@ -28,12 +28,9 @@
 //! [openraft]: https://docs.rs/openraft
 
 mod answers;
-mod batch;
 mod calls;
 mod clock;
-mod copies;
 mod disk;
-mod election;
 mod error;
 mod fault;
 mod follow;
@@ -43,7 +40,6 @@ mod leave;
 mod log;
 mod network;
 mod numbers;
-mod overlay;
 mod packet;
 mod primitives;
 mod recovery;
@@ -53,23 +49,21 @@ mod state;
 #[cfg(test)]
 mod tests;
 mod timing;
-mod trust;
 mod types;
 mod view;
-mod voters;
 
 pub use calls::RaftTransport;
 pub use error::{ConsensusError, ProposeError};
 pub use fault::{QuarantineError, RaftStoreFault};
 pub use follow::NewGeneration;
+pub use group::overlay::PeerLoss;
+pub use group::voters::{MembershipSnapshot, PeerProgress, VoterThresholds};
 pub use group::{PROPOSE_TIMEOUT, RaftGroup};
 pub use handle::ConsensusHandle;
 pub use numbers::ProposalNumber;
-pub use overlay::PeerLoss;
 pub use primitives::{
     Acquire, AgentLeaseView, Arrive, CoordinationView, Freshness, Primitives, VariableWrites,
 };
 pub use recovery::{RecoveryError, RecoveryPreview};
 pub use types::RaftGroupId;
 pub use view::{GroupView, RaftMemberView, RaftRole};
-pub use voters::{MembershipSnapshot, PeerProgress, VoterThresholds};

@@ -9,8 +9,8 @@ use covey_types::{
 };
 
 use super::{
+    columns::{column, node_of},
     error::BadRow,
-    rows,
     sql::{self, Row as _, SqliteConnection, SqliteRow},
 };
 
@@ -38,7 +38,7 @@ impl Ids {
             sql::query_as("SELECT id, node FROM node").fetch_all(&mut *from).await?;
         let kinds: Vec<(i64, String)> =
             sql::query_as("SELECT id, name FROM kind").fetch_all(from).await?;
-        let node = |(id, node): (i64, Vec<u8>)| Some((rows::node_of(&node, "node").ok()?, id));
+        let node = |(id, node): (i64, Vec<u8>)| Some((node_of(&node, "node").ok()?, id));
         Ok(Self {
             nodes: nodes.into_iter().filter_map(node).collect(),
             kinds: kinds.into_iter().map(|(id, name)| (name, id)).collect(),
@@ -96,7 +96,7 @@ impl<'a> Encoded<'a> {
 /// Number, time and counter of an event, as columns.
 fn numbers_of(event: &EventRecord) -> [i64; 3] {
     let Stamp { wall, counter, .. } = event.stamp;
-    [rows::column(event.seq), rows::column(wall.0), i64::from(counter)]
+    [column(event.seq), column(wall.0), i64::from(counter)]
 }
 
 /// Event as the columns of a row.
@@ -127,7 +127,7 @@ impl EventRow {
             None => None,
         };
         let parent = match event.report().and_then(|report| report.parent) {
-            Some(parent) => Some((ids.node(parent.origin, to).await?, rows::column(parent.seq))),
+            Some(parent) => Some((ids.node(parent.origin, to).await?, column(parent.seq))),
             None => None,
         };
         let [seq, wall, counter] = numbers_of(event);

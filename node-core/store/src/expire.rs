@@ -4,7 +4,7 @@ use covey_core::outbox::Expiry;
 use covey_types::NodeId;
 
 use super::{
-    rows::{self, column},
+    columns::{column, node_of},
     sql::{self, AssertSqlSafe, Connection as _, SqliteConnection},
 };
 
@@ -56,7 +56,7 @@ pub(super) async fn expire(
             .await?;
         let first = first_after(origin, last, &mut transaction).await?;
         dropped.more |= gone.rows_affected() > 0;
-        if let (Ok(node), Ok(first)) = (rows::node_of(&node, "node"), u64::try_from(first)) {
+        if let (Ok(node), Ok(first)) = (node_of(&node, "node"), u64::try_from(first)) {
             dropped.firsts.push((node, first));
         }
     }

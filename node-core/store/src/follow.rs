@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{
+    columns::{column, node_of},
     error::{BadRow, EventReadError},
     events::{COLUMNS, JOINS, event_of},
-    rows::{self, column},
     sql::{self, QueryBuilder, Sqlite, SqlitePool},
 };
 
@@ -161,7 +161,7 @@ async fn extents(from: &SqlitePool) -> Result<Vec<HeldEvents>, EventReadError> {
         sql::query_as("SELECT id, node, first, last FROM node").fetch_all(from).await?;
     let held = |(id, node, first, last): (i64, Vec<u8>, i64, i64)| {
         let number = |number| u64::try_from(number).map_err(|_negative| BadRow("node"));
-        let node = rows::node_of(&node, "node")?;
+        let node = node_of(&node, "node")?;
         Ok(HeldEvents { id, node, first: number(first)?, last: number(last)? })
     };
     Ok(stored.into_iter().map(held).collect::<Result<_, BadRow>>()?)

@@ -22,6 +22,7 @@
 //! The lock that keeps two nodes out of one folder, and the reaction to a damaged database: the
 //! driver.
 
+mod columns;
 mod error;
 mod events;
 mod expire;
@@ -41,9 +42,10 @@ mod statistics;
 mod tests;
 mod writer;
 
+pub use columns::StoredAddresses;
 pub use error::{Damage, EventReadError, StoreError, StoreFault};
 pub use follow::{EventGap, FollowPosition, FollowPositionError, Followed};
-pub use open::{Edge, Store, StoredAddresses};
+pub use open::{Edge, Store};
 pub use quarantine::{QuarantineDatabaseError, QuarantinedDatabase, quarantine_database};
 pub use query::{CursorError, EventCursor, EventOrder, StoreEventPage, StoreEventQuery};
 pub use statistics::{EventCheck, EventOrigin, StoreEventStatistics};

@@ -13,9 +13,9 @@ use futures::TryStreamExt as _;
 use serde::de::DeserializeOwned;
 
 use super::{
+    columns::{StoredAddresses, node_of},
     error::{BadRow, StoreError},
     events::{self, COLUMNS, JOINS},
-    open::StoredAddresses,
     rows,
     seal::unseal,
     sql::{self, QueryBuilder, Sqlite, SqliteConnection},
@@ -126,7 +126,7 @@ pub(super) async fn extents(from: &mut SqliteConnection) -> LoadedRows<BTreeMap<
             return Err(BadRow("node"));
         }
         let extent = SeqRange { first: number(first)?, last: number(last)? };
-        Ok((rows::node_of(&node, "node")?, extent))
+        Ok((node_of(&node, "node")?, extent))
     };
     Ok(stored.into_iter().map(row).collect())
 }
@@ -162,7 +162,7 @@ async fn load_addresses(from: &mut SqliteConnection) -> LoadedRows<Vec<StoredAdd
         sql::query_as("SELECT node, lobby, fabric FROM address").fetch_all(from).await?;
     let list = |text: String| text.lines().map(str::to_owned).collect();
     let row = |(node, lobby, fabric): (Vec<u8>, String, String)| {
-        Ok((rows::node_of(&node, "address")?, list(lobby), list(fabric)))
+        Ok((node_of(&node, "address")?, list(lobby), list(fabric)))
     };
     Ok(stored.into_iter().map(row).collect())
 }

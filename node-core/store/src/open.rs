@@ -11,6 +11,7 @@ use covey_types::{Incarnation, NodeId, Ticket, event::EventRecord};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{
+    columns::StoredAddresses,
     error::{Damage, EventReadError, StoreError, StoreFault},
     events::Ids,
     follow::{self, FollowPosition, Followed},
@@ -43,9 +44,6 @@ const LOG_SIZE: &str = "67108864";
 
 /// Delay of the check for damage: a starting node has other data to read first.
 const CHECK_AFTER: Duration = Duration::from_secs(5);
-
-/// Node, with the last addresses of its lobby and of its fabric, as multiaddresses.
-pub type StoredAddresses = (NodeId, Vec<String>, Vec<String>);
 
 /// End of the stored events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

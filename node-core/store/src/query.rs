@@ -13,9 +13,9 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{
+    columns::column,
     error::EventReadError,
     events::{COLUMNS, JOINS, SEVERAL, event_of},
-    rows::column,
     sql::{self, QueryBuilder, Sqlite, SqlitePool},
 };
 

@@ -20,9 +20,9 @@ use serde::{Deserialize, Serialize};
 use tokio::{task::spawn_blocking, time::Instant};
 
 use super::{
+    columns::StoredAddresses,
     error::{Damage, StoreError},
     load,
-    open::StoredAddresses,
     rows::{self, RecordBatch},
     sql::{self, Connection as _, SqliteConnection},
 };
@@ -67,9 +67,21 @@ impl RecoveryFile {
         path.with_file_name("recovery")
     }
 
-    /// Returns `true` if the recovery file contains the shared value.
-    pub(super) fn includes(key: &SharedKey) -> bool {
-        matches!(key, SharedKey::Member(_) | SharedKey::Revoked(_) | SharedKey::Generation)
+    /// Returns the new content of the recovery file; `None` if the batch does not change the
+    /// content.
+    fn updated(&self, batch: &RecordBatch) -> Option<Self> {
+        let mut kept = self.clone();
+        if batch.clear_shared {
+            kept.members.clear();
+        }
+        kept.members.extend(batch.members.clone());
+        if let Some(profile) = &batch.profile {
+            kept.profile = Some(profile.clone());
+        }
+        if let Some(addresses) = &batch.addresses {
+            kept.addresses.clone_from(addresses);
+        }
+        (kept != *self).then_some(kept)
     }
 
     /// Reads the file at `path`.
@@ -199,7 +211,7 @@ impl RecoveryFileWriter {
         }
         let (kept, held) = (&self.content, self.held_of(&loaded.event_extents));
         self.last_event = held;
-        let members = loaded.shared.iter().filter(|(key, ..)| RecoveryFile::includes(key));
+        let members = loaded.shared.iter().filter(|(key, ..)| rows::is_in_recovery_file(key));
         self.content = RecoveryFile {
             incarnation: loaded.incarnation,
             events: kept.events.max(held),
@@ -223,7 +235,7 @@ impl RecoveryFileWriter {
     /// number above the bound in the file.
     pub(super) async fn prepare(&mut self, batch: &RecordBatch) -> io::Result<()> {
         let last = batch.last_of(self.me).filter(|last| *last > self.content.events);
-        let changed = batch.updated_recovery_file(&self.content);
+        let changed = self.content.updated(batch);
         if last.is_none() && changed.is_none() {
             return Ok(());
         }

@@ -13,10 +13,8 @@ use covey_types::{Name, NodeId, Wall, event::EventRecord, hlc::Stamp, wire};
 use tokio::try_join;
 
 use super::{
-    error::BadRow,
+    columns::{StoredAddresses, column},
     events::{Encoded, EventRow, Ids},
-    open::StoredAddresses,
-    recovery_file::RecoveryFile,
     seal::seal,
     sql::{self, AssertSqlSafe, QueryBuilder, SqlSafeStr as _, Sqlite, SqliteConnection},
 };
@@ -42,24 +40,24 @@ type StampAndValue = (Vec<u8>, Vec<u8>);
 /// same key.
 #[derive(Debug, Default)]
 pub(super) struct RecordBatch {
-    clear_shared: bool,
+    pub(super) clear_shared: bool,
     shared: BTreeMap<Vec<u8>, StampAndValue>,
     snapshots: BTreeMap<Name, Option<Snapshot>>,
     locals: BTreeMap<Name, Option<LocalVariable>>,
     writes_since: Option<(Wall, u32)>,
-    profile: Option<Profile>,
+    pub(super) profile: Option<Profile>,
     events: Vec<Arc<EventRecord>>,
     starts: BTreeMap<NodeId, u64>,
     /// Shared values that belong in the recovery file.
-    members: BTreeMap<SharedKey, (Stamp, SharedValue)>,
-    addresses: Option<Vec<StoredAddresses>>,
+    pub(super) members: BTreeMap<SharedKey, (Stamp, SharedValue)>,
+    pub(super) addresses: Option<Vec<StoredAddresses>>,
 }
 
 impl RecordBatch {
     pub(super) fn add(&mut self, record: StoreRecord) {
         match record {
             StoreRecord::Shared { key, stamp, value } => {
-                if RecoveryFile::includes(&key) {
+                if is_in_recovery_file(&key) {
                     self.members.insert(key.clone(), (stamp, value.clone()));
                 }
                 let (key, row) = shared_row(&key, &stamp, &value);
@@ -99,23 +97,6 @@ impl RecordBatch {
     /// Greatest event number of `node` in the batch.
     pub(super) fn last_of(&self, node: NodeId) -> Option<u64> {
         self.events.iter().filter(|event| event.origin == node).map(|event| event.seq).max()
-    }
-
-    /// Returns the new content of the recovery file; `None` if the batch does not change the
-    /// content.
-    pub(super) fn updated_recovery_file(&self, before: &RecoveryFile) -> Option<RecoveryFile> {
-        let mut kept = before.clone();
-        if self.clear_shared {
-            kept.members.clear();
-        }
-        kept.members.extend(self.members.clone());
-        if let Some(profile) = &self.profile {
-            kept.profile = Some(profile.clone());
-        }
-        if let Some(addresses) = &self.addresses {
-            kept.addresses.clone_from(addresses);
-        }
-        (kept != *before).then_some(kept)
     }
 
     pub(super) fn event_count(&self) -> usize {
@@ -419,12 +400,7 @@ fn is_cacheable(rows: usize) -> bool {
     rows == 1 || rows == ROWS_PER_INSERT
 }
 
-pub(super) fn node_of(key: &[u8], table: &'static str) -> Result<NodeId, BadRow> {
-    key.try_into().map(NodeId).map_err(|_length| BadRow(table))
-}
-
-/// Converts a number to a column; a number beyond the range of SQLite becomes the greatest
-/// possible.
-pub(super) fn column(number: u64) -> i64 {
-    i64::try_from(number).unwrap_or(i64::MAX)
+/// Returns `true` if the recovery file contains the shared value.
+pub(super) fn is_in_recovery_file(key: &SharedKey) -> bool {
+    matches!(key, SharedKey::Member(_) | SharedKey::Revoked(_) | SharedKey::Generation)
 }

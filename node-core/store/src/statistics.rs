@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{
+    columns::{column, node_of},
     error::{BadRow, EventReadError},
     events::{COLUMNS, JOINS, agent_of, event_of, has_valid_checksum, kind_of},
-    expire, rows,
+    expire,
     sql::{self, QueryBuilder, Row as _, Sqlite, SqlitePool},
 };
 
@@ -75,7 +76,7 @@ pub(super) async fn statistics(
     let origin = |(node, first, last, oldest, newest): Stored| {
         let wall = |wall: Option<i64>| wall.map(number).transpose().map(|wall| wall.map(Wall));
         Ok(EventOrigin {
-            node: rows::node_of(&node, "node")?,
+            node: node_of(&node, "node")?,
             first: number(first)?,
             last: number(last)?,
             oldest: wall(oldest)?,
@@ -113,7 +114,7 @@ async fn contiguity(from: &SqlitePool, check: &mut EventCheck) -> Result<(), Eve
         let whole = count + lost == last - first + 1
             && (count == 0 || (least, most) == (Some(first), Some(last)));
         if !whole {
-            let node = rows::node_of(&node, "node")?.short();
+            let node = node_of(&node, "node")?.short();
             check.note(format!(
                 "of node {node} events {first} to {last} should be there, and {count} are, from \
                  {} to {}",
@@ -166,7 +167,7 @@ async fn check_facts(from: &SqlitePool, check: &mut EventCheck) -> Result<(), Ev
             && row.try_get::<Option<&[u8]>, _>("parent")?
                 == parent.as_ref().map(|parent| parent.origin.0.as_slice())
             && row.try_get::<Option<i64>, _>("parent_seq")?
-                == parent.map(|parent| rows::column(parent.seq));
+                == parent.map(|parent| column(parent.seq));
         if !agrees {
             check.note(format!("the columns of event {:?} say otherwise than it does", event.id()));
         }

@@ -16,11 +16,11 @@ use tokio::{
 };
 
 use super::{
+    columns::StoredAddresses,
     error::{BadRow, StoreFault, is_damage},
     events::Ids,
     expire::{self, ExpiredEvents},
     load,
-    open::StoredAddresses,
     recovery_file::RecoveryFileWriter,
     rows::{self, RecordBatch},
     sql::{self, ConnectOptions as _, Connection as _, SqliteConnectOptions, SqliteConnection},

@@ -19,7 +19,6 @@
 pub mod corpus;
 pub mod dice;
 pub mod disk;
-pub mod fault;
 pub mod host;
 pub mod invariant;
 pub mod linear;
@@ -28,9 +27,9 @@ mod mesh;
 pub mod network;
 pub mod oracle;
 pub mod planted;
+pub mod process;
 pub mod trace;
 pub mod traffic;
-pub mod workload;
 pub mod world;
 
-pub use world::{Setup, World};
+pub use world::{Setup, World, fault, workload};

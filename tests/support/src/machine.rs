@@ -3,7 +3,7 @@
 use covey_types::NodeId;
 use ed25519_dalek::SigningKey;
 
-use crate::{dice::Dice, disk::Disk, world::Process};
+use crate::{dice::Dice, disk::Disk, process::Process};
 
 /// Simulated machine.
 pub struct Machine {

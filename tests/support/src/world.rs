@@ -10,15 +10,16 @@ mod agents;
 mod bootstrap;
 mod data;
 mod fabric;
-mod faults;
+pub mod fault;
 mod gossip;
 mod group;
+mod injection;
 mod lobby;
 mod meter;
 mod names;
-mod process;
 mod router;
 mod shell;
+pub mod workload;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -35,10 +36,9 @@ use covey_core::{
 };
 use covey_types::{Epoch, Name, NodeId, Ticket};
 
-pub(crate) use self::faults::Relief;
+pub(crate) use self::injection::Relief;
 pub use self::{
     data::Write,
-    process::Process,
     router::Gateway,
     shell::{Merge, Start},
 };
@@ -50,6 +50,7 @@ use crate::{
     network::{Network, Weather},
     oracle::Oracle,
     planted::Planted,
+    process::Process,
     trace::Trace,
     workload::Workload,
     world::{fabric::Dial, shell::Happening},

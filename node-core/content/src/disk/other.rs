@@ -4,17 +4,12 @@ use std::{
     fs::{File, Metadata},
     io::{self, ErrorKind},
     os::windows::fs::FileExt as _,
-    path::{Path, PathBuf},
+    path::Path,
     time::{Duration, UNIX_EPOCH},
 };
 
 use super::Inode;
 use crate::{page::Attributes, path::Bytes};
-
-/// Returns a name or a path with these bytes, as far as they are Unicode.
-pub(crate) fn name(bytes: &[u8]) -> PathBuf {
-    String::from_utf8_lossy(bytes).into_owned().into()
-}
 
 /// Returns rights by which any file may be a program.
 pub(super) fn mode(_: &Metadata) -> u32 {

@@ -1,14 +1,10 @@
 //! Files on Unix.
 
 use std::{
-    ffi::OsStr,
     fs::{self, File, Metadata, Permissions},
     io::{self, ErrorKind},
-    os::unix::{
-        ffi::OsStrExt as _,
-        fs::{FileExt as _, MetadataExt as _, PermissionsExt as _, lchown, symlink},
-    },
-    path::{Path, PathBuf},
+    os::unix::fs::{FileExt as _, MetadataExt as _, PermissionsExt as _, lchown, symlink},
+    path::Path,
 };
 
 use rustix::{
@@ -19,7 +15,7 @@ use rustix::{
 use super::{FileId, Inode, Stat, StatKind};
 use crate::{
     page::{Attributes, FileOwner},
-    path::Bytes,
+    path::{Bytes, system_name},
 };
 
 /// Nanoseconds per second.
@@ -28,11 +24,6 @@ const SECOND: i64 = 1_000_000_000;
 const MAX_ATTRIBUTE_LEN: usize = 64 << 10;
 /// Extended attribute that the policy of each computer assigns.
 const LABEL: &[u8] = b"security.selinux";
-
-/// Returns a name or a path with these bytes.
-pub(crate) fn name(bytes: &[u8]) -> PathBuf {
-    OsStr::from_bytes(bytes).into()
-}
 
 /// Returns the access rights of a file.
 pub(super) fn mode(metadata: &Metadata) -> u32 {
@@ -71,7 +62,7 @@ pub(crate) fn read_at(file: &File, bytes: &mut [u8], offset: u64) -> io::Result<
 
 /// Creates a symbolic link.
 pub(crate) fn link(target: &Bytes, path: &Path) -> io::Result<()> {
-    symlink(name(&target.0), path)
+    symlink(system_name(&target.0), path)
 }
 
 /// Returns the extended attributes of a file or folder, in the order of their names.

@@ -206,6 +206,16 @@ impl MemberStreams {
         }
     }
 
+    /// Ends the writers, and returns a future in which the readers deliver what has arrived.
+    pub(super) fn finish_reading(self) -> impl Future<Output = ()> {
+        let readers = self.readers;
+        async move {
+            for reader in readers.into_iter().flatten() {
+                let _aborted_or_panicked = reader.await;
+            }
+        }
+    }
+
     /// Stops reading from the member.
     pub(super) fn stop_reading(&self) {
         for reader in self.readers.iter().flatten() {

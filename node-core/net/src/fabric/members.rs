@@ -27,8 +27,8 @@ pub(super) struct ConnectedMembers {
     events: mpsc::Sender<NetEvent>,
     sink: Arc<dyn FrameSink>,
     broken_streams: mpsc::Sender<BrokenStream>,
-    /// Owner of the writers of all lanes.
-    writers: TaskSet,
+    /// Owner of the writers, and of the readers of members that have disconnected.
+    tasks: TaskSet,
 }
 
 /// Result of closing a connection.
@@ -64,7 +64,8 @@ impl ConnectedMembers {
     ) -> (Self, mpsc::Receiver<BrokenStream>) {
         let (broken, receiver) = mpsc::channel(BROKEN_QUEUE);
         let (members, owners) = Default::default();
-        (Self { members, owners, table, events, sink, broken_streams: broken }, receiver)
+        let tasks = TaskSet::default();
+        (Self { members, owners, table, events, sink, broken_streams: broken, tasks }, receiver)
     }
 
     pub(super) fn connected(&mut self, node: NodeId, peer: PeerId, id: ConnectionId, asked: bool) {
@@ -86,7 +87,9 @@ impl ConnectedMembers {
             (true, false, false) => MemberEnd::Unnoticed,
         };
         if end != MemberEnd::Remains {
-            self.members.remove(&node);
+            if let Some(streams) = self.members.remove(&node).and_then(|member| member.streams) {
+                self.tasks.spawn(streams.finish_reading());
+            }
             self.table.remove(node);
         }
         Some(ClosedConnection { node, peer, end, reopen })
@@ -115,7 +118,7 @@ impl ConnectedMembers {
             if let Some(queue) = queues.next() {
                 let broken = self.broken_streams.clone();
                 let writer = LaneWriter { peer: node, lane, queue, streams: receiver, broken };
-                self.writers.spawn(writer.run());
+                self.tasks.spawn(writer.run());
             }
             streams
         });

@@ -25,7 +25,8 @@ use tokio::{
 use super::Lobby;
 use crate::{
     address,
-    duplicate::ProcessInstance,
+    instance::ProcessInstance,
+    interfaces::is_link_local,
     report::{CheckFailure, PeerAnswer, PeerCheck, ProbeResult},
     translate::{node_of, peer_of},
 };
@@ -208,7 +209,7 @@ impl PendingCheck {
     fn addresses(&self) -> (Option<IpAddr>, Option<IpAddr>) {
         let best = |ips: &mut dyn Iterator<Item = &IpAddr>| {
             // `false` precedes `true`, and of equal elements the first is the minimum.
-            ips.min_by_key(|ip| address::is_link_local(**ip)).copied()
+            ips.min_by_key(|ip| is_link_local(**ip)).copied()
         };
         let both = best(&mut self.addresses.iter().filter(|ip| self.announced_at.contains(ip)));
         let asked = both.or_else(|| best(&mut self.addresses.iter()));
@@ -346,7 +347,7 @@ impl Lobby {
     /// Returns the address for probing the ports of a node that asked from `ip`; `None` for a
     /// link-local address with an unknown interface.
     fn probe_target(&self, node: NodeId, ip: IpAddr) -> Option<SocketAddr> {
-        if !address::is_link_local(ip) {
+        if !is_link_local(ip) {
             return Some(SocketAddr::new(ip, 0));
         }
         let known = self.book.lobby(node);

@@ -79,7 +79,11 @@ impl DialAttempts {
     pub(super) fn new(targets: Targets) -> (Self, mpsc::Receiver<Resolved>) {
         let (resolved, receiver) = mpsc::channel(MAX_DIALS);
         let (attempts, connections) = Default::default();
-        (Self { targets, hello: None, attempts, connections, next_id: 1, resolved }, receiver)
+        let tasks = TaskSet::default();
+        (
+            Self { targets, hello: None, attempts, connections, next_id: 1, resolved, tasks },
+            receiver,
+        )
     }
 
     fn begin(&mut self, purpose: DialPurpose) -> DialId {

@@ -18,7 +18,7 @@ use crate::{
     host::count_of,
     network::{ConnectionId, Frame},
     planted::Planted,
-    world::{Dial, World, data::DataStep, faults::Relief, group::Turn},
+    world::{Dial, World, data::DataStep, group::Turn, injection::Relief},
 };
 
 /// Requested start of an agent.

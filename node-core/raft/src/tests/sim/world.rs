@@ -14,7 +14,7 @@ use super::{
     rules::{Rules, Shared},
 };
 use crate::{
-    GroupView, MembershipSnapshot, PeerProgress, RaftGroupId, RaftRole, voters::voters_for,
+    GroupView, MembershipSnapshot, PeerProgress, RaftGroupId, RaftRole, group::voters::voters_for,
 };
 
 pub(super) const CLUSTER: RaftGroupId = RaftGroupId { cluster: ClusterId([9; 32]), number: 0 };

@@ -16,8 +16,8 @@ use futures::{StreamExt as _, stream::FuturesUnordered};
 use openraft::ServerState;
 use tokio::time::{Instant, sleep};
 
-use super::{
-    group::{RaftGroup, leader_of},
+use super::{RaftGroup, leader_of};
+use crate::{
     packet::{RaftRequest, RaftResponse},
     timing::Timing,
     types::{Metrics, RaftId},
@@ -25,7 +25,7 @@ use super::{
 
 /// Permission of a node to start elections.
 #[derive(Debug, Default)]
-pub(super) struct Eligibility(AtomicBool);
+pub(crate) struct Eligibility(AtomicBool);
 
 /// Interval of the timer.
 const TICK: Duration = Duration::from_millis(100);
@@ -78,14 +78,14 @@ impl RaftGroup {
     }
 
     /// Starts an election; returns `false` if Raft has stopped.
-    pub(super) async fn stand(&self) -> bool {
+    pub(crate) async fn stand(&self) -> bool {
         self.calls.timing().end_silence();
         self.raft.trigger().elect().await.is_ok()
     }
 
     /// Returns `true` if this node misses the leader too, and would vote for a log that ends at
     /// `last`.
-    pub(super) fn grants_pre_vote(&self, last: (u64, u64)) -> bool {
+    pub(crate) fn grants_pre_vote(&self, last: (u64, u64)) -> bool {
         let metrics = self.raft.metrics().borrow().clone();
         metrics.running_state.is_ok()
             && metrics.state != ServerState::Leader

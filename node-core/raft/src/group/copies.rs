@@ -7,15 +7,15 @@ use std::{collections::BTreeSet, time::Duration};
 
 use tokio::{sync::watch, time::timeout};
 
-use super::{
+use super::voters::MembershipSnapshot;
+use crate::{
     timing::Timing,
     types::{Metrics, Raft, RaftId},
-    voters::MembershipSnapshot,
 };
 
 /// Waits for the disks of the learners, if there is a single voter.
 #[derive(Debug)]
-pub(super) struct LearnerAcks {
+pub(crate) struct LearnerAcks {
     metrics: watch::Receiver<Metrics>,
     membership: watch::Receiver<MembershipSnapshot>,
     /// Learners that missed the deadline, and have not caught up since.

@@ -6,13 +6,16 @@ use tauri::{AppHandle, Manager as _};
 
 use crate::{
     core::Core,
-    notice::{self, Choice, Notice},
-    tray, window,
+    tray_support,
+    window::{
+        self,
+        notice::{self, Choice, Notice},
+    },
 };
 
 /// Handles a request to close the panel's window.
 pub(crate) fn requested(app: &AppHandle) {
-    if !tray::is_shown(app) {
+    if !tray_support::is_shown(app) {
         notice::show(app, &question());
         return;
     }

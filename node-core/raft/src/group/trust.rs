@@ -10,7 +10,8 @@ use covey_types::{Name, NodeId};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::{error::ProposeError, group::RaftGroup, voters::MembershipSnapshot};
+use super::{RaftGroup, voters::MembershipSnapshot};
+use crate::error::ProposeError;
 
 /// Time that a former steward may continue: it learns of its successor a little later, and has
 /// responses in transit.
@@ -18,7 +19,7 @@ const GRACE: Duration = Duration::from_secs(10);
 
 /// Recent memberships with their end: each determines the stewards of its time.
 #[derive(Debug, Default)]
-pub(super) struct StewardHistory(Mutex<Vec<(MembershipSnapshot, Instant)>>);
+pub(crate) struct StewardHistory(Mutex<Vec<(MembershipSnapshot, Instant)>>);
 
 impl StewardHistory {
     /// Returns `true` if `node` is the steward for every key, or was recently, as the node `me`
@@ -42,7 +43,7 @@ impl StewardHistory {
 impl RaftGroup {
     /// As the leader, compares the assertions of a request with the data of this node: the nodes
     /// and owners of the agents, and the steward of the reported work.
-    pub(super) async fn check_reporter(&self, entry: &ProposalEntry) -> Result<(), ProposeError> {
+    pub(crate) async fn check_reporter(&self, entry: &ProposalEntry) -> Result<(), ProposeError> {
         let keys = self.state.read(|agreed| entry.proposal.steward_keys(entry.actor, agreed));
         let is_steward = keys.is_empty()
             || self.stewards.admit((self.me, &self.membership.borrow()), entry.actor, &keys);

@@ -14,7 +14,7 @@ use tauri::{
     http::{Request, Response, header},
 };
 
-use crate::{closing, window};
+use crate::window::{self, closing};
 
 /// URI scheme of the pages.
 pub(crate) const SCHEME: &str = "notice";

@@ -14,13 +14,11 @@ use tokio::{
     time::timeout,
 };
 
-use super::{
+use super::{RaftGroup, copies::LearnerAcks, voters::MembershipSnapshot};
+use crate::{
     calls::RaftCalls,
-    copies::LearnerAcks,
     error::ProposeError,
-    group::RaftGroup,
     types::{ProposalBatch, Raft},
-    voters::MembershipSnapshot,
 };
 
 /// Waiting callers before further ones block.
@@ -36,7 +34,7 @@ type WriteResult = Result<ApplyResponse, ProposeError>;
 
 /// Submits proposals to the local leader in batches, until dropped.
 #[derive(Debug)]
-pub(super) struct ProposalBatcher {
+pub(crate) struct ProposalBatcher {
     queue: mpsc::Sender<(ProposalEntry, oneshot::Sender<WriteResult>)>,
 }
 
@@ -56,7 +54,7 @@ impl ProposalBatcher {
     }
 
     /// Returns the outcome of a proposal. A proposal whose future is dropped may still be applied.
-    pub(super) async fn write(&self, entry: ProposalEntry) -> WriteResult {
+    pub(crate) async fn write(&self, entry: ProposalEntry) -> WriteResult {
         let (told, written) = oneshot::channel();
         if self.queue.send((entry, told)).await.is_err() {
             return Err(ProposeError::NoLeader);
@@ -143,7 +141,7 @@ pub(super) fn size_of(entry: &ProposalEntry) -> Result<usize, ProposeError> {
 
 /// Confirms the leadership of this node for batches of readers, until dropped.
 #[derive(Debug)]
-pub(super) struct ReadIndexBatcher {
+pub(crate) struct ReadIndexBatcher {
     queue: mpsc::Sender<oneshot::Sender<u64>>,
 }
 
@@ -156,7 +154,7 @@ impl ReadIndexBatcher {
 
     /// Returns the index of an entry no older than this call; `None` if this node no longer leads
     /// (Ongaro, 2014, section 6.4).
-    pub(super) async fn index(&self) -> Option<u64> {
+    pub(crate) async fn index(&self) -> Option<u64> {
         let (told, index) = oneshot::channel();
         self.queue.send(told).await.ok()?;
         index.await.ok()

@@ -13,7 +13,8 @@ use crate::{
     disk::Disk,
     network::Weather,
     planted::Planted,
-    world::{Process, World, shell::Happening},
+    process::Process,
+    world::{World, shell::Happening},
 };
 
 /// End of a fault; without effect if the fault has already ended.

@@ -32,10 +32,9 @@ use tokio::{
 };
 
 use self::journal::Journal;
-use super::{
-    batch::size_of,
+use super::{PROPOSE_TIMEOUT, RaftGroup, batch::size_of};
+use crate::{
     error::{ConsensusError, ProposeError},
-    group::{PROPOSE_TIMEOUT, RaftGroup},
     packet::{RaftRequest, RaftResponse},
 };
 
@@ -58,7 +57,7 @@ pub enum PeerLoss {
 
 /// Overlay of a member, if it has one, and its journal.
 #[derive(Debug, Default)]
-pub(super) struct OverlayStore {
+pub(crate) struct OverlayStore {
     current: RwLock<Option<RunningOverlay>>,
     /// Locked during each change of `current`, and while the overlay is entered into the log.
     journal: Arc<tokio::sync::Mutex<Journal>>,
@@ -90,7 +89,7 @@ impl RunningOverlay {
 impl OverlayStore {
     /// Opens the journal beside the Raft store `store`. It belongs to the cluster, so it outlasts a
     /// forced recovery and the quarantine of the store.
-    pub(super) async fn open(
+    pub(crate) async fn open(
         store: &Path,
         cluster: ClusterId,
         me: NodeId,
@@ -107,7 +106,7 @@ impl OverlayStore {
     }
 
     /// Ends all changes of the journal.
-    pub(super) async fn close(&self) {
+    pub(crate) async fn close(&self) {
         let task = self.task.lock().take();
         if let Some(task) = task {
             task.abort();

@@ -19,10 +19,8 @@ use tokio::{
     time::{Instant, MissedTickBehavior},
 };
 
-use super::{
-    copies::matched,
-    group::{RaftGroup, leader_of},
-    overlay::PeerLoss,
+use super::{RaftGroup, copies::matched, leader_of, overlay::PeerLoss};
+use crate::{
     packet::{RaftRequest, RaftResponse},
     state::AppliedEnd,
     types::{Metrics, RaftId, RaftNode},
@@ -62,7 +60,7 @@ impl MembershipSnapshot {
     }
 
     /// Steward for `key`, as the node `me` sees it.
-    pub(super) fn steward(&self, me: NodeId, key: &str) -> Option<NodeId> {
+    pub(crate) fn steward(&self, me: NodeId, key: &str) -> Option<NodeId> {
         steward(key, self.able_members(me))
     }
 
@@ -106,7 +104,7 @@ impl Default for VoterThresholds {
 
 /// Reconciles the voters of one group until the Raft group is closed.
 #[derive(Debug)]
-pub(super) struct VoterReconciler {
+pub(crate) struct VoterReconciler {
     group: Weak<RaftGroup>,
     thresholds: watch::Receiver<VoterThresholds>,
     /// Start of each member's uptime with a complete log.
@@ -127,7 +125,7 @@ pub(super) struct VoterReconciler {
 
 /// Number of voters for a cluster of `members` nodes: tolerates the loss of one of three and two of
 /// five. More voters would only add disks to wait for.
-pub(super) fn voters_for(members: usize) -> usize {
+pub(crate) fn voters_for(members: usize) -> usize {
     match members {
         0..=2 => 1,
         3 | 4 => 3,
@@ -143,7 +141,7 @@ impl VoterReconciler {
     const ASK_ALL_INTERVAL: Duration = Duration::from_secs(5);
     const ASK_TIMEOUT: Duration = Duration::from_secs(1);
     /// Entries in transit, which a member with a complete log may lack.
-    pub(super) const BEHIND: u64 = 100;
+    pub(crate) const BEHIND: u64 = 100;
     /// Downtime after which a node's queued requests are withdrawn: a new leader may not have seen
     /// every member yet.
     const GONE: Duration = Duration::from_secs(2);

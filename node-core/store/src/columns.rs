@@ -1,0 +1,18 @@
+//! Values that several tables store, and their conversion to and from columns.
+
+use covey_types::NodeId;
+
+use super::error::BadRow;
+
+/// Node, with the last addresses of its lobby and of its fabric, as multiaddresses.
+pub type StoredAddresses = (NodeId, Vec<String>, Vec<String>);
+
+pub(super) fn node_of(key: &[u8], table: &'static str) -> Result<NodeId, BadRow> {
+    key.try_into().map(NodeId).map_err(|_length| BadRow(table))
+}
+
+/// Converts a number to a column; a number beyond the range of SQLite becomes the greatest
+/// possible.
+pub(super) fn column(number: u64) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
+}
