@@ -8,6 +8,7 @@ mod errors;
 mod frames;
 mod messages;
 mod minority;
+mod panics;
 mod views;
 
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};

@@ -56,7 +56,7 @@ impl NodeParts {
     }
 
     /// Returns the tasks of the lower crates, none of which can be restarted.
-    pub(super) fn critical_tasks(&self) -> Vec<TaskSet> {
+    pub(crate) fn critical_tasks(&self) -> Vec<TaskSet> {
         let mut tasks = self.consensus.tasks();
         tasks.push(self.net.tasks().clone());
         tasks
