@@ -1,5 +1,5 @@
 //! Checks beyond compiler and clippy: wording, module heads, file sizes, imports, import cycles,
-//! the code map, and the references of the documents.
+//! owners of tasks, the code map, and the references of the documents.
 //!
 //! Each rule is a function of a file's path and text. A finding is a line that a terminal can open.
 //! Sizes are printed and fail no check.
@@ -10,6 +10,7 @@ mod drawing;
 mod imports;
 mod labels;
 mod language;
+mod spawns;
 mod text;
 
 use std::collections::BTreeMap;
@@ -33,6 +34,7 @@ pub(crate) fn tidy() -> Result<(), Failure> {
         let content = read(&places::root().join(path))?;
         lines.extend(text::findings(path, &content));
         lines.extend(imports::findings(path, &content));
+        lines.extend(spawns::findings(path, &content));
         let length = text::length(&content);
         if path.ends_with(".rs") && length > LONG {
             print_line(&format!("  {path} has {length} lines: is it one job?"));

@@ -1,53 +1,145 @@
-//! Import cycles between the modules of the pure crates.
+//! Import cycles between the top-level modules of each crate, and the order of the node's layers.
 //!
-//! A module and its own submodules may refer to each other; other modules form layers.
+//! A module and its own submodules may refer to each other. Tests may import any module.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::imports::imports;
+use super::imports::{imports, is_test, paths_in_code, without_tests};
 
-/// Source folders whose top-level modules form layers.
-const LAYERED: [&str; 3] = ["node-core/types/src/", "node-core/state/src/", "node-core/core/src/"];
+/// Source folder of `covey-node`.
+const NODE: &str = "node-core/node/src/";
+/// Modules of `covey-node`; each imports only earlier ones.
+const LAYERS: [&str; 14] = [
+    "base", "guard", "rpc", "content", "settings", "archive", "observe", "serve", "work", "decide",
+    "driver", "handle", "control", "start",
+];
+/// Layers that hold several independent modules, which form no cycle either.
+const GROUPS: [&str; 5] = ["base", "observe", "serve", "work", "decide"];
+/// Root files of crates.
+const ROOTS: [&str; 2] = ["lib.rs", "main.rs"];
 
 /// Modules, each with the modules that it imports.
 type Graph<'f> = BTreeMap<&'f str, BTreeSet<String>>;
 
-/// One finding per cycle, which names the modules of the cycle.
-pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {
-    let cycles = |folder: &&str| {
-        let cycle = cycle_in(&graph_of(folder, contents));
-        cycle.map(|modules| format!("{folder}: import cycle {}", modules.join(" -> ")))
-    };
-    LAYERED.iter().filter_map(cycles).collect()
+/// Use of an item of the same crate.
+struct Import<'f> {
+    file: &'f str,
+    line: usize,
+    /// Path of the importing module below the root of the crate.
+    from: Vec<&'f str>,
+    /// Path of the item below the root of the crate.
+    to: Vec<String>,
 }
 
-fn graph_of<'f>(folder: &str, contents: &'f BTreeMap<String, String>) -> Graph<'f> {
-    let files =
-        || contents.iter().filter_map(|(path, text)| Some((path.strip_prefix(folder)?, text)));
-    // Items that the crate exports at its root, with their modules.
-    let root = files().find(|(path, _)| *path == "lib.rs").map_or("", |(_, text)| text.as_str());
-    let exports: BTreeMap<String, String> = imports(root)
-        .into_iter()
-        .filter_map(|(_, path)| {
-            let mut parts = path.trim_end_matches("::").split("::");
-            let module = parts.next()?.to_owned();
-            Some((parts.last()?.to_owned(), module))
-        })
-        .collect();
-    let mut graph = Graph::new();
-    for (path, text) in files() {
-        let module = path.split(['/', '.']).next().unwrap_or_default();
-        if module == "lib" || path.contains("/tests") {
-            continue;
+/// Returns a cycle of each crate that has one, and each import from a higher layer of the node.
+pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {
+    let mut findings = Vec::new();
+    let folders: BTreeSet<&str> = contents.keys().filter_map(|path| crate_folder(path)).collect();
+    for folder in &folders {
+        let imports = imports_of(folder, &folders, contents);
+        if *folder == NODE {
+            findings.extend(imports.iter().filter_map(misplaced).collect::<BTreeSet<_>>());
+            for group in GROUPS {
+                let cycle = cycle_in(&graph_below(&[group], &imports));
+                findings.extend(cycle.map(|cycle| describe(&format!("{NODE}{group}/"), &cycle)));
+            }
+        } else {
+            let cycle = cycle_in(&graph_below(&[], &imports));
+            findings.extend(cycle.map(|cycle| describe(folder, &cycle)));
         }
-        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(text);
-        let paths = imports(code).into_iter().filter_map(|(_, path)| {
-            let name = path.strip_prefix("crate::")?.split("::").next()?.to_owned();
-            Some(exports.get(&name).cloned().unwrap_or(name))
-        });
-        graph.entry(module).or_default().extend(paths.filter(|other| other != module));
+    }
+    findings
+}
+
+fn describe(folder: &str, cycle: &[String]) -> String {
+    format!("{folder}: import cycle {}", cycle.join(" -> "))
+}
+
+/// Returns the folder of the root file of a crate; `None` for other files.
+fn crate_folder(path: &str) -> Option<&str> {
+    ROOTS.iter().find_map(|root| path.strip_suffix(root)).filter(|folder| folder.ends_with('/'))
+}
+
+/// Returns the finding for an import of the node that runs against the order of its layers.
+fn misplaced(import: &Import<'_>) -> Option<String> {
+    let Import { file, line, .. } = import;
+    let from = *import.from.first()?;
+    let to = import.to.first()?;
+    let rank = |module: &str| LAYERS.iter().position(|layer| *layer == module);
+    if rank(from).is_none() {
+        return Some(format!("{file}: {from} is no layer: move it into one"));
+    }
+    (rank(to) > rank(from)).then(|| format!("{file}:{line}: {from} imports the higher layer {to}"))
+}
+
+/// Returns the imports between the modules directly below the module `parent`.
+fn graph_below<'f>(parent: &[&str], imports: &[Import<'f>]) -> Graph<'f> {
+    let mut graph = Graph::new();
+    let depth = parent.len();
+    for Import { from, to, .. } in imports {
+        let is_below = from.starts_with(parent) && to.iter().take(depth).eq(parent);
+        if let (true, Some(from), Some(to)) = (is_below, from.get(depth), to.get(depth))
+            && from != to
+        {
+            graph.entry(from).or_default().insert(to.clone());
+        }
     }
     graph
+}
+
+/// Returns the imports within the crate in `folder`, without the crates in its subfolders.
+fn imports_of<'f>(
+    folder: &str,
+    folders: &BTreeSet<&str>,
+    contents: &'f BTreeMap<String, String>,
+) -> Vec<Import<'f>> {
+    let exports = exports_of(folder, contents);
+    let mut found = Vec::new();
+    for (file, text) in contents {
+        let Some(module) = file.strip_prefix(folder).and_then(|path| path.strip_suffix(".rs"))
+        else {
+            continue;
+        };
+        let innermost = folders.iter().rfind(|other| file.starts_with(**other));
+        if innermost != Some(&folder) || crate_folder(file).is_some() || is_test(module) {
+            continue;
+        }
+        let from: Vec<&str> = module.split('/').collect();
+        let code = without_tests(text);
+        for (line, path) in imports(code).into_iter().chain(paths_in_code(code)) {
+            let Some(mut to) = resolve(&from, &path) else { continue };
+            if let Some(exported) = to.first().and_then(|item| exports.get(item)) {
+                to.clone_from(exported);
+            }
+            found.push(Import { file, line, from: from.clone(), to });
+        }
+    }
+    found
+}
+
+/// Returns the items that the root of a crate imports from its modules, each with its path.
+fn exports_of(folder: &str, contents: &BTreeMap<String, String>) -> BTreeMap<String, Vec<String>> {
+    let roots = ROOTS.iter().filter_map(|root| contents.get(&format!("{folder}{root}")));
+    let is_module = |name: &String| contents.contains_key(&format!("{folder}{name}.rs"));
+    let export = |(_, path): (usize, String)| {
+        let path = path.trim_start_matches("crate::").trim_start_matches("self::");
+        let parts: Vec<String> = path.split_terminator("::").map(str::to_owned).collect();
+        let item = parts.last().filter(|item| !is_module(item))?.clone();
+        parts.first().is_some_and(is_module).then_some((item, parts))
+    };
+    roots.flat_map(|text| imports(text)).filter_map(export).collect()
+}
+
+/// Converts a path that begins with `crate` or `super` in the module `from` to one below the root.
+fn resolve(from: &[&str], path: &str) -> Option<Vec<String>> {
+    let parts: Vec<&str> = path.split_terminator("::").collect();
+    let supers = parts.iter().take_while(|part| **part == "super").count();
+    let (above, below) = match parts.split_first()? {
+        (&"crate", below) => ([].as_slice(), below),
+        (&"super", _) => (from.get(..from.len().checked_sub(supers)?)?, parts.get(supers..)?),
+        _ => return None,
+    };
+    Some(above.iter().chain(below).map(|part| (*part).to_owned()).collect())
 }
 
 /// Returns the modules of a cycle in the order of their imports; the first is repeated at the end.
@@ -82,13 +174,6 @@ fn visit(
 mod tests {
     use super::*;
 
-    fn findings_in(files: &[(&str, &str)]) -> Vec<String> {
-        let file = |(path, text): &(&str, &str)| {
-            (format!("node-core/core/src/{path}"), (*text).to_owned())
-        };
-        findings(&files.iter().map(file).collect())
-    }
-
     #[test]
     fn cycle_between_modules_is_found_also_through_the_root() {
         let files = [
@@ -99,21 +184,80 @@ mod tests {
         ];
 
         assert_eq!(
-            findings_in(&files),
+            findings_in("node-core/core/src/", &files),
             ["node-core/core/src/: import cycle gossip -> node -> gossip"]
         );
     }
 
     #[test]
+    fn cycle_is_found_in_any_crate_also_through_super_and_in_code() {
+        let files = [
+            ("main.rs", ""),
+            ("tray/menu.rs", "use super::super::{window::{self, Size}};\n"),
+            ("window.rs", "fn hide() {\n    crate::tray::update();\n}\n"),
+        ];
+
+        for folder in ["src-tauri/src/", "xtask/src/", "tests/cluster/", "a/new/crate/"] {
+            let finding = format!("{folder}: import cycle tray -> window -> tray");
+            assert_eq!(findings_in(folder, &files), [finding]);
+        }
+    }
+
+    #[test]
     fn modules_may_import_their_own_submodules_and_lower_modules() {
         let files = [
+            ("lib.rs", ""),
             ("gossip.rs", "use crate::{gossip::push::Push, records::Key};\n"),
-            ("gossip/push.rs", "use crate::gossip::Gossip;\n"),
+            ("gossip/push.rs", "use crate::gossip::Gossip;\n// crate::node::Node\n"),
             ("gossip/tests/a.rs", "use crate::node::Node;\n"),
             ("node.rs", "use crate::gossip::Gossip;\n"),
             ("records.rs", "#[cfg(test)]\nmod tests {\n    use crate::node::Node;\n}\n"),
         ];
 
-        assert_eq!(findings_in(&files), [""; 0]);
+        assert_eq!(findings_in("node-core/core/src/", &files), [""; 0]);
+    }
+
+    #[test]
+    fn upward_import_is_found_without_a_cycle() {
+        let files = [
+            ("lib.rs", "pub use handle::NodeHandle;\n"),
+            ("handle.rs", ""),
+            (
+                "serve/mcp.rs",
+                "use crate::{\n    base::{Base, ticks},\n    work::{jobs::Jobs},\n};\n",
+            ),
+            ("decide/market.rs", "use crate::NodeHandle;\n"),
+        ];
+
+        assert_eq!(
+            findings_in(NODE, &files),
+            [
+                "node-core/node/src/decide/market.rs:1: decide imports the higher layer handle",
+                "node-core/node/src/serve/mcp.rs:3: serve imports the higher layer work",
+            ]
+        );
+    }
+
+    #[test]
+    fn module_beside_the_layers_and_cycle_within_one_are_found() {
+        let files = [
+            ("lib.rs", ""),
+            ("backup.rs", "use crate::base::Base;\n"),
+            ("serve/gateway.rs", "use super::models::Models;\n"),
+            ("serve/models/follow.rs", "use crate::serve::gateway::Gateway;\n"),
+        ];
+
+        assert_eq!(
+            findings_in(NODE, &files),
+            [
+                "node-core/node/src/backup.rs: backup is no layer: move it into one",
+                "node-core/node/src/serve/: import cycle gateway -> models -> gateway",
+            ]
+        );
+    }
+
+    fn findings_in(folder: &str, files: &[(&str, &str)]) -> Vec<String> {
+        let file = |(path, text): &(&str, &str)| (format!("{folder}{path}"), (*text).to_owned());
+        findings(&files.iter().map(file).collect())
     }
 }

@@ -70,6 +70,27 @@ pub(super) fn imports(content: &str) -> Vec<(usize, String)> {
     out
 }
 
+/// Every path with several parts in the code, and its line. A group of imports ends its path.
+pub(super) fn paths_in_code(content: &str) -> Vec<(usize, String)> {
+    let lines = (1..).zip(content.lines());
+    let words = lines
+        .flat_map(|(number, line)| split(code(line)).into_iter().map(move |word| (number, word)));
+    words
+        .filter(|(_, word)| word.contains("::"))
+        .map(|(number, word)| (number, word.to_owned()))
+        .collect()
+}
+
+/// Returns the text of a file before its inner tests.
+pub(super) fn without_tests(content: &str) -> &str {
+    content.split("#[cfg(test)]\nmod tests {").next().unwrap_or(content)
+}
+
+/// Returns `true` for the path of a module `tests`, and of the files below one.
+pub(super) fn is_test(path: &str) -> bool {
+    path.split(['/', '.']).any(|part| part == "tests")
+}
+
 /// Splits a line into paths, colons included, and single characters.
 fn split(mut line: &str) -> Vec<&str> {
     let is_path = |c: char| c.is_alphanumeric() || matches!(c, '_' | ':' | '*' | '#');
