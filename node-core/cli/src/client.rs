@@ -18,7 +18,7 @@ use covey_node::{
     },
     driver::Holder,
 };
-use covey_os::entropy;
+use covey_os::{entropy, task::TaskSet};
 use covey_types::{Name, ids::hex};
 use futures::{SinkExt as _, StreamExt as _, TryStreamExt as _};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
@@ -53,6 +53,7 @@ pub(super) struct Client {
     folder: String,
     /// Process that holds the folder.
     holder: Holder,
+    connections: TaskSet,
 }
 
 /// Timeout of requests that wait for no agent and no person: the node's own limit plus a margin.
@@ -76,7 +77,9 @@ impl Client {
         let folder = data.display().to_string();
         let Some(holder) = Holder::find(data) else { return Err(CliError::NoNode { folder }) };
         match Endpoint::find(data) {
-            Ok(Some(endpoint)) => Ok(Self { endpoint, folder, holder }),
+            Ok(Some(endpoint)) => {
+                Ok(Self { endpoint, folder, holder, connections: TaskSet::default() })
+            }
             Ok(None) => Err(no_node_error(folder, holder)),
             Err(source) => Err(CliError::Io { what: "read control.json", source }),
         }
@@ -273,7 +276,9 @@ impl Client {
         let stream = TcpStream::connect(authority).await.ok()?;
         let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.ok()?;
         // Requests on the connection report its failure.
-        drop(tokio::spawn(connection));
+        self.connections.spawn(async move {
+            let _reported = connection.await;
+        });
         let path = format!("/api/proof/{}", hex(&nonce));
         let request = hyper::Request::get(path).header(HOST, authority).body(Body::empty()).ok()?;
         let answer = sender.send_request(request).await.ok()?;

@@ -12,6 +12,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use covey_os::task::{Task, TaskSet};
 use covey_types::{
     Epoch, Name, NodeId,
     agent::{AgentExit, AgentSpec, AgentState, ExitReason, PortProtocol, Runtime},
@@ -70,6 +71,7 @@ impl Host {
     pub fn start(config: HostConfig) -> (Self, mpsc::Receiver<HostEvent>) {
         let (events, told) = mpsc::channel(EVENT_CAPACITY);
         let container_network = watch::Sender::new(None);
+        let tasks = TaskSet::default();
         let inner = HostInner {
             table: InstanceTable::default(),
             logs: AgentLogStore::new(config.node, config.wall, config.log_dir.clone()),
@@ -79,10 +81,17 @@ impl Host {
             exits: ExitCounts::default(),
             ended: Notify::new(),
             #[cfg(unix)]
-            programs: programs::Programs::start(config, container_network.clone()),
+            programs: programs::Programs::start(config, container_network.clone(), &tasks),
+            tasks,
             container_network,
         };
         (Self(Arc::new(inner)), told)
+    }
+
+    /// Returns the tasks of the host, which loses track of agents after a [panic](TaskSet::panic).
+    #[must_use]
+    pub fn tasks(&self) -> &TaskSet {
+        &self.0.tasks
     }
 
     /// Starts an instance of an agent. Emits [`HostEvent::Started`], and finally
@@ -158,7 +167,9 @@ impl Host {
         let (instance, orders) = Instance::new(&spec, (epoch, token), body);
         match self.0.table.add(Arc::clone(&instance)) {
             Ok(()) => {
-                tokio::spawn(self.clone().live(instance, spec, orders));
+                self.0
+                    .tasks
+                    .spawn_critical("agent instance", self.clone().live(instance, spec, orders));
             }
             Err(latest) if latest == epoch => {
                 tracing::warn!(agent = %spec.name, epoch = epoch.0, "start of a life that is here");
@@ -175,7 +186,9 @@ impl Host {
     pub fn stop_agent(&self, name: &Name, epoch: Epoch, grace: Duration) {
         let InstanceLookup::Life(instance) = self.0.table.find(name, epoch) else { return };
         if instance.handoff.is_some() {
-            drop(tokio::spawn(handoff::stop(Arc::clone(&self.0), instance, grace)));
+            self.0
+                .tasks
+                .spawn_critical("hand-off", handoff::stop(Arc::clone(&self.0), instance, grace));
         } else {
             instance.stop(grace);
         }
@@ -195,7 +208,7 @@ impl Host {
     /// instance that cannot merge the state continues unchanged.
     pub fn merge_agent(&self, name: &Name, epoch: Epoch, state: AgentState) {
         if let Some(instance) = self.stateful_instance(name, epoch) {
-            drop(tokio::spawn(handoff::merge(instance, state)));
+            self.0.tasks.spawn_critical("hand-off", handoff::merge(instance, state));
         }
     }
 
@@ -209,7 +222,9 @@ impl Host {
     /// [`HostEvent::Suspended`] unless the instance is resumed before, or [`HostEvent::Exited`].
     pub fn suspend_agent(&self, name: &Name, epoch: Epoch) {
         if let Some(instance) = self.stateful_instance(name, epoch) {
-            drop(tokio::spawn(handoff::suspend(Arc::clone(&self.0), instance)));
+            self.0
+                .tasks
+                .spawn_critical("hand-off", handoff::suspend(Arc::clone(&self.0), instance));
         }
     }
 
@@ -294,8 +309,9 @@ impl Host {
             DeliveryState::Sleeps(None) => Err(LocalCallError::Busy),
             DeliveryState::Sleeps(place) => {
                 let instance = Arc::clone(&instance);
-                let asleep = async move { builtin::sleep(&instance, place, &call).await };
-                drop(tokio::spawn(asleep));
+                self.0.tasks.spawn(async move {
+                    let _unanswered = builtin::sleep(&instance, place, &call).await;
+                });
                 Ok(Bytes::new())
             }
             #[cfg(unix)]
@@ -375,7 +391,7 @@ impl Host {
             #[cfg(unix)]
             InstanceLookup::Life(instance) if !instance.is_stopping() && instance.mcp.is_some() => {
                 let (near, far) = tokio::io::duplex(PIPE_LEN);
-                drop(tokio::spawn(mcp::serve(instance, far)));
+                self.0.tasks.spawn(mcp::serve(instance, far));
                 Some(near)
             }
             InstanceLookup::Life(_) | InstanceLookup::Other | InstanceLookup::Nothing => None,
@@ -391,7 +407,7 @@ impl Host {
             InstanceLookup::Life(instance) if !instance.is_stopping() => {
                 let api = Arc::clone(instance.api()?);
                 let (near, far) = tokio::io::duplex(PIPE_LEN);
-                drop(tokio::spawn(async move { api.serve(far).await }));
+                self.0.tasks.spawn(async move { api.serve(far).await });
                 Some(near)
             }
             InstanceLookup::Life(_) | InstanceLookup::Other | InstanceLookup::Nothing => None,
@@ -451,7 +467,8 @@ impl Host {
     ) {
         let (name, epoch) = (instance.name.clone(), instance.epoch);
         let task = instance.handoff.is_some().then(|| {
-            tokio::spawn(handoff::run_handoff(Arc::clone(&self.0), Arc::clone(&instance)))
+            let handoff = handoff::run_handoff(Arc::clone(&self.0), Arc::clone(&instance));
+            Task::spawn(self.0.tasks.critical("hand-off", handoff))
         });
         let mut started = StartedEvents::new(&self.0.events, &name, epoch);
         let exit = match &instance.body {
@@ -510,8 +527,8 @@ impl Host {
     fn refuse(&self, spec: &AgentSpec, epoch: Epoch, reason: ExitReason) {
         let exit = AgentExit { reason, tail: Vec::new(), handling: false };
         let event = HostEvent::Exited { name: spec.name.clone(), epoch, exit };
-        let events = self.0.events.clone();
-        tokio::spawn(async move { events.send(event).await });
+        let host = Arc::clone(&self.0);
+        self.0.tasks.spawn(async move { host.emit(event).await });
     }
 
     async fn wait_until_empty(&self) {
@@ -578,7 +595,7 @@ fn refuse_message() -> DeliveryState {
 struct StartedEvents<'a> {
     events: &'a mpsc::Sender<HostEvent>,
     event: Option<HostEvent>,
-    sending: Option<tokio::task::JoinHandle<()>>,
+    sending: Option<Task>,
 }
 
 impl<'a> StartedEvents<'a> {
@@ -603,7 +620,7 @@ impl<'a> StartedEvents<'a> {
             let telling = async move {
                 let _driver_gone = events.send(event).await;
             };
-            self.sending = Some(tokio::spawn(telling));
+            self.sending = Some(Task::spawn(telling));
         }
     }
 

@@ -13,6 +13,7 @@ mod tests;
 
 use std::{sync::Arc, time::Duration};
 
+use covey_os::task::Task;
 use covey_types::{
     NodeId,
     agent::{AgentLimits, Container, DataFolder, ExitReason, LogStream},
@@ -21,7 +22,7 @@ use rustix::process::Signal as Kill;
 use tokio::{
     fs,
     sync::{OnceCell, mpsc, oneshot},
-    task::{JoinHandle, JoinSet},
+    task::JoinSet,
     time::{self, Instant, MissedTickBehavior, timeout},
 };
 
@@ -177,7 +178,7 @@ impl InstanceContainer {
         let mut tasks = JoinSet::new();
         tasks.spawn(ports::watch_start(ports, signal));
         tasks.spawn(self.clone().measure(Arc::clone(part.instance)));
-        let mut output = tokio::spawn(self.clone().copy_output(part.log.clone()));
+        let mut output = Task::spawn(self.clone().copy_output(part.log.clone()));
 
         let end = self.ended(&mut output);
         let verdict = supervisor.follow(part, orders, started, end).await;
@@ -237,7 +238,7 @@ impl InstanceContainer {
     }
 
     /// Waits until the container has ended, and with it the task that copies its output.
-    async fn ended(&self, output: &mut JoinHandle<()>) {
+    async fn ended(&self, output: &mut Task) {
         while timeout(CHECK_INTERVAL, &mut *output).await.is_err() {
             if self.engine.has_ended(&self.name).await {
                 return;

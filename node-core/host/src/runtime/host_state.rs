@@ -8,6 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use covey_os::task::TaskSet;
 #[cfg(unix)]
 use covey_types::agent::Port;
 use covey_types::{Name, NodeId, agent::ExitReason};
@@ -24,6 +25,8 @@ pub(crate) struct HostInner {
     pub(crate) logs: AgentLogStore,
     pub(crate) events: mpsc::Sender<HostEvent>,
     pub(crate) node: NodeId,
+    /// Tasks of the instances, of their hand-offs and of their clients.
+    pub(crate) tasks: TaskSet,
     /// Set by [`Host::stop_all`](crate::Host::stop_all).
     pub(crate) closed: AtomicBool,
     /// Unexpected exits per agent.

@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use covey_os::task::TaskSet;
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, DataFolder, ExitReason, Program, Runtime},
@@ -120,13 +121,14 @@ impl Programs {
     pub(crate) fn start(
         config: HostConfig,
         container_network: watch::Sender<Option<ContainerNetwork>>,
+        tasks: &TaskSet,
     ) -> Self {
         files::sweep(&config.work_dir);
         tree::resume_below(&config.data_dir);
         let groups = Arc::new(ProcessGroups::default());
-        tokio::spawn(watch(Arc::downgrade(&groups)));
+        tasks.spawn_critical("memory limits", watch(Arc::downgrade(&groups)));
         let swept = Arc::new(OnceCell::new());
-        tokio::spawn(container::sweep_at_start(Arc::clone(&swept), config.node));
+        tasks.spawn(container::sweep_at_start(Arc::clone(&swept), config.node));
         let folders = DataFolders::new(config.node, config.wall, &config.data_dir, config.content);
         Self {
             folders: Arc::new(folders),

@@ -58,7 +58,7 @@ impl NodeParts {
     /// Returns the tasks of the lower crates, none of which can be restarted.
     pub(crate) fn critical_tasks(&self) -> Vec<TaskSet> {
         let mut tasks = self.consensus.tasks();
-        tasks.push(self.net.tasks().clone());
+        tasks.extend([self.net.tasks().clone(), self.host.tasks().clone()]);
         tasks
     }
 }

@@ -13,6 +13,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use covey_os::task::TaskSet;
 use covey_types::NodeId;
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::{
@@ -33,6 +34,7 @@ use crate::runtime::{memory::GroupUsage, program::files::ProgramStartError};
 #[derive(Clone, Debug)]
 pub(super) struct Engine {
     pub(super) socket: PathBuf,
+    pub(super) connections: TaskSet,
 }
 
 /// Error of a request to an engine.
@@ -87,7 +89,7 @@ impl Engine {
         let mut failures = Vec::new();
         for socket in sockets(&host, folder.as_deref()).map_err(ProgramStartError::CannotRun)? {
             match UnixStream::connect(&socket).await {
-                Ok(_answers) => return Ok(Self { socket }),
+                Ok(_answers) => return Ok(Self { socket, connections: TaskSet::default() }),
                 Err(error) => failures.push(format!("{}: {error}", socket.display())),
             }
         }
@@ -214,7 +216,9 @@ impl Engine {
         let (mut sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(silent)?;
         // Requests on the connection report its failure.
-        drop(tokio::spawn(connection));
+        self.connections.spawn(async move {
+            let _reported = connection.await;
+        });
         let request = Request::builder()
             .method(method)
             .uri(path)

@@ -1,5 +1,6 @@
 //! Requests to an engine with scripted responses.
 
+use covey_os::task::TaskSet;
 use covey_types::{Name, NodeId, Wall};
 use tempfile::TempDir;
 use tokio::{
@@ -34,7 +35,7 @@ fn engine<const COUNT: usize>(
         }
         requests
     };
-    (Engine { socket }, tokio::spawn(serve))
+    (Engine { socket, connections: TaskSet::default() }, tokio::spawn(serve))
 }
 
 #[tokio::test]

@@ -12,6 +12,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use covey_os::task::TaskSet;
 use covey_types::mcp::{self, McpLifecycle, Members, headers};
 use http_body_util::{BodyExt as _, Full};
 use hyper::{
@@ -67,6 +68,8 @@ struct OpenSession {
     id: Option<HeaderValue>,
     /// Empty until the server misses the header of an argument.
     schemas: ToolSchemas,
+    /// Connections to the server, and cancellations of requests.
+    tasks: TaskSet,
 }
 
 /// JSON Schemas of the arguments of tools, by the names of the tools.
@@ -175,6 +178,7 @@ impl OpenSession {
             revision: Some(HeaderValue::from_static(mcp::STATELESS_REVISION)),
             id: None,
             schemas: ToolSchemas::new(),
+            tasks: TaskSet::default(),
         };
         let discovery = async {
             let (response, _) = stateless.send("server/discover", b"", 0).await?;
@@ -267,7 +271,9 @@ impl OpenSession {
         let (mut sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(broken)?;
         // The request reports a failure of the connection.
-        drop(tokio::spawn(connection));
+        self.tasks.spawn(async move {
+            let _reported = connection.await;
+        });
         let mut post = Request::post(PATH)
             .header(HOST, address)
             .header(ACCEPT, "application/json, text/event-stream")
@@ -359,10 +365,11 @@ impl Drop for HttpRequest {
         }
         let (session, id) = (Arc::clone(&self.session), self.id);
         if let Ok(runtime) = Handle::try_current() {
-            drop(runtime.spawn(async move {
+            let cancel = async move {
                 let body = notification("cancelled", &format!(r#"{{"requestId":{id}}}"#));
                 let _program_gone = timeout(OPEN_TIMEOUT, session.post(Vec::new(), body)).await;
-            }));
+            };
+            self.session.tasks.spawn_on(cancel, &runtime);
         }
     }
 }
@@ -442,6 +449,7 @@ mod tests {
             revision: None,
             id: None,
             schemas: ToolSchemas::new(),
+            tasks: TaskSet::default(),
         };
         let accept = async |end: &str| {
             let (mut stream, _) = server.accept().await.unwrap();

@@ -10,6 +10,7 @@ use std::{
     time::Duration,
 };
 
+use covey_os::task::Task;
 use covey_types::job::JobExit;
 use rustix::process::{Pid, Signal as Kill, kill_process_group};
 use tokio::{
@@ -82,8 +83,8 @@ pub(crate) async fn run(
     let (stdout, stderr) = child.stdout.take().zip(child.stderr.take()).ok_or_else(missing)?;
     let mask = SecretMask::new(&secrets);
     let readers = [
-        tokio::spawn(store(stdout, JobStream::Stdout, mask.clone(), spool.clone())),
-        tokio::spawn(store(stderr, JobStream::Stderr, mask, spool.clone())),
+        Task::spawn(store(stdout, JobStream::Stdout, mask.clone(), spool.clone())),
+        Task::spawn(store(stderr, JobStream::Stderr, mask, spool.clone())),
     ];
     let end = watch_end(group.0);
     tokio::select! {

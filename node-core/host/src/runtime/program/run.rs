@@ -11,14 +11,14 @@ use std::{
     time::Duration,
 };
 
+use covey_os::task::Task;
 use covey_types::agent::{ExitReason, LogStream, Program, Runtime, Stdio as ProgramStdio};
 use rustix::process::{Pid, Signal as Kill, getuid, kill_process_group};
 use tokio::{
     io::unix::AsyncFd,
     process::{Child, ChildStdin, Command},
     sync::{mpsc, oneshot},
-    task::{self, JoinHandle},
-    time,
+    task, time,
 };
 
 use super::{
@@ -57,8 +57,8 @@ struct RunningProgram {
     end: Option<AsyncFd<OwnedFd>>,
     supervisor: Supervisor,
     /// Writes to the program, and checks its ports.
-    tasks: Vec<JoinHandle<()>>,
-    readers: [JoinHandle<()>; 2],
+    tasks: Vec<Task>,
+    readers: [Task; 2],
     /// Input of a program that accepts no messages. Stays open: many end with their input.
     _input: Option<ChildStdin>,
 }
@@ -147,25 +147,25 @@ async fn start(
     let reader = match input.take_if(|_| part.spec.reads_input()) {
         Some(stdin) => {
             let lines = part.mailbox.take_lines().ok_or_else(|| missing("mailbox"))?;
-            tasks.push(tokio::spawn(ports::watch(assigned.clone(), signal.clone())));
+            tasks.push(Task::spawn(ports::watch(assigned.clone(), signal.clone())));
             if wanted.stdio == ProgramStdio::Mcp {
-                tasks.push(tokio::spawn(async move {
+                tasks.push(Task::spawn(async move {
                     let _program_gone = mcp::write(stdin, lines).await;
                 }));
                 let (instance, log) = (Arc::clone(part.instance), part.log.clone());
-                tokio::spawn(mcp::read(stdout, instance, log, signal))
+                Task::spawn(mcp::read(stdout, instance, log, signal))
             } else {
                 let first = initialize(programs, part);
-                tasks.push(tokio::spawn(async move {
+                tasks.push(Task::spawn(async move {
                     let _program_gone = pipes::write(stdin, first, is_ready, lines).await;
                 }));
                 let counter = NodeRequests::new(&programs.agent_api, part.instance);
-                tokio::spawn(pipes::read(stdout, counter, part.log.clone(), signal))
+                Task::spawn(pipes::read(stdout, counter, part.log.clone(), signal))
             }
         }
         None => {
-            tasks.push(tokio::spawn(ports::watch_start(assigned.clone(), signal)));
-            tokio::spawn(output::log(stdout, LogStream::Stdout, part.log.clone()))
+            tasks.push(Task::spawn(ports::watch_start(assigned.clone(), signal)));
+            Task::spawn(output::log(stdout, LogStream::Stdout, part.log.clone()))
         }
     };
     part.instance.set_ports(assigned);
@@ -176,7 +176,7 @@ async fn start(
         group,
         supervisor: Supervisor::new(signals, ready, programs.starts(part.instance.limits.start_ms)),
         tasks,
-        readers: [reader, tokio::spawn(errors)],
+        readers: [reader, Task::spawn(errors)],
         _input: input,
     })
 }
@@ -361,7 +361,7 @@ impl RunningProgram {
         part.mailbox.close();
         part.instance.set_folder_user(None);
         let status = self.child.wait().await;
-        self.tasks.iter().for_each(JoinHandle::abort);
+        self.tasks.iter().for_each(Task::abort);
         for reader in &mut self.readers {
             // A process that left its group may hold the pipe open forever.
             if time::timeout(DRAIN_TIMEOUT, &mut *reader).await.is_err() {
