@@ -2,6 +2,7 @@
 
 mod log;
 pub(super) mod message;
+mod open;
 mod show;
 
 use std::{
@@ -11,13 +12,13 @@ use std::{
 
 use covey_core::node::{AgentView, CandidateView, PlacementView};
 use covey_node::control::{
-    CommandRequest, ExplainAgent, GetAgentSpec, ListAgents, ListNodes, PreviewAgent, RemoveAgent,
+    CommandRequest, ExplainAgent, GetAgentSpec, ListAgents, PreviewAgent, RemoveAgent,
     RestartAgent, ResumeAgent, StartAgent, StopAgent, Topic,
 };
 use covey_os::clock;
 use covey_types::{
-    Name, NodeId, Wall,
-    agent::{AgentExit, AgentPhase, ExitReason, Port, Runtime},
+    Name, Wall,
+    agent::{AgentPhase, Port, Runtime},
 };
 
 use super::{
@@ -25,7 +26,7 @@ use super::{
     args::{AgentVerb, EverydayVerb, StartArgs},
     away,
     client::{ANSWER_TIMEOUT, Client, TopicTable},
-    data, find, mcp, moves, node, open,
+    data, find, mcp, moves, node,
     out::{Out, table},
     spec, wait,
     words::{self, NodeNameTable},
@@ -236,7 +237,7 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let (wanted, is_on_lan) = (spec.name.clone(), Port::is_any_on_lan(&spec.ports));
     let own = Duration::from_millis(spec.limits.start_ms) + COPY_MARGIN * (spec.copies() - 1);
     let pin = match &args.on {
-        Some(text) => Some(member(client, text).await?),
+        Some(text) => Some(find::member(client, text).await?),
         None => None,
     };
     if args.place.plan {
@@ -297,7 +298,7 @@ async fn check_trial(client: &Client, begun: &AgentView) -> CliResult<()> {
     let agents = client.request(&ListAgents {}).await?;
     match agents.iter().find(|agent| agent.id == begun.id) {
         Some(agent) if has_crashed(begun, agent) => {
-            let text = describe_exit(&agent.id, "crashing", agent.last_exit.as_ref());
+            let text = words::describe_exit(&agent.id, "crashing", agent.last_exit.as_ref());
             Err(CliError::Failed(text))
         }
         Some(_) | None => Ok(()),
@@ -328,7 +329,8 @@ pub(super) async fn wait_for(
         match agent.phase {
             Some(_) if is_new && is_done(agent) => ControlFlow::Break(Ok(agent.clone())),
             Some(AgentPhase::Failed | AgentPhase::Finished) if is_new => {
-                let text = describe_exit(name, words::agent_state(agent), agent.last_exit.as_ref());
+                let text =
+                    words::describe_exit(name, words::agent_state(agent), agent.last_exit.as_ref());
                 ControlFlow::Break(Err(CliError::Failed(text)))
             }
             None => ControlFlow::Continue(format!(
@@ -339,21 +341,6 @@ pub(super) async fn wait_for(
         }
     };
     wait::until((client, out), &Topic::Agents, limit, check).await
-}
-
-/// Describes the exit of an agent that should run: state, reason and last log line.
-pub(super) fn describe_exit(name: &Name, state: &str, end: Option<&AgentExit>) -> String {
-    let Some(AgentExit { reason, tail, .. }) = end else { return format!("{name} is {state}") };
-    match (tail.last(), reason) {
-        (Some(last), _) => {
-            format!("{name} is {state}: {reason}: {last:?}; more: `covey logs {name}`")
-        }
-        (None, ExitReason::Exited { code: 0 }) => format!(
-            "{name} is {state}: {reason} and wrote nothing; an agent reads messages until its input \
-             ends"
-        ),
-        (None, _) => format!("{name} is {state}: {reason}"),
-    }
 }
 
 /// Explains the placement of an agent, or of each replica of a service.
@@ -401,14 +388,13 @@ fn rating(place: &CandidateView) -> String {
     }
 }
 
-/// Resolves a member by name, id or id prefix.
-pub(super) async fn member(client: &Client, text: &str) -> CliResult<NodeId> {
-    let nodes = client.request(&ListNodes {}).await?;
-    find::node(text, &node::named(&nodes))
-}
-
 #[cfg(test)]
 mod tests {
+    use covey_types::{
+        NodeId,
+        agent::{AgentExit, ExitReason},
+    };
+
     use super::*;
 
     #[test]

@@ -16,9 +16,9 @@ use covey_types::{Credits, account::Account, ids::hex};
 
 use super::{
     CliError, CliResult,
-    agent::member,
     args::{AccountArg, AuctionVerb, CreateArgs},
     client::Client,
+    find::member,
     node,
     out::Out,
     words,

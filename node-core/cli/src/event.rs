@@ -60,7 +60,7 @@ async fn read(client: &Client, filter: FilterArgs) -> CliResult<EventQuery> {
     let origin = match node {
         Some(text) => {
             let nodes = client.request(&ListNodes {}).await?;
-            Some(find::node(&text, &node::named(&nodes))?)
+            Some(find::node(&text, &find::named(&nodes))?)
         }
         None => None,
     };

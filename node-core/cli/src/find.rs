@@ -1,8 +1,10 @@
 //! Resolves a node from a name or an id prefix.
 
+use covey_core::node::NodeView;
+use covey_node::control::ListNodes;
 use covey_types::NodeId;
 
-use super::{CliError, CliResult};
+use super::{CliError, CliResult, client::Client};
 
 /// Returns the node of `nodes` with the id, the name or the id prefix `text`.
 pub(super) fn node(text: &str, nodes: &[(NodeId, &str)]) -> CliResult<NodeId> {
@@ -32,3 +34,14 @@ pub(super) fn node(text: &str, nodes: &[(NodeId, &str)]) -> CliResult<NodeId> {
 
 /// Minimum length of an id prefix, against accidental matches.
 const MIN_DIGITS: usize = 4;
+
+/// Returns ids and names of the members.
+pub(super) fn named(nodes: &[NodeView]) -> Vec<(NodeId, &str)> {
+    nodes.iter().map(|node| (node.id, node.name.as_str())).collect()
+}
+
+/// Resolves a member by name, id or id prefix.
+pub(super) async fn member(client: &Client, text: &str) -> CliResult<NodeId> {
+    let nodes = client.request(&ListNodes {}).await?;
+    node(text, &named(&nodes))
+}

@@ -164,7 +164,7 @@ pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
     let node = match on {
         Some(text) => {
             let nodes = client.request(&ListNodes {}).await?;
-            Some(find::node(&text, &node::named(&nodes))?)
+            Some(find::node(&text, &find::named(&nodes))?)
         }
         None => None,
     };

@@ -28,7 +28,6 @@ mod model;
 mod moves;
 mod name;
 mod node;
-mod open;
 mod out;
 mod pairing;
 mod question;

@@ -9,9 +9,10 @@ use covey_types::{Name, NodeId, agent::AgentPhase, event::EventKind};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    CliError, CliResult, agent,
+    CliError, CliResult,
     args::{DrainArgs, MoveArgs},
     client::{self, Client},
+    find,
     out::Out,
     wait, words,
 };
@@ -42,7 +43,7 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
         let text = format!("{name} runs on any eligible node");
         return client.change(out, &MoveAgent { name, to: None, force }, &text).await;
     };
-    let to = agent::member(client, &node).await?;
+    let to = find::member(client, &node).await?;
     let position = newest_position(client).await?;
     client.request(&MoveAgent { name: name.clone(), to: Some(to), force }).await?;
     if wait.is_zero() {
@@ -57,7 +58,7 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
 /// Drains a node, and waits until its agents run elsewhere.
 pub(super) async fn drain(client: &Client, out: &Out, args: DrainArgs) -> CliResult<()> {
     let DrainArgs { node: text, deadline, force, wait } = args;
-    let node = agent::member(client, &text).await?;
+    let node = find::member(client, &text).await?;
     let mut hosted = client.request(&ListAgents {}).await?;
     hosted.retain(|agent| agent.node == Some(node) && agent.phase == Some(AgentPhase::Running));
     let hosted: Vec<Name> = hosted.into_iter().map(|agent| agent.id).collect();
@@ -150,7 +151,7 @@ impl Progress {
             let state = words::node_state(target.state);
             format!("{name} did not move: {node} is {state}; the preference for {node} stays")
         } else if has_ended && agent.node.is_none_or(|node| node == to) {
-            agent::describe_exit(name, words::agent_state(agent), agent.last_exit.as_ref())
+            words::describe_exit(name, words::agent_state(agent), agent.last_exit.as_ref())
         } else {
             return ControlFlow::Continue(state_of(agent));
         }))
@@ -183,7 +184,7 @@ impl Progress {
         match self.agents.iter().find(is_pending) {
             None => ControlFlow::Break(Ok(())),
             Some(agent) if agent.phase == Some(AgentPhase::Failed) && agent.node != Some(node) => {
-                let text = agent::describe_exit(&agent.id, "failed", agent.last_exit.as_ref());
+                let text = words::describe_exit(&agent.id, "failed", agent.last_exit.as_ref());
                 ControlFlow::Break(Err(text))
             }
             Some(agent) => ControlFlow::Continue(state_of(agent)),

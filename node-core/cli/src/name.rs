@@ -160,7 +160,7 @@ async fn read(client: &Client, args: TermArgs) -> CliResult<Vec<NameTerm>> {
     let on = match &args.on {
         Some(text) => {
             let nodes = client.request(&ListNodes {}).await?;
-            let node = find::node(text, &node::named(&nodes))?;
+            let node = find::node(text, &find::named(&nodes))?;
             Some(NameTerm::Node { node })
         }
         None => None,

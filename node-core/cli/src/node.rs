@@ -15,7 +15,7 @@ use covey_node::control::{
     SetPrograms, SetRole, StopNode, WakeNode, WhatIfLost, endpoint::Endpoint,
 };
 use covey_os::clock;
-use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
+use covey_types::{agent::ProgramPolicy, certificate::Role};
 
 use super::{
     CliError, CliResult,
@@ -137,7 +137,7 @@ pub(super) fn status_text(status: &StatusView) -> String {
 /// Prints a member; `None` is this node.
 async fn show(client: &Client, out: &Out, text: Option<&str>) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let id = text.map(|text| find::node(text, &named(&nodes))).transpose()?;
+    let id = text.map(|text| find::node(text, &find::named(&nodes))).transpose()?;
     let node = nodes.iter().find(|node| id.map_or(node.this, |id| node.id == id));
     let node = node.ok_or_else(|| CliError::Failed("the node is no member".to_owned()))?;
     out.result(node, || node_table(std::slice::from_ref(node)));
@@ -193,11 +193,6 @@ pub(super) fn thousandths(some: u64) -> String {
     format!("{}.{:03}", some / 1_000, some % 1_000)
 }
 
-/// Returns ids and names of the members.
-pub(super) fn named(nodes: &[NodeView]) -> Vec<(NodeId, &str)> {
-    nodes.iter().map(|node| (node.id, node.name.as_str())).collect()
-}
-
 /// Fetches the names of all members.
 pub(super) async fn names(client: &Client) -> CliResult<NodeNameTable> {
     let nodes = client.request(&ListNodes {}).await?;
@@ -242,7 +237,7 @@ async fn home(client: &Client, out: &Out, request: SetHome) -> CliResult<()> {
 
 async fn revoke(client: &Client, out: &Out, text: &str, force: bool) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let node = find::node(text, &named(&nodes))?;
+    let node = find::node(text, &find::named(&nodes))?;
     let text = format!("removed {text} ({}) from the cluster", node.short());
     // A running node hands its agents over first.
     client.request_within(&RevokeMember { node, force }, client::LONGEST_TIMEOUT).await?;
@@ -252,14 +247,14 @@ async fn revoke(client: &Client, out: &Out, text: &str, force: bool) -> CliResul
 
 async fn role(client: &Client, out: &Out, text: &str, role: Role) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let node = find::node(text, &named(&nodes))?;
+    let node = find::node(text, &find::named(&nodes))?;
     let text = format!("changed the role of {text} ({}) to {}", node.short(), words::role(role));
     client.change(out, &SetRole { node, role }, &text).await
 }
 
 async fn wake(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let node = find::node(text, &named(&nodes))?;
+    let node = find::node(text, &find::named(&nodes))?;
     let text = format!("sent a wake-up signal to {text}; `covey node ls` shows when it is up");
     client.change(out, &WakeNode { node }, &text).await
 }
@@ -299,7 +294,7 @@ async fn log(
     (lines, search): (u32, Option<String>),
 ) -> CliResult<()> {
     let node = match text {
-        Some(text) => find::node(text, &named(&client.request(&ListNodes {}).await?))?,
+        Some(text) => find::node(text, &find::named(&client.request(&ListNodes {}).await?))?,
         None => client.request(&GetStatus {}).await?.node,
     };
     let request = ReadNodeLog { node, lines: Some(lines), search };
@@ -309,7 +304,7 @@ async fn log(
 /// Prints the fail-over target of each agent of a node.
 async fn what_if(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let node = find::node(text, &named(&nodes))?;
+    let node = find::node(text, &find::named(&nodes))?;
     let refuges = client.request(&WhatIfLost { node }).await?;
     let names = NodeNameTable(nodes.into_iter().map(|node| (node.id, node.name)).collect());
     out.result(&refuges, || {

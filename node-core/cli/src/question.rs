@@ -34,7 +34,7 @@ async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
     let node = match to {
         Some(to) => {
             let nodes = client.request(&ListNodes {}).await?;
-            Some(find::node(&to, &node::named(&nodes))?)
+            Some(find::node(&to, &find::named(&nodes))?)
         }
         None => None,
     };

@@ -129,7 +129,7 @@ async fn change(
     let target = match text {
         Some(text) => {
             let nodes = client.request(&ListNodes {}).await?;
-            SettingTarget::Node(find::node(&text, &node::named(&nodes))?)
+            SettingTarget::Node(find::node(&text, &find::named(&nodes))?)
         }
         None => SettingTarget::Cluster,
     };

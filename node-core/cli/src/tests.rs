@@ -26,7 +26,6 @@ use tokio::{
 
 use super::{
     CliError,
-    agent::describe_exit,
     args::{Covey, EverydayVerb, NodeVerb, StartArgs, Verb},
     client::Client,
     coordination::check_confirmed,
@@ -35,6 +34,7 @@ use super::{
     out::{Out, clean, clean_lines, table},
     pairing::{find_request, requests_text},
     run, spec, words,
+    words::describe_exit,
 };
 
 #[test]

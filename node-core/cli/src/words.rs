@@ -10,9 +10,9 @@ use covey_node::observe::sentence::Sentence;
 pub(super) use covey_node::observe::sentence::format_time;
 use covey_state::settings;
 use covey_types::{
-    NodeId, Wall,
+    Name, NodeId, Wall,
     account::Account,
-    agent::{AgentPhase, ProgramPolicy},
+    agent::{AgentExit, AgentPhase, ExitReason, ProgramPolicy},
     certificate::Role,
     name_claim::NameBackend,
 };
@@ -138,4 +138,19 @@ pub(super) fn parse_span(text: &str) -> Result<Duration, String> {
 /// Returns the whole milliseconds of a span.
 pub(super) fn millis(span: Duration) -> u64 {
     u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Describes the exit of an agent that should run: state, reason and last log line.
+pub(super) fn describe_exit(name: &Name, state: &str, end: Option<&AgentExit>) -> String {
+    let Some(AgentExit { reason, tail, .. }) = end else { return format!("{name} is {state}") };
+    match (tail.last(), reason) {
+        (Some(last), _) => {
+            format!("{name} is {state}: {reason}: {last:?}; more: `covey logs {name}`")
+        }
+        (None, ExitReason::Exited { code: 0 }) => format!(
+            "{name} is {state}: {reason} and wrote nothing; an agent reads messages until its input \
+             ends"
+        ),
+        (None, _) => format!("{name} is {state}: {reason}"),
+    }
 }

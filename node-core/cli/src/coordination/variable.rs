@@ -25,7 +25,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
     match verb {
         VariableVerb::Register { variable, value, scope, strategy, rule, writers } => {
             let nodes = client.request(&ListNodes {}).await?;
-            let named = node::named(&nodes);
+            let named = find::named(&nodes);
             let writers: CliResult<_> =
                 writers.iter().map(|text| find::node(text, &named)).collect();
             let (rule, writers) = (rule.rule(), writers?);

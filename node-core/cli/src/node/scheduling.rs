@@ -13,17 +13,17 @@ use covey_node::control::{
 use covey_types::event::PlanPhase;
 
 use crate::{
-    CliResult, agent,
+    CliResult,
     args::RebalanceVerb,
     client::Client,
-    node,
+    find, node,
     out::{Out, table},
     words::{self, NodeNameTable},
 };
 
 /// Cordons a node, or ends its cordon or drain.
 pub(super) async fn cordon(client: &Client, out: &Out, text: &str, on: bool) -> CliResult<()> {
-    let node = agent::member(client, text).await?;
+    let node = find::member(client, text).await?;
     let text = if on {
         format!("cordoned {text}: it accepts no new agents")
     } else {
