@@ -31,9 +31,7 @@ pub(crate) fn restore_node(
         stored: StoredState { incarnation, ..stored },
         retention: options.retention(),
         machine: with_share(machine, values),
-        pairing: PairingSettings {
-            join_key: options.join_key.as_ref().map(|key| key.0.clone()),
-        },
+        pairing: PairingSettings { join_key: options.join_key.as_ref().map(|key| key.0.clone()) },
     };
     let clock = Clock::start();
     let node = Node::new(clock.now(), restore);
