@@ -28,8 +28,9 @@ use super::{
     client::{ANSWER_TIMEOUT, Client, TopicTable},
     data, find, mcp, moves, node,
     out::{Out, table},
-    spec, wait,
-    words::{self, NodeNameTable},
+    spec,
+    text::{self, NodeNameTable},
+    wait,
 };
 
 /// Margin beyond the start timeout of the agent, for placement and replication of the command.
@@ -214,11 +215,11 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
     let row = |agent: &AgentView| {
         vec![
             agent.id.to_string(),
-            words::agent_state(agent).to_owned(),
+            text::agent_state(agent).to_owned(),
             agent.node.map_or_else(|| "-".to_owned(), |node| names.of(node)),
             agent.pin.map_or_else(|| "-".to_owned(), |node| names.of(node)),
             agent.restarts.to_string(),
-            agent.since.map_or_else(|| "-".to_owned(), |since| words::ago(now, since)),
+            agent.since.map_or_else(|| "-".to_owned(), |since| text::ago(now, since)),
             agent.last_exit.as_ref().map_or_else(|| "-".to_owned(), |exit| exit.reason.to_string()),
         ]
     };
@@ -252,7 +253,7 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let stop = Duration::from_millis(stop_ms.unwrap_or(0));
     let wait = args.wait.unwrap_or(START_MARGIN + own + stop);
     let replace = Some(args.replace);
-    let wait_for_quorum_ms = Some(words::millis(args.wait_for_quorum));
+    let wait_for_quorum_ms = Some(text::millis(args.wait_for_quorum));
     if let Some(folder) = &args.data.data_from {
         data::start(client, spec, pin, folder).await?;
     } else {
@@ -298,7 +299,7 @@ async fn check_trial(client: &Client, begun: &AgentView) -> CliResult<()> {
     let agents = client.request(&ListAgents {}).await?;
     match agents.iter().find(|agent| agent.id == begun.id) {
         Some(agent) if has_crashed(begun, agent) => {
-            let text = words::describe_exit(&agent.id, "crashing", agent.last_exit.as_ref());
+            let text = text::describe_exit(&agent.id, "crashing", agent.last_exit.as_ref());
             Err(CliError::Failed(text))
         }
         Some(_) | None => Ok(()),
@@ -330,14 +331,14 @@ pub(super) async fn wait_for(
             Some(_) if is_new && is_done(agent) => ControlFlow::Break(Ok(agent.clone())),
             Some(AgentPhase::Failed | AgentPhase::Finished) if is_new => {
                 let text =
-                    words::describe_exit(name, words::agent_state(agent), agent.last_exit.as_ref());
+                    text::describe_exit(name, text::agent_state(agent), agent.last_exit.as_ref());
                 ControlFlow::Break(Err(CliError::Failed(text)))
             }
             None => ControlFlow::Continue(format!(
                 "{name} has no node yet: {}",
                 agent.waiting.join("; ")
             )),
-            Some(_) => ControlFlow::Continue(format!("{name} is {}", words::agent_state(agent))),
+            Some(_) => ControlFlow::Continue(format!("{name} is {}", text::agent_state(agent))),
         }
     };
     wait::until((client, out), &Topic::Agents, limit, check).await

@@ -16,7 +16,7 @@ use super::{
     metric::subject,
     node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: Option<AlertVerb>) -> CliResult<()> {
@@ -46,7 +46,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<AlertVerb>) -> 
         Some(AlertVerb::Mute { of, span }) => {
             let rule = of.rule;
             let subject = alert_subject(client, of).await?;
-            let duration_ms = span.map(words::millis);
+            let duration_ms = span.map(text::millis);
             client.change(out, &MuteAlert { rule, subject, duration_ms }, "alert muted").await?;
         }
         Some(AlertVerb::Unmute { of }) => {
@@ -100,7 +100,7 @@ fn list(alerts: &[AlertRow], names: &NodeNameTable) -> String {
             alert.rule.name().to_owned(),
             names.render(sentence),
             alert.times.to_string(),
-            words::format_time(alert.raised),
+            text::format_time(alert.raised),
         ]
     };
     let rows: Vec<_> = alerts.iter().map(row).collect();
@@ -110,8 +110,8 @@ fn list(alerts: &[AlertRow], names: &NodeNameTable) -> String {
 fn history(past: &[AlertEpisode], names: &NodeNameTable) -> String {
     let row = |alert: &AlertEpisode| {
         vec![
-            words::format_time(alert.raised),
-            alert.cleared.map_or_else(|| "-".to_owned(), words::format_time),
+            text::format_time(alert.raised),
+            alert.cleared.map_or_else(|| "-".to_owned(), text::format_time),
             alert.rule.name().to_owned(),
             names.render(&alert.sentence),
             alert.times.to_string(),
@@ -122,7 +122,7 @@ fn history(past: &[AlertEpisode], names: &NodeNameTable) -> String {
 }
 
 fn rules_text(rules: &[AlertRuleRow]) -> String {
-    let span = |ms: u64| words::span(Duration::from_millis(ms));
+    let span = |ms: u64| text::span(Duration::from_millis(ms));
     let row = |rule: &AlertRuleRow| {
         let edge = |edge: Option<f32>| edge.map_or_else(|| "-".to_owned(), |it| it.to_string());
         let enabled = if rule.enabled { "yes" } else { "no" };

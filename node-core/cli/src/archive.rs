@@ -11,7 +11,7 @@ use super::{
     CliResult,
     client::Client,
     out::{Out, table},
-    words,
+    text,
 };
 
 /// Returns `true` if the plan concerns more than events.
@@ -69,7 +69,7 @@ pub(super) async fn list(client: &Client, out: &Out) -> CliResult<()> {
             let ArchiveRow { id, cluster_name, others, path } = row;
             vec![
                 id.0.to_string(),
-                words::format_time(*id),
+                text::format_time(*id),
                 cluster_name.clone(),
                 others.to_string(),
                 path.clone(),
@@ -89,7 +89,7 @@ fn text(archive: &Archive) -> String {
     let Archive { left, state, group } = archive;
     let agents: Vec<_> = state.agents.iter().map(|spec| spec.name.to_string()).collect();
     let mut lines = vec![
-        format!("Left the cluster {} at {}.", state.cluster_name, words::format_time(*left)),
+        format!("Left the cluster {} at {}.", state.cluster_name, text::format_time(*left)),
         format!("Agents of this node's user: {}.", listed(&agents)),
     ];
     if group.is_none() {

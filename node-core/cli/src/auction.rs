@@ -21,7 +21,7 @@ use super::{
     find::member,
     node,
     out::Out,
-    words,
+    text,
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: AuctionVerb) -> CliResult<()> {
@@ -72,7 +72,7 @@ async fn create(client: &Client, out: &Out, args: CreateArgs) -> CliResult<()> {
     let asked = CreateAuction {
         kind,
         lot,
-        duration_ms: words::millis(duration),
+        duration_ms: text::millis(duration),
         options: set.into_iter().collect(),
         capability,
         bidders,

@@ -21,7 +21,7 @@ use super::{
     client::{ANSWER_TIMEOUT, Client},
     node,
     out::Out,
-    words,
+    text,
 };
 
 pub(super) async fn run(
@@ -120,7 +120,7 @@ async fn wait_at(
     session: Option<Name>,
     wait: Duration,
 ) -> CliResult<()> {
-    let wait_ms = words::millis(wait);
+    let wait_ms = text::millis(wait);
     let asked = WaitAtBarrier { barrier: name.clone(), session, parties, wait_ms, key: None };
     let passed = client.request_within(&asked, wait.saturating_add(ANSWER_TIMEOUT)).await?;
     if out.json {

@@ -19,7 +19,7 @@ use crate::{
     client::{Client, LONGEST_TIMEOUT},
     node,
     out::Out,
-    words,
+    text,
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult<()> {
@@ -81,9 +81,9 @@ pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResu
     {
         out.line(&format!(
             "At {}, {name} continued with a snapshot from {} that was {} old.",
-            words::format_time(event.stamp.wall),
+            text::format_time(event.stamp.wall),
             names.of(*node),
-            words::ago(Wall(*age_ms), Wall(0)),
+            text::ago(Wall(*age_ms), Wall(0)),
         ));
     }
     Ok(())
@@ -216,7 +216,7 @@ async fn import(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
     let imported = client.request_within(&request, LONGEST_TIMEOUT).await?;
     out.result(&imported, || {
         let lines = imported.iter().map(|agent| {
-            format!("starting {} with its data of {}", agent.name, words::format_time(agent.taken))
+            format!("starting {} with its data of {}", agent.name, text::format_time(agent.taken))
         });
         lines.collect::<Vec<_>>().join("\n")
     });

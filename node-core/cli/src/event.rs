@@ -18,7 +18,7 @@ use super::{
     client::Client,
     find, node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 /// Timeout for verifying every stored event; a million events take some seconds.
@@ -65,7 +65,7 @@ async fn read(client: &Client, filter: FilterArgs) -> CliResult<EventQuery> {
         None => None,
     };
     let now = clock::wall();
-    let back = |span: Duration| Wall(now.0.saturating_sub(words::millis(span)));
+    let back = |span: Duration| Wall(now.0.saturating_sub(text::millis(span)));
     let kinds = (!kind.is_empty()).then_some(kind);
     let (since, until) = (since.map(back), until.map(back));
     Ok(EventQuery {
@@ -99,7 +99,7 @@ async fn stats(client: &Client, out: &Out) -> CliResult<()> {
             let lag = stats.lags.iter().find(|lag| lag.node == node);
             lag.map_or_else(String::new, |lag| lag.events.to_string())
         };
-        let when = |at: Option<Wall>| at.map_or_else(String::new, words::format_time);
+        let when = |at: Option<Wall>| at.map_or_else(String::new, text::format_time);
         let row = |origin: &covey_node::control::EventOrigin| {
             vec![
                 names.of(origin.node),
@@ -142,7 +142,7 @@ async fn check(client: &Client, out: &Out) -> CliResult<()> {
 pub(super) fn line(event: &EventView, names: &NodeNameTable) -> String {
     let source = if event.fact.is_cluster_change() { event.actor } else { Some(event.origin) };
     let mut columns = vec![
-        words::format_time(event.stamp.wall),
+        text::format_time(event.stamp.wall),
         source.map_or_else(|| "cluster".to_owned(), |node| names.of(node)),
         names.render(&event.sentence),
     ];

@@ -11,7 +11,7 @@ use crate::{
     client::Client,
     node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: Option<GuardVerb>) -> CliResult<()> {
@@ -64,7 +64,7 @@ fn text(view: &GuardView, names: &NodeNameTable) -> String {
 }
 
 fn gate_row(gate: &GateView, names: &NodeNameTable) -> Vec<String> {
-    let span = |ms: u64| words::span(Duration::from_millis(ms));
+    let span = |ms: u64| text::span(Duration::from_millis(ms));
     let breaker = match gate.breaker {
         BreakerPhase::Closed => "closed".to_owned(),
         BreakerPhase::Open { by, retry_ms, .. } => {
@@ -104,8 +104,8 @@ fn rate_row(rate: &RateView) -> Vec<String> {
         who,
         rate.remaining.to_string(),
         all,
-        words::span(Duration::from_millis(rate.next_ms)),
-        words::span(Duration::from_millis(rate.full_ms)),
+        text::span(Duration::from_millis(rate.next_ms)),
+        text::span(Duration::from_millis(rate.full_ms)),
         rate.admitted.to_string(),
         rate.rejected.to_string(),
     ]

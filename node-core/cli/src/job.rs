@@ -22,7 +22,7 @@ use super::{
     find, node,
     out::{Out, failure, table},
     task,
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 use download::{Downloads, FetchPattern};
 use socket::{JobMessage, JobSocket};
@@ -133,7 +133,7 @@ async fn finish(
         out.note(text);
     }
     if let JobExit::Timeout(ms) = result.exit {
-        let limit = words::span(Duration::from_millis(ms));
+        let limit = text::span(Duration::from_millis(ms));
         out.note(&format!("covey: job {} was ended after its timeout of {limit}", view.job));
     }
     let status = result.exit.status().max(u8::from(fault.is_some()));
@@ -169,7 +169,7 @@ pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
         None => None,
     };
     let (needs, env) = (needs.into_iter().collect(), env.into_iter().collect());
-    let timeout_ms = timeout.map(words::millis);
+    let timeout_ms = timeout.map(text::millis);
     Ok(JobSpec { node, needs, env, secrets: secret, timeout_ms, ..JobSpec::default() })
 }
 
@@ -212,7 +212,7 @@ async fn wait(client: &Client, out: &Out, job: u64) -> CliResult<()> {
         if !matches!(view.state, TaskPhase::Queued | TaskPhase::Running) {
             return finish(client, out, &view, Ok(())).await;
         }
-        let request = WaitForTasks { tasks: vec![job], wait_ms: words::millis(task::MAX_WAIT) };
+        let request = WaitForTasks { tasks: vec![job], wait_ms: text::millis(task::MAX_WAIT) };
         client.request_within(&request, task::MAX_WAIT + ANSWER_TIMEOUT).await?;
     }
 }
@@ -226,8 +226,8 @@ fn rows(jobs: &[JobView], names: &NodeNameTable) -> String {
             task::phase(job.state).to_owned(),
             job.node.map_or_else(none, |node| names.of(node)),
             job.result.as_ref().map_or_else(none, |result| result.exit.status().to_string()),
-            took.map_or_else(none, words::span),
-            words::format_time(job.at),
+            took.map_or_else(none, text::span),
+            text::format_time(job.at),
             shlex::try_join(job.spec.command.iter().map(String::as_str)).unwrap_or_default()
                 + job.spec.arguments.map_or("", |_| " …"),
         ]

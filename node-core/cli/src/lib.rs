@@ -40,9 +40,9 @@ mod suggestion;
 mod task;
 #[cfg(test)]
 mod tests;
+mod text;
 mod trace;
 mod wait;
-mod words;
 mod workflow;
 
 use std::{env, ffi::OsString, process::ExitCode};

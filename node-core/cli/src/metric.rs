@@ -17,7 +17,7 @@ use super::{
     client::Client,
     find, node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResult<()> {
@@ -137,10 +137,7 @@ fn series(read: &MetricsRead) -> String {
             .series
             .iter()
             .map(|series| amount(series.metric, series.mean.get(step).copied().flatten()));
-        [words::format_time(Wall(read.from.0 + after))]
-            .into_iter()
-            .chain(values)
-            .collect::<Vec<_>>()
+        [text::format_time(Wall(read.from.0 + after))].into_iter().chain(values).collect::<Vec<_>>()
     };
     table(&head, &(0..steps).map(row).collect::<Vec<_>>())
 }

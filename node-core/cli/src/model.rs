@@ -8,7 +8,7 @@ use super::{
     client::{Client, LONGEST_TIMEOUT},
     node,
     out::{Out, table},
-    words::NodeNameTable,
+    text::NodeNameTable,
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: ModelVerb) -> CliResult<()> {

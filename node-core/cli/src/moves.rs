@@ -14,7 +14,7 @@ use super::{
     client::{self, Client},
     find,
     out::Out,
-    wait, words,
+    text, wait,
 };
 
 /// Interval between two looks at the cluster.
@@ -63,7 +63,7 @@ pub(super) async fn drain(client: &Client, out: &Out, args: DrainArgs) -> CliRes
     hosted.retain(|agent| agent.node == Some(node) && agent.phase == Some(AgentPhase::Running));
     let hosted: Vec<Name> = hosted.into_iter().map(|agent| agent.id).collect();
     let position = newest_position(client).await?;
-    let request = DrainNode { node, deadline_ms: deadline.map(words::millis), force };
+    let request = DrainNode { node, deadline_ms: deadline.map(text::millis), force };
     client.request_within(&request, client::LONGEST_TIMEOUT).await?;
     if wait.is_some_and(|wait| wait.is_zero()) {
         out.done(&format!("draining {text}; `covey node ls` shows the progress"));
@@ -148,10 +148,10 @@ impl Progress {
         ControlFlow::Break(Err(if let Some(reason) = self.failures.get(name) {
             format!("{name} did not move to {node}: {reason}")
         } else if matches!(target.state, NodeState::Down | NodeState::Left | NodeState::Sleeping) {
-            let state = words::node_state(target.state);
+            let state = text::node_state(target.state);
             format!("{name} did not move: {node} is {state}; the preference for {node} stays")
         } else if has_ended && agent.node.is_none_or(|node| node == to) {
-            words::describe_exit(name, words::agent_state(agent), agent.last_exit.as_ref())
+            text::describe_exit(name, text::agent_state(agent), agent.last_exit.as_ref())
         } else {
             return ControlFlow::Continue(state_of(agent));
         }))
@@ -184,7 +184,7 @@ impl Progress {
         match self.agents.iter().find(is_pending) {
             None => ControlFlow::Break(Ok(())),
             Some(agent) if agent.phase == Some(AgentPhase::Failed) && agent.node != Some(node) => {
-                let text = words::describe_exit(&agent.id, "failed", agent.last_exit.as_ref());
+                let text = text::describe_exit(&agent.id, "failed", agent.last_exit.as_ref());
                 ControlFlow::Break(Err(text))
             }
             Some(agent) => ControlFlow::Continue(state_of(agent)),
@@ -201,6 +201,6 @@ fn state_of(agent: &AgentView) -> String {
     match agent.phase {
         None => format!("{name} has no node yet: {}", agent.waiting.join("; ")),
         Some(AgentPhase::Running) => format!("{name} is still on its old node"),
-        Some(phase) => format!("{name} is {}", words::phase_label(phase)),
+        Some(phase) => format!("{name} is {}", text::phase_label(phase)),
     }
 }

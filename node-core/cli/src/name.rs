@@ -16,7 +16,7 @@ use crate::{
     client::{ANSWER_TIMEOUT, Client},
     find, node,
     out::Out,
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: NameVerb) -> CliResult<()> {
@@ -46,7 +46,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: NameVerb) -> CliResult
         }
         NameVerb::Watch { prefix } => watch::run(client, out, prefix).await,
         NameVerb::Wait { name, timeout } => {
-            let timeout_ms = words::millis(timeout);
+            let timeout_ms = text::millis(timeout);
             let limit = timeout.saturating_add(ANSWER_TIMEOUT);
             let holder = client.request_within(&WaitForName { name, timeout_ms }, limit).await?;
             let names = node::names(client).await?;

@@ -24,7 +24,7 @@ use super::{
     find, moves,
     out::{Out, table},
     pairing,
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 /// Timeout for the graceful leave of a node, in addition to the stop timeouts of its agents.
@@ -84,13 +84,13 @@ pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
 /// Returns the lines of a problem: its sentence, the detail, and the commands of its remedies.
 fn problem_lines(problem: &ProblemView) -> Vec<String> {
     let word = if problem.is_notice() { "notice " } else { "problem" };
-    let since = problem.since.map(|since| format!(" (since {})", words::format_time(since)));
+    let since = problem.since.map(|since| format!(" (since {})", text::format_time(since)));
     let mut lines = vec![format!("{word}   {}{}", problem.text, since.unwrap_or_default())];
     if !problem.detail.is_empty() {
         lines.push(format!("          {}", problem.detail));
     }
     lines.extend(problem.remedies.iter().map(|Remedy { label, line, snapshot_taken, .. }| {
-        let snapshot = |taken| format!(" from the snapshot of {}", words::format_time(taken));
+        let snapshot = |taken| format!(" from the snapshot of {}", text::format_time(taken));
         format!("          {label}{}: {line}", snapshot_taken.map(snapshot).unwrap_or_default())
     }));
     lines
@@ -104,7 +104,7 @@ pub(super) fn status_text(status: &StatusView) -> String {
         format!("question  {id}: {text} (`covey question answer {id}`)")
     }));
     lines.extend([
-        format!("node      {name}  {}  {}, version {version}", node.short(), words::role(*role)),
+        format!("node      {name}  {}  {}, version {version}", node.short(), text::role(*role)),
         format!("cluster   {cluster_name}  {}", cluster.short()),
         format!("nodes     {} of {} alive", status.nodes_alive, status.nodes_known),
         format!("agents    {} of {} running", status.agents_running, status.agents_known),
@@ -122,7 +122,7 @@ pub(super) fn status_text(status: &StatusView) -> String {
         lines.push(format!("away      agents of others do not run here; {remedy}"));
     }
     if let Some(FreezeView { by, since }) = status.frozen {
-        let since = words::format_time(since);
+        let since = text::format_time(since);
         lines.push(format!("placement frozen by {} at {since}", by.short()));
     }
     if status.nodes_known == 1 {
@@ -156,9 +156,9 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
         vec![
             if node.this { format!("{} (this)", node.name) } else { node.name.clone() },
             node.id.short(),
-            words::node_state(node.state).to_owned(),
-            words::ago(now, node.since),
-            words::role(node.role).to_owned(),
+            text::node_state(node.state).to_owned(),
+            text::ago(now, node.since),
+            text::role(node.role).to_owned(),
             match (node.portable, node.away) {
                 (_, true) => "away",
                 (true, false) => "yes",
@@ -171,9 +171,9 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
             node.ask.map_or_else(|| "-".to_owned(), |ask| thousandths(u64::from(ask.get()))),
             node.link.map_or_else(
                 || "-".to_owned(),
-                |link| words::span(Duration::from_micros(link.rtt_us.into())),
+                |link| text::span(Duration::from_micros(link.rtt_us.into())),
             ),
-            words::programs(node.programs).to_owned(),
+            text::programs(node.programs).to_owned(),
             format!("{}/{}", node.os, node.arch),
             if labels.is_empty() { "-".to_owned() } else { labels.join(",") },
         ]
@@ -248,7 +248,7 @@ async fn revoke(client: &Client, out: &Out, text: &str, force: bool) -> CliResul
 async fn role(client: &Client, out: &Out, text: &str, role: Role) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
     let node = find::node(text, &find::named(&nodes))?;
-    let text = format!("changed the role of {text} ({}) to {}", node.short(), words::role(role));
+    let text = format!("changed the role of {text} ({}) to {}", node.short(), text::role(role));
     client.change(out, &SetRole { node, role }, &text).await
 }
 

@@ -19,7 +19,7 @@ use super::{
     client::{Client, TopicTable},
     find,
     out::{Out, table},
-    wait, words,
+    text, wait,
 };
 
 /// Timeout for the hello of a node that accepted a connection.
@@ -52,8 +52,8 @@ pub(super) fn nearby_text(pairing: &PairingView) -> String {
             node.members.to_string(),
             node.os.clone(),
             node.version.clone(),
-            words::discovery_method(node.discovered_by).to_owned(),
-            words::ago(now, node.seen),
+            text::discovery_method(node.discovered_by).to_owned(),
+            text::ago(now, node.seen),
         ]
     };
     let rows: Vec<_> = pairing.nearby.iter().map(row).collect();
@@ -78,7 +78,7 @@ pub(super) fn requests_text(pairing: &PairingView) -> String {
                 request.name.clone(),
                 request.node.short(),
                 code(&request.digits, &request.words),
-                words::ago(request.expires, now),
+                text::ago(request.expires, now),
             ]
         };
         let rows: Vec<_> = pairing.requests.iter().map(row).collect();
@@ -86,8 +86,8 @@ pub(super) fn requests_text(pairing: &PairingView) -> String {
     }
     if !pairing.invites.is_empty() {
         let row = |invite: &covey_core::pairing::InviteView| {
-            let left = words::ago(invite.expires, now);
-            vec![invite.id.clone(), words::role(invite.role).to_owned(), left]
+            let left = text::ago(invite.expires, now);
+            vec![invite.id.clone(), text::role(invite.role).to_owned(), left]
         };
         let rows: Vec<_> = pairing.invites.iter().map(row).collect();
         parts.push(table(&["INVITE", "ROLE", ">LEFT"], &rows));
@@ -221,7 +221,7 @@ async fn member(client: &Client, out: &Out, host: NodeId, limit: Duration) -> Cl
 /// Prints the cluster and the role of this node.
 async fn print_membership(client: &Client, out: &Out) -> CliResult<()> {
     let status = client.request(&GetStatus {}).await?;
-    let role = words::role(status.role);
+    let role = text::role(status.role);
     out.result(&status, || format!("this node is in {} as {role}", status.cluster_name));
     Ok(())
 }
@@ -276,7 +276,7 @@ pub(super) async fn accept(
     let request = find_request(text, &pairing.requests)?;
     let role = role_or_default(client, role).await?;
     client.request(&Accept { node: request.node, role: Some(role) }).await?;
-    out.done(&format!("accepted {} as {}", request.name, words::role(role)));
+    out.done(&format!("accepted {} as {}", request.name, text::role(role)));
     let nodes = client.request(&ListNodes {}).await?;
     if nodes.iter().any(|node| node.this && node.programs == ProgramPolicy::Cluster) {
         out.note(
@@ -336,14 +336,14 @@ pub(super) async fn invite(
     role: Option<Role>,
     ttl: Option<Duration>,
 ) -> CliResult<()> {
-    let ttl_ms = ttl.map(words::millis);
+    let ttl_ms = ttl.map(text::millis);
     let made = client.request(&Invite { role, ttl_ms }).await?;
     out.result(&made, || made.link.clone());
     if !out.json {
         out.note(&format!(
             "admits one node as {} until {}; on the other machine: covey join LINK",
-            words::role(made.role),
-            words::format_time(made.expires)
+            text::role(made.role),
+            text::format_time(made.expires)
         ));
     }
     Ok(())

@@ -10,7 +10,7 @@ use crate::{
     client::{ANSWER_TIMEOUT, Client},
     find, node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: QuestionVerb) -> CliResult<()> {
@@ -43,7 +43,7 @@ async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
         options: (!options.is_empty()).then_some(options),
         schema,
         default: default.map(|text| parse(&form, &text)).transpose()?,
-        timeout_ms: Some(words::millis(timeout)),
+        timeout_ms: Some(text::millis(timeout)),
         node,
         role,
         key,
@@ -97,7 +97,7 @@ fn rows(questions: &[QuestionView], names: &NodeNameTable) -> String {
             question.id.to_string(),
             state.to_owned(),
             question.agent.as_ref().map_or_else(node, ToString::to_string),
-            words::format_time(question.deadline),
+            text::format_time(question.deadline),
             question.text.clone(),
             answer,
             question.answered_by.map_or_else(String::new, |node| names.of(node)),

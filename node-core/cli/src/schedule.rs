@@ -16,7 +16,7 @@ use super::{
     client::Client,
     job::{self, files},
     out::{Out, table},
-    words,
+    text,
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: ScheduleVerb) -> CliResult<()> {
@@ -52,13 +52,13 @@ async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
         let job = JobSpec { command, send, ..job::spec(client, job).await? };
         ScheduledWork::Job(job)
     } else {
-        let timeout_ms = job.timeout.map(words::millis);
+        let timeout_ms = job.timeout.map(text::millis);
         ScheduledWork::Task(NewTaskRequest { timeout_ms, ..task(cap, &command)? })
     };
     let request = AddSchedule { name: name.clone(), cron, zone: tz, missed, overlap, alone, work };
     let added = client.request(&request).await?;
     out.result(&added, || {
-        format!("{name} runs next at {}; time zone {}", words::format_time(added.next), added.zone)
+        format!("{name} runs next at {}; time zone {}", text::format_time(added.next), added.zone)
     });
     Ok(())
 }
@@ -92,14 +92,14 @@ fn schedule_table(schedules: &[ScheduleView], now: Wall) -> String {
             .to_owned();
     }
     let latest = |run: &ScheduledRun| {
-        format!("{} {} ago", state_label(run.state), words::ago(now, run.planned))
+        format!("{} {} ago", state_label(run.state), text::ago(now, run.planned))
     };
     let row = |schedule: &ScheduleView| {
         vec![
             schedule.name.to_string(),
             schedule.cron.clone(),
             schedule.zone.clone(),
-            schedule.next.map_or_else(|| "-".to_owned(), words::format_time),
+            schedule.next.map_or_else(|| "-".to_owned(), text::format_time),
             schedule.runs.last().map_or_else(|| "-".to_owned(), latest),
             schedule.work.clone(),
         ]
@@ -111,7 +111,7 @@ fn schedule_table(schedules: &[ScheduleView], now: Wall) -> String {
 fn schedule_details(schedule: &ScheduleView) -> String {
     let row = |run: &ScheduledRun| {
         vec![
-            words::format_time(run.planned),
+            text::format_time(run.planned),
             state_label(run.state).to_owned(),
             run.count.to_string(),
             run.task.map_or_else(|| "-".to_owned(), |task| task.to_string()),
@@ -122,7 +122,7 @@ fn schedule_details(schedule: &ScheduleView) -> String {
     let table = table(&["PLANNED", "STATE", ">TIMES", ">TASK", "REASON"], &rows);
     let mut lines = vec![schedule_table(std::slice::from_ref(schedule), clock::wall())];
     let timeout = schedule.timeout_ms.map(Duration::from_millis);
-    lines.extend(timeout.map(|timeout| format!("A run is ended after {}.", words::span(timeout))));
+    lines.extend(timeout.map(|timeout| format!("A run is ended after {}.", text::span(timeout))));
     if schedule.alone == AloneRule::Wait {
         lines.push("Runs wait for a majority of the voters.".to_owned());
     }

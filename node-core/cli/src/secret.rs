@@ -16,7 +16,7 @@ use super::{
     client::Client,
     node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: SecretVerb) -> CliResult<()> {
@@ -47,7 +47,7 @@ fn secret_table(secrets: &[SecretView], names: &NodeNameTable, now: Wall) -> Str
         let readers: Vec<String> = secret.readers.iter().map(|node| names.of(*node)).collect();
         vec![
             secret.name.to_string(),
-            words::ago(now, secret.at),
+            text::ago(now, secret.at),
             names.of(secret.owner),
             readers.join(", "),
             match secret.exposed_to.as_slice() {

@@ -19,7 +19,7 @@ use super::{
     client::{ANSWER_TIMEOUT, Client},
     node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 /// Option of a vote that rejects the proposal.
@@ -34,7 +34,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliRes
             show(client, out, &view).await?;
         }
         SessionVerb::Wait { session, timeout } => {
-            let request = WaitForSession { session, wait_ms: Some(words::millis(timeout)) };
+            let request = WaitForSession { session, wait_ms: Some(text::millis(timeout)) };
             let view = client.request_within(&request, timeout + ANSWER_TIMEOUT).await?;
             show(client, out, &view).await?;
             return check_result(session, view.end.as_ref());
@@ -76,8 +76,8 @@ async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
         participants: args.with,
         capabilities: args.cap,
         spares: args.spares,
-        answer_timeout_ms: args.answer.map(words::millis),
-        timeout_ms: args.time.map(words::millis),
+        answer_timeout_ms: args.answer.map(text::millis),
+        timeout_ms: args.time.map(text::millis),
         quorum_percent: args.quorum,
         on_failure: Some(on_failure),
         max_messages: args.messages,
@@ -86,7 +86,7 @@ async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
         tags: args.tags,
         domain: args.domain,
         key: None,
-        wait_ms: args.wait.map(words::millis),
+        wait_ms: args.wait.map(text::millis),
     };
     let limit = args.wait.unwrap_or_default() + ANSWER_TIMEOUT;
     let started = client.request_within(&request, limit).await?;
@@ -127,7 +127,7 @@ fn list(rows: &[SessionRow]) -> String {
             row.protocol.clone(),
             state_label(row.state).to_owned(),
             format!("{} of {}", row.answered, row.participants),
-            words::span(Duration::from_millis(row.elapsed_ms)),
+            text::span(Duration::from_millis(row.elapsed_ms)),
             row.subject.clone(),
             row.summary.clone(),
         ]
@@ -177,7 +177,7 @@ fn written(view: &SessionView, result: &TextResult) -> String {
     let credits = result
         .cost_thousandths
         .map_or_else(String::new, |cost| format!(", {} credits", node::thousandths(cost)));
-    let took = words::span(Duration::from_millis(view.row.elapsed_ms));
+    let took = text::span(Duration::from_millis(view.row.elapsed_ms));
     let cost = format!("{} messages{tokens}{credits}, {took}", view.messages);
     format!("\n\n{}\n{objections}\ncost: {cost}", result.text)
 }
@@ -192,7 +192,7 @@ fn journal_row(note: &NoteView, names: &NodeNameTable) -> Vec<String> {
     };
     let participants: Vec<&str> = note.participants.iter().map(|name| name.as_str()).collect();
     vec![
-        words::span(Duration::from_micros(note.after_us)),
+        text::span(Duration::from_micros(note.after_us)),
         note.round.to_string(),
         kind.to_owned(),
         note.agent.as_ref().map_or_else(|| participants.join(" "), ToString::to_string),

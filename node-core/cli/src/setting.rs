@@ -20,7 +20,7 @@ use super::{
     client::Client,
     find, node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: SettingVerb) -> CliResult<()> {
@@ -81,7 +81,7 @@ fn list_text(view: &SettingsView, names: &NodeNameTable) -> String {
     }
     if !view.pending.is_empty() {
         let row = |there: &covey_node::settings::PendingView| {
-            vec![there.id.clone(), there.change.clone(), words::format_time(there.expires)]
+            vec![there.id.clone(), there.change.clone(), text::format_time(there.expires)]
         };
         let rows: Vec<_> = view.pending.iter().map(row).collect();
         parts.push(table(&["QUEUED", "CHANGE", "EXPIRES"], &rows));
@@ -185,7 +185,7 @@ fn outcome(changed: &SettingsChanged) -> String {
         SettingsChanged::Queued { pending } => {
             format!(
                 "queued until there is a quorum, at most until {}, as {}",
-                words::format_time(pending.expires),
+                text::format_time(pending.expires),
                 pending.id
             )
         }
@@ -199,7 +199,7 @@ fn version(there: &SettingsVersionView, names: &NodeNameTable) -> String {
         SettingsHow::Reset => ", reset".to_owned(),
     };
     let head =
-        format!("{}  {}  {}{how}", there.version, words::format_time(there.at), names.of(there.by));
+        format!("{}  {}  {}{how}", there.version, text::format_time(there.at), names.of(there.by));
     let edits = there.edits.iter().map(|there| format!("    {}", edit(there, names)));
     [head].into_iter().chain(edits).collect::<Vec<_>>().join("\n")
 }
@@ -220,7 +220,7 @@ fn target(target: SettingTarget, names: &NodeNameTable) -> String {
 fn editor(set: &SettingLayerView, names: &NodeNameTable) -> String {
     let by = |node: NodeId| names.of(node);
     match (set.by, set.at) {
-        (Some(node), Some(at)) => format!("{} at {}", by(node), words::format_time(at)),
+        (Some(node), Some(at)) => format!("{} at {}", by(node), text::format_time(at)),
         _ => String::new(),
     }
 }

@@ -12,7 +12,7 @@ use covey_types::agent::{
 use serde_json::Value;
 use tar::Header;
 
-use super::{CliError, CliResult, args::StartArgs, client::Client, words};
+use super::{CliError, CliResult, args::StartArgs, client::Client, text};
 
 /// Time limit for the start of a program with a port, in milliseconds: servers load data first.
 pub(super) const SERVER_START_MS: u64 = 60_000;
@@ -33,10 +33,10 @@ pub(super) fn of(args: &StartArgs) -> CliResult<AgentSpec> {
         add_command_files(folder, command, files)?;
     }
     if let Some(limit) = args.start_timeout {
-        spec.limits.start_ms = words::millis(limit);
+        spec.limits.start_ms = text::millis(limit);
     }
     if let Some(limit) = args.stop_timeout {
-        spec.limits.stop_ms = Some(words::millis(limit));
+        spec.limits.stop_ms = Some(text::millis(limit));
     }
     if let Some(memory) = args.memory {
         spec.limits.memory_mib = memory;
@@ -117,7 +117,7 @@ fn of_program(args: &StartArgs) -> CliResult<AgentSpec> {
     }
     let stated = |number: u16| Some(number).filter(|number| *number > 0);
     if let Some(number) = args.port {
-        let (path, timeout_ms) = (args.health.clone(), args.health_timeout.map(words::millis));
+        let (path, timeout_ms) = (args.health.clone(), args.health_timeout.map(text::millis));
         let health = HealthCheck { path, timeout_ms, ..HealthCheck::default() };
         let reach = if args.reach.lan { PortReach::Lan } else { PortReach::Cluster };
         let speaks = match (args.reach.mcp, args.reach.models) {

@@ -16,7 +16,7 @@ use super::{
     client::{ANSWER_TIMEOUT, Client},
     node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 /// Maximum wait of one request.
@@ -63,8 +63,8 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
         method,
         params,
         priority,
-        ttl_ms: expires.map(words::millis),
-        timeout_ms: timeout.map(words::millis),
+        ttl_ms: expires.map(text::millis),
+        timeout_ms: timeout.map(text::millis),
         attempts,
         key,
         pay,
@@ -80,7 +80,7 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
 }
 
 async fn wait(client: &Client, out: &Out, tasks: Vec<u64>, timeout: Duration) -> CliResult<()> {
-    let request = WaitForTasks { tasks, wait_ms: words::millis(timeout) };
+    let request = WaitForTasks { tasks, wait_ms: text::millis(timeout) };
     let waited = client.request_within(&request, timeout + ANSWER_TIMEOUT).await?;
     let TasksWaited { tasks, evicted } = &waited;
     out.result(&waited, || {
@@ -127,7 +127,7 @@ fn rows(tasks: &[TaskView]) -> String {
             phase(task.state).to_owned(),
             task.agent.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string),
             task.attempt.to_string(),
-            words::span(Duration::from_millis(task.elapsed_ms)),
+            text::span(Duration::from_millis(task.elapsed_ms)),
             pay(task),
             task.reason.clone().unwrap_or_default(),
         ]
@@ -205,7 +205,7 @@ fn balancer_tables(view: &BalancerView, names: &NodeNameTable) -> String {
             format!("{}{}", load.in_flight, if load.overloaded { " (full)" } else { "" }),
             load.latency_us.map_or_else(
                 || "-".to_owned(),
-                |latency| words::span(Duration::from_micros(latency)),
+                |latency| text::span(Duration::from_micros(latency)),
             ),
             load.ask_thousandths.map_or_else(|| "-".to_owned(), node::thousandths),
             load.assigned.to_string(),

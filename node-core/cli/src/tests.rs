@@ -33,8 +33,8 @@ use super::{
     node::status_text,
     out::{Out, clean, clean_lines, table},
     pairing::{find_request, requests_text},
-    run, spec, words,
-    words::describe_exit,
+    run, spec, text,
+    text::describe_exit,
 };
 
 #[test]
@@ -336,11 +336,11 @@ fn requests_show_the_code_as_the_other_screen_does() {
 
 #[test]
 fn durations_are_parsed_in_common_notations() {
-    assert_eq!(words::parse_span("30s"), Ok(Duration::from_secs(30)));
-    assert_eq!(words::parse_span("500ms"), Ok(Duration::from_millis(500)));
-    assert_eq!(words::parse_span("2h"), Ok(Duration::from_hours(2)));
+    assert_eq!(text::parse_span("30s"), Ok(Duration::from_secs(30)));
+    assert_eq!(text::parse_span("500ms"), Ok(Duration::from_millis(500)));
+    assert_eq!(text::parse_span("2h"), Ok(Duration::from_hours(2)));
     for text in ["", "10", "s", "-1s", "1.5h", "10 s", "99999999999999999999d"] {
-        assert!(words::parse_span(text).is_err(), "{text}");
+        assert!(text::parse_span(text).is_err(), "{text}");
     }
 }
 
@@ -353,7 +353,7 @@ fn timestamps_are_shown_as_calendar_dates() {
         (1_709_251_200_000, "2024-03-01T00:00:00Z"),
         (4_107_542_400_000, "2100-03-01T00:00:00Z"),
     ] {
-        assert_eq!(words::format_time(Wall(wall)), text);
+        assert_eq!(text::format_time(Wall(wall)), text);
     }
 }
 

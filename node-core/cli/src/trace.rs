@@ -14,7 +14,7 @@ use crate::{
     client::Client,
     event, node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: TraceVerb) -> CliResult<()> {
@@ -45,8 +45,8 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
         let row = |trace: &TraceSummary| {
             vec![
                 trace.trace.to_string(),
-                words::format_time(Wall(trace.start_us / 1_000)),
-                words::span(Duration::from_micros(trace.duration_us)),
+                text::format_time(Wall(trace.start_us / 1_000)),
+                text::span(Duration::from_micros(trace.duration_us)),
                 trace.spans.to_string(),
                 trace.errors.to_string(),
                 trace.name.clone(),
@@ -72,8 +72,8 @@ fn steps(view: &TraceView, names: &NodeNameTable) -> String {
             format!("{}{}", "  ".repeat(depth), span.name),
             span.agent.to_string(),
             names.of(span.node),
-            words::span(Duration::from_micros(span.start_us - began)),
-            words::span(Duration::from_micros(span.duration_us)),
+            text::span(Duration::from_micros(span.start_us - began)),
+            text::span(Duration::from_micros(span.duration_us)),
             span.error.clone().unwrap_or_default(),
         ]);
     }

@@ -13,7 +13,7 @@ use crate::{
     import::yaml::Yaml,
     job::parent,
     out::{Out, table},
-    words,
+    text,
 };
 
 /// Time until the steps are read again, in milliseconds.
@@ -84,8 +84,8 @@ fn rows(workflows: &[WorkflowRow]) -> String {
             row.name.to_string(),
             phase(row.state).to_owned(),
             format!("{}/{}", row.ended, row.total),
-            words::format_time(row.at),
-            words::span(Duration::from_millis(row.elapsed_ms)),
+            text::format_time(row.at),
+            text::span(Duration::from_millis(row.elapsed_ms)),
             row.reason.as_ref().map_or("", Excerpt::as_str).to_owned(),
         ]
     };

@@ -17,7 +17,7 @@ use crate::{
     client::Client,
     node,
     out::Out,
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 /// Log line with the agent or replica that wrote it.
@@ -143,7 +143,7 @@ fn log_line(line: &LogLine) -> String {
         LogStream::Host => "covey: ",
     };
     let times = if line.times > 1 { format!("  ({} times)", line.times) } else { String::new() };
-    format!("{}  {mark}{}{times}", words::format_time(line.at), line.text)
+    format!("{}  {mark}{}{times}", text::format_time(line.at), line.text)
 }
 
 #[cfg(test)]

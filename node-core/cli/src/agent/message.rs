@@ -22,7 +22,7 @@ use crate::{
     client::{ANSWER_TIMEOUT, Client},
     node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResult<()> {
@@ -32,12 +32,12 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
         out.note(&format!("trace: covey trace show {}", context.trace));
     }
     let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + ANSWER_TIMEOUT;
-    let timeout_ms = timeout.map(words::millis);
+    let timeout_ms = timeout.map(text::millis);
     let call = CallAgent { name, method, params, timeout_ms, session, key, traceparent };
     if notice {
         let name = call.name.clone();
         let told = client.request_within(&NotifyAgent(call), limit).await?;
-        let took = words::span(Duration::from_micros(told.duration_us));
+        let took = text::span(Duration::from_micros(told.duration_us));
         let text = || format!("delivered to {name} on node {} in {took}", told.node.short());
         out.result(&told, text);
         return Ok(());
@@ -63,7 +63,7 @@ pub(super) async fn result(
     handle: AsyncHandle,
     wait: Duration,
 ) -> CliResult<()> {
-    let request = GetResult { handle, wait_ms: Some(words::millis(wait)) };
+    let request = GetResult { handle, wait_ms: Some(text::millis(wait)) };
     let state = client.request_within(&request, wait + ANSWER_TIMEOUT).await?;
     if out.json && state.error.is_none() {
         out.result(&state, String::new);
@@ -90,7 +90,7 @@ fn show(out: &Out, answer: &CallAnswer) {
         return;
     }
     out.text(&format!("{:#}", answer.value));
-    let took = words::span(Duration::from_micros(answer.duration_us));
+    let took = text::span(Duration::from_micros(answer.duration_us));
     out.note(&format!("node {} answered in {took}", answer.node.short()));
 }
 
@@ -102,7 +102,7 @@ pub(super) async fn broadcast(client: &Client, out: &Out, args: BroadcastArgs) -
         capabilities: cap,
         method,
         params,
-        timeout_ms: timeout.map(words::millis),
+        timeout_ms: timeout.map(text::millis),
         session: None,
         notice: Some(notice),
     };
@@ -125,7 +125,7 @@ fn outcome_table(outcomes: &[TargetOutcome], names: &NodeNameTable) -> String {
     let row = |outcome: &TargetOutcome| {
         let (node, took, said) = match (&outcome.answer, &outcome.error) {
             (Some(answer), _) => {
-                let took = words::span(Duration::from_micros(answer.duration_us));
+                let took = text::span(Duration::from_micros(answer.duration_us));
                 (names.of(answer.node), took, answer.value.to_string())
             }
             (None, Some(error)) => ("-".to_owned(), "-".to_owned(), error.to_string()),

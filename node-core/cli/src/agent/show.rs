@@ -16,7 +16,7 @@ use crate::{
     client::Client,
     data, node,
     out::Out,
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 /// Agent or replica, as programs get it.
@@ -86,11 +86,11 @@ fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
 }
 
 fn lease_line(lease: &AgentLeaseView, names: &NodeNameTable) -> String {
-    let span = |ms: u64| words::span(Duration::from_millis(ms));
+    let span = |ms: u64| text::span(Duration::from_millis(ms));
     let AgentLeaseView { node, token, lease_ms, remaining_ms } = lease;
     let until = remaining_ms.map_or_else(String::new, |left| {
         let ends = Wall(clock::wall().0.saturating_add(left));
-        format!(", ends at {} unless renewed", words::format_time(ends))
+        format!(", ends at {} unless renewed", text::format_time(ends))
     });
     format!(
         "Lease: held by {}, token {token}, duration {}{until}.",

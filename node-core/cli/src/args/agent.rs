@@ -18,7 +18,7 @@ use super::{
     choices::{BUILTINS, RESTARTS, choice},
     pair,
 };
-use crate::words::parse_span;
+use crate::text::parse_span;
 use data::DataArgs;
 use place::PlaceArgs;
 

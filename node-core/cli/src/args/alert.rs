@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use covey_types::{Name, alert::AlertRule};
 
-use crate::words;
+use crate::text;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AlertVerb {
@@ -26,7 +26,7 @@ pub(crate) enum AlertVerb {
         #[command(flatten)]
         of: AlertArgs,
         /// Duration; default: until `covey alert unmute`
-        #[arg(long = "for", value_name = "SPAN", value_parser = words::parse_span)]
+        #[arg(long = "for", value_name = "SPAN", value_parser = text::parse_span)]
         span: Option<Duration>,
     },
     /// Resume notifications for a rule and a subject

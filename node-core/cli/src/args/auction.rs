@@ -8,7 +8,7 @@ use covey_types::{
     account::{Account, AccountError},
 };
 
-use crate::words::parse_span;
+use crate::text::parse_span;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AuctionVerb {

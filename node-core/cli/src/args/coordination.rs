@@ -9,7 +9,7 @@ use covey_node::control::Fence;
 use covey_types::{Name, lease::LockKey, scope::ReplicationScope};
 use serde::de::DeserializeOwned;
 
-use crate::words::parse_span;
+use crate::text::parse_span;
 
 pub(crate) use variable::VariableVerb;
 

@@ -8,7 +8,7 @@ use covey_types::{
     event::{EventId, EventType},
 };
 
-use crate::words::parse_span;
+use crate::text::parse_span;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum EventVerb {

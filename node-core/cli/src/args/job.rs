@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use covey_types::{Name, secret::SecretName};
 
 use super::pair;
-use crate::words::parse_span;
+use crate::text::parse_span;
 
 #[derive(Debug, Args)]
 #[command(

@@ -8,7 +8,7 @@ use covey_node::control::ExportFormat;
 use covey_types::Name;
 
 use super::choices::{METRIC_FORMATS, choice};
-use crate::words;
+use crate::text;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum MetricVerb {
@@ -47,10 +47,10 @@ pub(crate) enum MetricVerb {
 #[derive(Args, Debug)]
 pub(crate) struct WindowArgs {
     /// Time range back from now, at most `24h`; default: `15m`
-    #[arg(long, value_parser = words::parse_span)]
+    #[arg(long, value_parser = text::parse_span)]
     pub(crate) span: Option<Duration>,
     /// Length of a step; whole minutes if the range exceeds 15 minutes
-    #[arg(long, value_parser = words::parse_span)]
+    #[arg(long, value_parser = text::parse_span)]
     pub(crate) step: Option<Duration>,
 }
 

@@ -11,7 +11,7 @@ use crate::{
         choices::{BACKENDS, NAME_STATES, RUNTIMES, choice},
         pair,
     },
-    words::parse_span,
+    text::parse_span,
 };
 
 #[derive(Debug, Subcommand)]

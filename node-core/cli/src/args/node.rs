@@ -9,7 +9,7 @@ use super::{
     choices::{PROGRAMS, ROLES, choice},
     pair,
 };
-use crate::words::parse_span;
+use crate::text::parse_span;
 
 #[derive(Debug, Args)]
 #[command(

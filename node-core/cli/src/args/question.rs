@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use covey_types::certificate::Role;
 
 use super::choices::{ROLES, choice};
-use crate::words::parse_span;
+use crate::text::parse_span;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum QuestionVerb {

@@ -10,7 +10,7 @@ use super::{
     choices::{SESSION_PRIORITIES, choice},
     pair,
 };
-use crate::words::parse_span;
+use crate::text::parse_span;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SessionVerb {

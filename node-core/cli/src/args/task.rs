@@ -14,7 +14,7 @@ use super::{
     choices::{TASK_PHASES, TASK_PRIORITIES, choice},
     json,
 };
-use crate::words::parse_span;
+use crate::text::parse_span;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TaskVerb {

@@ -14,7 +14,7 @@ use crate::{
     client::Client,
     node,
     out::Out,
-    words,
+    text,
 };
 
 pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResult<()> {
@@ -39,7 +39,7 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResu
         }
         LedgerVerb::Hold { to, amount, span } => {
             let to = account_of(client, to).await?;
-            let duration_ms = words::millis(span);
+            let duration_ms = text::millis(span);
             let held = client.request(&HoldCredits { to, amount, duration_ms, key: None }).await?;
             out.result(&held, || format!("held, as hold {}", held.hold));
         }

@@ -11,7 +11,7 @@ use covey_types::account::Account;
 
 use crate::{
     out::table,
-    words::{NodeNameTable, account, format_time},
+    text::{NodeNameTable, account, format_time},
 };
 
 pub(super) fn list(auctions: &[AuctionView], names: &NodeNameTable) -> String {

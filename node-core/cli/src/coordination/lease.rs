@@ -12,7 +12,7 @@ use crate::{
     client::{ANSWER_TIMEOUT, Client},
     node,
     out::Out,
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 /// Long-poll timeout of one request for changes.
@@ -87,8 +87,8 @@ async fn acquire(
         lock,
         permits: Some(permits),
         session,
-        lease_ms: lease.map(words::millis),
-        wait_ms: wait.map(words::millis),
+        lease_ms: lease.map(text::millis),
+        wait_ms: wait.map(text::millis),
         key,
     };
     let limit = wait.unwrap_or_default().saturating_add(ANSWER_TIMEOUT);
@@ -107,7 +107,7 @@ async fn observe(client: &Client, out: &Out, lock: LockKey, once: bool) -> CliRe
     let mut known = None;
     let mut wait = Duration::ZERO;
     while !out.closed() {
-        let asked = WatchLease { lock: lock.clone(), known, wait_ms: Some(words::millis(wait)) };
+        let asked = WatchLease { lock: lock.clone(), known, wait_ms: Some(text::millis(wait)) };
         let read = client.request_within(&asked, wait.saturating_add(ANSWER_TIMEOUT)).await?;
         let token = token(read.found.as_ref());
         if token != known || wait.is_zero() {

@@ -4,7 +4,7 @@ use covey_raft::{CoordinationView, GroupView, RaftMemberView, RaftRole, Recovery
 use covey_state::coordination::{BarrierView, CounterView, DecisionView, LockView, VariableRow};
 use covey_types::lease::LockKind;
 
-use crate::{out::table, words::NodeNameTable};
+use crate::{out::table, text::NodeNameTable};
 
 pub(super) fn text(view: &CoordinationView, names: &NodeNameTable) -> String {
     let Some(group) = &view.group else {

@@ -15,7 +15,7 @@ use crate::{
     client::{ANSWER_TIMEOUT, Client},
     find, node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 /// Long-poll timeout of one request for changes.
@@ -63,7 +63,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
 async fn watch(client: &Client, out: &Out, variable: Name, since: u64) -> CliResult<()> {
     let mut known = since;
     while !out.closed() {
-        let (variable, wait_ms) = (variable.clone(), words::millis(WATCH));
+        let (variable, wait_ms) = (variable.clone(), text::millis(WATCH));
         let asked = WatchVariable { variable, scope: None, known, wait_ms };
         let found = client.request_within(&asked, WATCH.saturating_add(ANSWER_TIMEOUT)).await?;
         if !found.complete {

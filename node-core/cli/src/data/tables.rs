@@ -9,7 +9,7 @@ use covey_types::{Name, NodeId, Wall};
 use super::newest;
 use crate::{
     out::table,
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 /// Formats a row for each name with data.
@@ -31,7 +31,7 @@ pub(super) fn agents(all: &[DataHistory], names: &NodeNameTable) -> String {
         let cell = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
         vec![
             data.name.to_string(),
-            cell(shown.map(|snapshot| words::format_time(snapshot.taken))),
+            cell(shown.map(|snapshot| text::format_time(snapshot.taken))),
             cell(shown.map(|snapshot| size(snapshot.size))),
             cell(shown.map(|snapshot| listed(&snapshot.nodes, names, ", "))),
             notes.join(", "),
@@ -57,7 +57,7 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
         let notes = [standing, &snapshot.cause].into_iter().filter(|note| !note.is_empty());
         vec![
             snapshot.short_id().to_owned(),
-            words::format_time(snapshot.taken),
+            text::format_time(snapshot.taken),
             snapshot.files.to_string(),
             size(snapshot.size),
             listed(&snapshot.nodes, names, ", "),
@@ -81,7 +81,7 @@ pub(super) fn summary(data: &DataHistory, names: &NodeNameTable, now: Wall) -> S
             "Data: {}; the newest snapshot, {}, was taken {} ago on {}, and is {copies}.",
             extent(snapshot),
             snapshot.short_id(),
-            words::ago(now, snapshot.taken),
+            text::ago(now, snapshot.taken),
             names.of(snapshot.node),
         )
     });
@@ -97,19 +97,19 @@ pub(super) fn remarks(data: &DataHistory, names: &NodeNameTable) -> Vec<String> 
             format!(
                 " `covey data accept-loss {name}` starts it on {} without its changes after {}.",
                 names.of(offer.node),
-                words::format_time(offer.taken)
+                text::format_time(offer.taken)
             )
         });
         format!("{name} waits for {}.{offer}", names.of(wait.holder))
     });
     let is_conflict = |snapshot: &&SnapshotView| snapshot.standing == SnapshotStanding::Conflict;
     let conflicts = data.snapshots.iter().filter(is_conflict).map(|snapshot| {
-        let since = snapshot.since.map(|since| format!("from {} ", words::format_time(since)));
+        let since = snapshot.since.map(|since| format!("from {} ", text::format_time(since)));
         format!(
             "{name} continues without its changes on {} {}until {}: `covey data diff {name} {}`.",
             names.of(snapshot.node),
             since.unwrap_or_default(),
-            words::format_time(snapshot.taken),
+            text::format_time(snapshot.taken),
             snapshot.short_id(),
         )
     });
@@ -123,7 +123,7 @@ pub(super) fn accepted_loss(name: &Name, wait: &DataWaitView, names: &NodeNameTa
         format!(
             "starting {name} on {} from the snapshot of {}, without the later changes on {holder}",
             names.of(offer.node),
-            words::format_time(offer.taken),
+            text::format_time(offer.taken),
         )
     });
     format!("{start}\nif {holder} returns, its files are kept as a conflict")
@@ -140,7 +140,7 @@ pub(super) fn files(listing: &FileListing) -> String {
             ListedKind::File => ("", size(file.size)),
             ListedKind::Link => ("", "link".to_owned()),
         };
-        let time = file.modified.map_or("-".to_owned(), words::format_time);
+        let time = file.modified.map_or("-".to_owned(), text::format_time);
         vec![time, size, format!("{}{end}", file.name)]
     });
     let rows: Vec<_> = rows.collect();
@@ -171,7 +171,7 @@ pub(super) fn extent(snapshot: &SnapshotView) -> String {
 
 /// Names a snapshot by its id and time.
 pub(super) fn snapshot_words(snapshot: &SnapshotView) -> String {
-    format!("snapshot {} of {}", snapshot.short_id(), words::format_time(snapshot.taken))
+    format!("snapshot {} of {}", snapshot.short_id(), text::format_time(snapshot.taken))
 }
 
 pub(super) fn counted(count: u64, noun: &str) -> String {

@@ -11,7 +11,7 @@ use crate::{
     args::{EventExportFormat, FilterArgs},
     client::Client,
     out::Out,
-    words,
+    text,
 };
 
 const HEAD: &str = "origin,seq,time,wall_ms,counter,actor,kind,type,correlation,parent,fact";
@@ -51,7 +51,7 @@ fn row(event: &EventRecord) -> String {
     let cells = [
         event.origin.to_string(),
         event.seq.to_string(),
-        words::format_time(event.stamp.wall),
+        text::format_time(event.stamp.wall),
         event.stamp.wall.0.to_string(),
         event.stamp.counter.to_string(),
         event.actor.map(|actor| actor.to_string()).unwrap_or_default(),

@@ -12,7 +12,7 @@ use crate::{
     client::Client,
     node,
     out::Out,
-    words::{NodeNameTable, backend_label},
+    text::{NodeNameTable, backend_label},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: GroupVerb) -> CliResult<()> {

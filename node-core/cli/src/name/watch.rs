@@ -5,7 +5,7 @@ use covey_node::control::Topic;
 use covey_types::name_claim::Precedence;
 
 use super::fields;
-use crate::{CliError, CliResult, client::Client, node, out::Out, words::NodeNameTable};
+use crate::{CliError, CliResult, client::Client, node, out::Out, text::NodeNameTable};
 
 pub(super) async fn run(client: &Client, out: &Out, prefix: String) -> CliResult<()> {
     let names = node::names(client).await?;

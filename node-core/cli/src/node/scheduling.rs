@@ -18,7 +18,7 @@ use crate::{
     client::Client,
     find, node,
     out::{Out, table},
-    words::{self, NodeNameTable},
+    text::{self, NodeNameTable},
 };
 
 /// Cordons a node, or ends its cordon or drain.
@@ -90,7 +90,7 @@ async fn start(client: &Client, out: &Out, interval: Option<Duration>) -> CliRes
     }
     let count = moves.len();
     let text = format!("started {count} moves; `covey node rebalance status` shows the progress");
-    let request = StartRebalance { moves, interval_ms: interval.map(words::millis) };
+    let request = StartRebalance { moves, interval_ms: interval.map(text::millis) };
     client.change(out, &request, &text).await
 }
 

@@ -5,7 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use clap::Args;
 use covey_types::agent::DataFolder;
 
-use crate::words::parse_span;
+use crate::text::parse_span;
 
 #[derive(Debug, Default, Args)]
 pub(crate) struct DataArgs {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use covey_types::{Name, trace::TraceContext};
 
-use crate::{args::json, words::parse_span};
+use crate::{args::json, text::parse_span};
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
