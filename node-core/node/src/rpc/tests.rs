@@ -27,6 +27,29 @@ use crate::guard::{Guard, Rules, TokenSource};
 const A: NodeId = NodeId([1; 32]);
 const B: NodeId = NodeId([2; 32]);
 
+#[test]
+fn routes_list_the_replicas_of_a_service_across_any_gap() {
+    let routes = super::Routes::default();
+    let replicas = || {
+        let replicas = routes.replicas(&name("web")).into_iter();
+        replicas.map(|(name, route)| (name.to_string(), route)).collect::<Vec<_>>()
+    };
+    for agent in ["web.200", "web.1", "web.3", "web.01", "web.x", "web.1.1", "web.2024", "webs.2"] {
+        routes.set(name(agent), Some(route(A, 1)));
+    }
+
+    routes.set(name("web.3"), None);
+    routes.set(name("web.200"), Some(route(B, 2)));
+
+    assert_eq!(
+        replicas(),
+        [("web.1".to_owned(), route(A, 1)), ("web.200".to_owned(), route(B, 2))]
+    );
+    routes.set(name("web.1"), None);
+    routes.set(name("web.200"), None);
+    assert_eq!(replicas(), []);
+}
+
 #[tokio::test]
 async fn call_is_answered_by_the_node_that_runs_the_agent() {
     let mut pair = Pair::new();

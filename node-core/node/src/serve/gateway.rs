@@ -39,7 +39,7 @@ use std::time::Duration;
 use covey_host::Host;
 use covey_net::{Net, Tunnel};
 use covey_os::task::TaskSet;
-use covey_types::{Name, agent::AgentSpec};
+use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
@@ -96,9 +96,6 @@ struct NewConnection {
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pause between two rounds of attempts: a node that refuses tunnels counts as connected.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
-/// Consecutive replicas without a route that end the search for further ones: replicas are numbered
-/// from 1, and few are missing at a time.
-const MAX_GAP: u32 = 16;
 /// Time after which an agent that refused a connection is tried again, although it has not moved.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -189,11 +186,11 @@ impl Gateway {
 
     /// Returns the running instances of an agent: itself, or its replicas, the least busy first.
     fn instances(&self, agent: &Name) -> Vec<Instance> {
-        let routed = |name: Name| self.rpc.routes().get(&name).map(|route| (name, route));
-        if let Some(single) = routed(agent.clone()) {
-            return vec![single];
+        let routes = self.rpc.routes();
+        if let Some(route) = routes.get(agent) {
+            return vec![(agent.clone(), route)];
         }
-        let mut running = running_replicas(|number| replica(agent, number).and_then(routed));
+        let mut running = routes.replicas(agent);
         self.connections.sort(&mut running, self.net.node());
         running
     }
@@ -203,7 +200,7 @@ impl Gateway {
         let until = deadline.min(Instant::now() + RETRY_INTERVAL);
         match self.rpc.request_route(agent, PreviousAttempt::Nothing, until).await {
             Err(error @ AgentCallError::Unknown { .. }) => {
-                let first = replica(agent, 1).ok_or_else(|| error.clone())?;
+                let Ok(first) = Name::new(&format!("{agent}.1")) else { return Err(error) };
                 let known = self.rpc.request_route(&first, PreviousAttempt::Nothing, until).await;
                 if matches!(known, Err(AgentCallError::Unknown { .. })) {
                     Err(error)
@@ -214,39 +211,5 @@ impl Gateway {
             Ok(_) | Err(AgentCallError::Unreachable { .. }) => Ok(agent.clone()),
             Err(error) => Err(error),
         }
-    }
-}
-
-fn replica(agent: &Name, number: u32) -> Option<Name> {
-    Name::new(&format!("{agent}.{number}")).ok()
-}
-
-/// Returns the replicas that `find` finds by their numbers. Each request searches them, so the search
-/// ends after [`MAX_GAP`] missing ones if others run.
-fn running_replicas<T>(find: impl Fn(u32) -> Option<T>) -> Vec<T> {
-    let (mut running, mut gap) = (Vec::new(), 0);
-    for found in (1..=AgentSpec::MAX_REPLICAS).map(find) {
-        gap = if found.is_some() { 0 } else { gap + 1 };
-        running.extend(found);
-        if gap >= MAX_GAP && !running.is_empty() {
-            break;
-        }
-    }
-    running
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn running_replicas_are_found_beside_missing_ones() {
-        let found = |numbers: &[u32]| {
-            running_replicas(|number| numbers.contains(&number).then_some(number))
-        };
-
-        assert_eq!(found(&[1, 3, 19]), [1, 3, 19]);
-        assert_eq!(found(&[200]), [200]);
-        assert_eq!(found(&[]), [0; 0]);
     }
 }
