@@ -21,11 +21,12 @@
 
 mod agents;
 mod call;
+mod certificate;
 mod config;
 mod container_network;
-mod curl;
 mod event;
 mod guard;
+pub mod http_client;
 mod job;
 mod log;
 mod mask;
@@ -38,9 +39,9 @@ pub mod sharded;
 
 pub use agents::{AgentMeasure, Host};
 pub use call::{LocalCall, LocalCallError};
+pub use certificate::CertificateError;
 pub use config::HostConfig;
 pub use container_network::ContainerNetwork;
-pub use curl::curl_option;
 pub use event::HostEvent;
 pub use guard::{GuardProgram, guard_main};
 pub use job::{JobError, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};

@@ -6,7 +6,6 @@
 pub mod csv;
 pub mod desktop;
 pub(crate) mod handlers;
-pub(crate) mod http_client;
 pub(crate) mod json;
 pub mod logging;
 pub mod options;

@@ -1,34 +1,40 @@
 //! APIs for language models at a URL, which demand a key.
 //!
-//! `curl` sends the requests, as Covey contains no TLS. The key is decrypted for each request, and
-//! reaches `curl` through a pipe: no log, command line or answer contains the key.
+//! The key is decrypted for each request. No log or response contains it.
 
-use std::{collections::BTreeMap, io, process::Stdio, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use covey_types::{
     agent::{ExitReason, LogStream},
     secret::SecretName,
 };
+use hyper::{
+    HeaderMap, Method, Request, Response, StatusCode, Version,
+    body::Incoming,
+    header::{AUTHORIZATION, CONTENT_TYPE, COOKIE, HOST, HeaderName, HeaderValue, RETRY_AFTER},
+    server::conn::http1,
+    service::service_fn,
+};
+use hyper_util::rt::TokioIo;
+use reqwest::{Body, Url};
 use serde::de::IgnoredAny;
 use serde_json::json;
 use tokio::{
-    io::{
-        AsyncBufRead, AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader,
-        DuplexStream, copy, copy_buf, split,
-    },
-    net::unix::pipe,
-    process::{Child, ChildStdout, Command},
+    io::DuplexStream,
     sync::{mpsc, watch},
-    time::sleep,
+    time::{sleep, timeout},
 };
 
 use super::{
     instance::{TerminateOrder, ended_by},
-    program::files::ProgramStartError,
     programs::Programs,
 };
-use crate::{curl::curl_option, log::InstanceLog, node_api::NodeApi};
+use crate::{
+    http_client::{self, HttpClientError},
+    log::InstanceLog,
+    node_api::NodeApi,
+};
 
 /// API at a URL.
 #[derive(Debug)]
@@ -42,15 +48,21 @@ pub(crate) struct HostedApi {
     models: watch::Sender<Bytes>,
 }
 
-/// Head of a client's request.
-#[derive(Debug, Default)]
-struct RequestHead {
-    /// Path below the address of the API.
-    path: String,
-    /// Headers for the API, as options of `curl`.
-    headers: String,
-    /// Length of the body, in bytes.
-    length: u64,
+/// Reason why a request to the API has no usable response.
+#[derive(Debug, thiserror::Error)]
+enum HostedApiError {
+    /// The key or the address is wrong: a person has to correct it.
+    #[error("{0}")]
+    Misconfigured(String),
+    /// The API was not reached.
+    #[error(transparent)]
+    Client(#[from] HttpClientError),
+    /// The API failed; a later request may succeed.
+    #[error("status {0}")]
+    Status(StatusCode),
+    /// The API did not send its list of models in time; a later request may succeed.
+    #[error("no response within {} s", LIST_TIMEOUT.as_secs())]
+    TimedOut,
 }
 
 /// Interval between two requests for the list of models, which also check the key: some lists have half a
@@ -61,22 +73,13 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(15);
 /// Lists that an API may fail to send in a row: a moment without internet ends no agent.
 const MAX_FAILURES: u32 = 3;
 /// Maximum length of a list of models, in bytes: thousands with their descriptions.
-const MAX_LIST_LEN: u64 = 4 << 20;
-/// Maximum length of the head of a request, in bytes: more than a node accepts of a client.
-const MAX_HEAD_LEN: u64 = 512 << 10;
+const MAX_LIST_LEN: usize = 4 << 20;
+/// Timeout of a request for the list of models.
+const LIST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Options of all requests. A connection takes a second at most, unless the API is lost.
-const COMMON: &str = "silent\nshow-error\ngloboff\nhttp1.1\nconnect-timeout = 10\n";
-/// Options of a request for the list of models: the status follows the list.
-const LIST: &str = "max-time = 10\nwrite-out = \"%{http_code}\"\n";
-/// Last options of a client's request. The output is the unchanged answer with its head. `curl` reads the
-/// body from its standard error, as the options arrive at its standard input, and meanwhile no further
-/// options than the pipe holds.
-const POST: &str = "include\nraw\nno-buffer\nsuppress-connect-headers\n\
-                    data-binary = \"@/dev/fd/2\"\n\
-                    header = \"Content-Type: application/json\"\nheader = \"Expect:\"\n";
-/// Headers of clients that the API does not get: keys, cookies, and those that `curl` sets.
-const OWN_HEADERS: [&str; 4] = ["authorization", "content-type", "cookie", "host"];
+/// Headers of clients that the API does not get, besides `X-Forwarded-*`.
+const PRIVATE_HEADERS: [HeaderName; 3] = [AUTHORIZATION, COOKIE, HOST];
+const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
 impl HostedApi {
     pub(crate) fn new(url: &str, key: &[SecretName], programs: &Programs) -> Self {
@@ -110,9 +113,10 @@ impl HostedApi {
     }
 
     async fn follow(&self, log: &InstanceLog, started: impl FnOnce() + Send) -> ExitReason {
-        let (mut started, mut failures) = (Some(started), 0);
+        let mut started = Some(started);
+        let mut failures = 0;
         loop {
-            let (error, is_refusal) = match self.list().await {
+            let failure = match self.list().await {
                 Ok(models) => {
                     self.models.send_replace(models);
                     failures = 0;
@@ -123,55 +127,51 @@ impl HostedApi {
                     sleep(LIST_INTERVAL).await;
                     continue;
                 }
-                Err(ProgramStartError::Missing(program)) => (program.to_string(), true),
-                Err(ProgramStartError::Io(error)) => (error.to_string(), false),
-                Err(ProgramStartError::CannotRun(error)) => (error, true),
+                Err(failure) => failure,
             };
+            let error = failure.to_string();
             log.write(LogStream::Host, format!("no list of models: {error}"));
             failures += 1;
             // A proxy may refuse requests while the API behind it restarts.
-            let is_final = if started.is_some() { is_refusal } else { failures >= MAX_FAILURES };
-            if is_final {
-                let port = self.url.split(':').next().unwrap_or_default().to_owned();
-                return if is_refusal {
-                    ExitReason::CannotRun { error }
-                } else {
-                    ExitReason::Unhealthy { port, error }
-                };
+            let is_lost = started.is_none() && failures >= MAX_FAILURES;
+            match failure {
+                HostedApiError::Misconfigured(_) if started.is_some() || is_lost => {
+                    return ExitReason::CannotRun { error };
+                }
+                // The next start may succeed: a clock gets set, and a captive portal opens.
+                HostedApiError::Client(HttpClientError::Certificate(_)) if started.is_some() => {
+                    return ExitReason::NotStarted { error };
+                }
+                _ if is_lost => {
+                    let port = self.url.split(':').next().unwrap_or_default().to_owned();
+                    return ExitReason::Unhealthy { port, error };
+                }
+                HostedApiError::Misconfigured(_)
+                | HostedApiError::Client(_)
+                | HostedApiError::Status(_)
+                | HostedApiError::TimedOut => sleep(RETRY_INTERVAL).await,
             }
-            sleep(RETRY_INTERVAL).await;
         }
     }
 
     /// Requests the list of models.
-    async fn list(&self) -> Result<Bytes, ProgramStartError> {
-        let options = self.options("/models").await? + LIST;
-        let (curl, output) = start_curl(&options, Stdio::piped()).await?;
-        let mut answer = Vec::new();
-        output.take(MAX_LIST_LEN).read_to_end(&mut answer).await?;
-        let end = curl.wait_with_output().await?;
-        if !end.status.success() {
-            let error = String::from_utf8_lossy(&end.stderr).trim().to_owned();
-            return Err(io::Error::other(error).into());
-        }
-        let parts = answer.split_last_chunk::<3>();
-        let (list, status) = parts.ok_or_else(|| io::Error::other("`curl` stated no status"))?;
-        let fields = serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(list);
+    async fn list(&self) -> Result<Bytes, HostedApiError> {
+        let url = format!("{}/models", self.url);
+        let request = http_client::get(&url, self.key_header().await?, MAX_LIST_LEN);
+        let response = timeout(LIST_TIMEOUT, request).await;
+        let (status, list) = response.map_err(|_elapsed| HostedApiError::TimedOut)??;
+        let fields = serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(&list);
         let is_list = fields.is_ok_and(|fields| fields.contains_key("data"));
-        match status {
-            b"200" if is_list => Ok(Bytes::copy_from_slice(list)),
+        match status.as_u16() {
+            200 if is_list => Ok(list),
             // The API is up, and the clients have used up the requests of the key for now.
-            b"429" if !self.models().is_empty() => Ok(self.models()),
-            b"400" | b"401" | b"403" => Err(ProgramStartError::CannotRun(self.refusal())),
-            b"200" | b"404" => Err(ProgramStartError::CannotRun(format!(
-                "{}/models is no list of models: state the address that programs use for the API, \
-                 which often ends in /v1",
-                self.url
+            429 if !self.models().is_empty() => Ok(self.models()),
+            400 | 401 | 403 => Err(HostedApiError::Misconfigured(self.refusal())),
+            200 | 404 => Err(HostedApiError::Misconfigured(format!(
+                "{url} is no list of models: state the address that programs use for the API, \
+                 which often ends in /v1"
             ))),
-            status => {
-                let status = String::from_utf8_lossy(status);
-                Err(io::Error::other(format!("status {status}")).into())
-            }
+            _ => Err(HostedApiError::Status(status)),
         }
     }
 
@@ -186,130 +186,100 @@ impl HostedApi {
         }
     }
 
-    /// Sends the request of a client, and passes the answer on as it arrives.
+    /// Sends the request of a client, and passes the response on as it arrives. A client that leaves
+    /// cancels the request, so the API stops its work.
     pub(crate) async fn serve(&self, client: DuplexStream) {
-        if let Err(error) = self.pass_on(client).await {
-            tracing::debug!(url = %self.url, ?error, "request to an API has no answer");
+        let service = service_fn(|request| self.forward(request));
+        let connection =
+            http1::Builder::new().keep_alive(false).serve_connection(TokioIo::new(client), service);
+        if let Err(error) = connection.await {
+            tracing::debug!(url = %self.url, ?error, "request to an API has no response");
         }
     }
 
-    async fn pass_on(&self, client: DuplexStream) -> Result<(), ProgramStartError> {
-        let (request, mut client) = split(client);
-        let mut request = BufReader::new(request);
-        let RequestHead { path, headers, length } = RequestHead::read(&mut request).await?;
-        let options = self.options(&path).await? + &headers + POST;
-        let (mut body, input) = pipe::pipe()?;
-        // Killed on drop: the API stops its work when the client leaves.
-        let (_curl, output) = start_curl(&options, input.into_blocking_fd()?.into()).await?;
-        if copy(&mut (&mut request).take(length), &mut body).await? < length {
-            return Ok(());
-        }
-        drop(body);
-        let mut output = BufReader::new(output);
-        let answer = async {
-            let mut head = Vec::new();
-            // An empty line ends the head.
-            while output.read_until(b'\n', &mut head).await? > 2 {}
-            // The answer may repeat the key.
-            if head.get(9..12) == Some(b"401".as_slice()) {
-                return client.write_all(self.refused_answer().as_bytes()).await;
-            }
-            state_time(&mut head);
-            client.write_all(&head).await?;
-            copy_buf(&mut output, &mut client).await.map(drop)
+    async fn forward(&self, request: Request<Incoming>) -> Result<Response<Body>, HostedApiError> {
+        let (head, body) = request.into_parts();
+        let path = head.uri.path_and_query().map_or("", |path| path.as_str());
+        let Some(url) = url_below(&self.url, path.strip_prefix("/v1").unwrap_or(path)) else {
+            let message = "the path is outside of the API";
+            return Ok(error_response(StatusCode::NOT_FOUND, "unknown_path", message));
         };
-        tokio::select! {
-            passed = answer => passed?,
-            // A client sends nothing after its request: its stream ends when it leaves.
-            _left = request.read_u8() => {}
-        }
-        Ok(())
-    }
-
-    /// Returns the answer to a client if the API refuses the key, in the form of the API.
-    fn refused_answer(&self) -> String {
-        let error = json!({
-            "message": self.refusal(), "type": "server_error", "param": null, "code": "key_refused",
-        });
-        let body = json!({ "error": error }).to_string();
-        let length = body.len();
-        format!(
-            "HTTP/1.1 502 Bad Gateway\r\nContent-Type: application/json\r\n\
-             Content-Length: {length}\r\n\r\n{body}"
-        )
-    }
-
-    /// Returns the options of `curl` for a request to a path below the address, with the key.
-    async fn options(&self, path: &str) -> Result<String, ProgramStartError> {
-        let keys = self.node.secrets(self.key.clone()).await;
-        let mut options = COMMON.to_owned() + &curl_option("url", &format!("{}{path}", self.url));
-        for (_, key) in keys.map_err(ProgramStartError::CannotRun)? {
-            let header = format!("Authorization: Bearer {}", key.reveal().trim());
-            options += &curl_option("header", &header);
-        }
-        if self.url.starts_with("http:") {
-            // A proxy would read the key.
-            options += &curl_option("noproxy", "*");
-        }
-        Ok(options)
-    }
-}
-
-impl RequestHead {
-    /// Reads the head of a request that a node sends: names of headers are in lower case.
-    async fn read(client: &mut (impl AsyncBufRead + Unpin)) -> io::Result<Self> {
-        let mut lines = client.take(MAX_HEAD_LEN).lines();
-        let first = lines.next_line().await?.unwrap_or_default();
-        let path = first.split(' ').nth(1).unwrap_or_default();
-        let path = path.strip_prefix("/v1").unwrap_or(path).to_owned();
-        let mut head = Self { path, ..Self::default() };
-        while let Some(line) = lines.next_line().await?.filter(|line| !line.is_empty()) {
-            let (name, value) = line.split_once(':').unwrap_or((line.as_str(), ""));
-            if name == "content-length" {
-                head.length = value.trim().parse().map_err(io::Error::other)?;
-            } else if !OWN_HEADERS.contains(&name) && !name.starts_with("x-forwarded-") {
-                head.headers += &curl_option("header", &line);
+        let mut headers = self.key_header().await?;
+        for (name, value) in &head.headers {
+            if !PRIVATE_HEADERS.contains(name) && !name.as_str().starts_with("x-forwarded-") {
+                headers.append(name, value.clone());
             }
         }
-        Ok(head)
-    }
-}
-
-/// Adds a time to the head of an answer that refuses a request for now and states none. Without a time,
-/// the node of the client repeats the request several times a second, and the API counts each attempt.
-fn state_time(head: &mut Vec<u8>) {
-    let text = String::from_utf8_lossy(head).to_ascii_lowercase();
-    let first_end = head.iter().position(|byte| *byte == b'\n');
-    if text.get(9..12) == Some("429")
-        && !text.contains("\nretry-after:")
-        && let Some(end) = first_end
-    {
-        drop(head.splice(end..=end, *b"\nRetry-After: 1\r\n"));
-    }
-}
-
-/// Starts `curl` with its options, and returns its output.
-async fn start_curl(
-    options: &str,
-    errors: Stdio,
-) -> Result<(Child, ChildStdout), ProgramStartError> {
-    let started = Command::new("curl")
-        .args(["--disable", "--config", "-"])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(errors)
-        .kill_on_drop(true)
-        .spawn();
-    let mut curl = started.map_err(|error| {
-        if error.kind() == io::ErrorKind::NotFound {
-            let text = "this computer has no program `curl`, which sends the requests: install it";
-            return ProgramStartError::CannotRun(text.to_owned());
+        headers.insert(CONTENT_TYPE, JSON);
+        let sent = http_client::send(Method::POST, url.as_str(), headers, Body::wrap(body)).await;
+        if let Err(HttpClientError::Certificate(refusal)) = &sent {
+            let message = format!("{}: {refusal}", self.url);
+            return Ok(error_response(StatusCode::BAD_GATEWAY, "certificate_refused", &message));
         }
-        error.into()
-    })?;
-    if let Some(mut input) = curl.stdin.take() {
-        input.write_all(options.as_bytes()).await?;
+        let mut response = sent?;
+        if response.status() == StatusCode::UNAUTHORIZED {
+            // The response of the API may repeat the key.
+            return Ok(error_response(StatusCode::BAD_GATEWAY, "key_refused", &self.refusal()));
+        }
+        if response.status() == StatusCode::TOO_MANY_REQUESTS {
+            // Without a time, the node of the client repeats the request several times a second, and
+            // the API counts each attempt.
+            response.headers_mut().entry(RETRY_AFTER).or_insert(HeaderValue::from_static("1"));
+        }
+        // The API may speak HTTP/2.
+        *response.version_mut() = Version::HTTP_11;
+        Ok(response)
     }
-    let output = curl.stdout.take().ok_or_else(|| io::Error::other("`curl` has no output"))?;
-    Ok((curl, output))
+
+    /// Returns the header with the key; empty for an API that demands none.
+    async fn key_header(&self) -> Result<HeaderMap, HostedApiError> {
+        let keys = self.node.secrets(self.key.clone()).await;
+        let mut headers = HeaderMap::new();
+        for (name, key) in keys.map_err(HostedApiError::Misconfigured)? {
+            let Ok(mut value) = HeaderValue::try_from(format!("Bearer {}", key.reveal().trim()))
+            else {
+                let error =
+                    format!("the key has several lines: set it with `covey secret set {name}`");
+                return Err(HostedApiError::Misconfigured(error));
+            };
+            value.set_sensitive(true);
+            headers.insert(AUTHORIZATION, value);
+        }
+        Ok(headers)
+    }
+}
+
+/// Appends a client's `path` to the address of an API. Returns `None` if the result is not below that
+/// address, since the request carries the key.
+fn url_below(address: &str, path: &str) -> Option<Url> {
+    let base = Url::parse(&format!("{address}/")).ok()?;
+    let url = Url::parse(&format!("{address}{path}")).ok()?;
+    url.as_str().starts_with(base.as_str()).then_some(url)
+}
+
+/// Returns an error in the format of the API.
+fn error_response(status: StatusCode, code: &str, message: &str) -> Response<Body> {
+    let error = json!({ "message": message, "type": "server_error", "param": null, "code": code });
+    let mut response = Response::new(Body::from(json!({ "error": error }).to_string()));
+    *response.status_mut() = status;
+    response.headers_mut().insert(CONTENT_TYPE, JSON);
+    response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn key_goes_to_no_path_outside_of_the_api() {
+        let url = url_below("https://api.example/v1", "/chat?a=b").unwrap();
+
+        assert_eq!(url.as_str(), "https://api.example/v1/chat?a=b");
+        for path in ["/../keys", "/..\\keys", "/%2e%2e/keys", "0/keys"] {
+            assert_eq!(url_below("https://api.example/v1", path), None, "{path}");
+        }
+        for path in [".other.example/", "@other.example/", ":8443/"] {
+            assert_eq!(url_below("https://api.example", path), None, "{path}");
+        }
+    }
 }

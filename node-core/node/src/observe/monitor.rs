@@ -19,6 +19,7 @@ mod delivery;
 mod gather;
 mod history;
 mod machine;
+mod mail;
 mod message;
 mod notify;
 pub(crate) mod prometheus;

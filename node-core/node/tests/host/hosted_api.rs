@@ -24,12 +24,12 @@ async fn api_gets_its_key_and_the_client_sees_none() {
     let (list, spec) = (r#"{"object":"list","data":[]}"#, hosted(&api));
     let (asked, ()) = tokio::join!(answer(&api, "\r\n\r\n", ("200 OK", list)), world.run(&spec));
     assert!(asked.starts_with("GET /v1/models HTTP/1.1\r\n"), "{asked}");
-    assert!(asked.contains("Authorization: Bearer correct horse\r\n"), "{asked}");
+    assert!(asked.contains("authorization: Bearer correct horse\r\n"), "{asked}");
     assert_eq!(world.host.models_of_api(&name("hosted"), Epoch(1)).unwrap(), list);
 
     let (asked, answered) = chat(&world, &api, ("200 OK", "hello")).await;
     assert!(asked.starts_with("POST /v1/chat/completions HTTP/1.1\r\n"), "{asked}");
-    assert!(asked.contains("Authorization: Bearer correct horse\r\n"), "{asked}");
+    assert!(asked.contains("authorization: Bearer correct horse\r\n"), "{asked}");
     assert!(asked.contains("user-agent: test\r\n"), "{asked}");
     assert!(!asked.contains("other") && !asked.contains("cookie"), "{asked}");
     assert!(answered.starts_with("HTTP/1.1 200 OK\r\n") && answered.ends_with("hello"));
@@ -38,7 +38,7 @@ async fn api_gets_its_key_and_the_client_sees_none() {
     assert!(refused.contains("covey secret set API_TOKEN"), "{refused}");
     assert!(!refused.contains(KEY), "{refused}");
     let (_, busy) = chat(&world, &api, ("429 Too Many Requests", "later")).await;
-    assert!(busy.contains("\r\nRetry-After: 1\r\n") && busy.ends_with("later"), "{busy}");
+    assert!(busy.contains("\r\nretry-after: 1\r\n") && busy.ends_with("later"), "{busy}");
     assert!(!world.log("hosted").join("\n").contains(KEY));
 }
 

@@ -93,8 +93,8 @@ fn without_path(url: &str) -> String {
     format!("{scheme}://{host}/…")
 }
 
-/// Returns `true` for a single address that is no option of a program.
-fn is_mailbox(text: &str) -> bool {
+/// Returns `true` for a single email address.
+pub(super) fn is_mailbox(text: &str) -> bool {
     let parts = text.split_once('@');
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"@._+-".contains(&byte);
     parts.is_some_and(|(user, host)| !user.is_empty() && !host.is_empty() && !host.contains('@'))

@@ -80,7 +80,7 @@ pub enum SettingProblem {
         /// Maximum length in bytes.
         max: usize,
     },
-    /// Not the address of an HTTP server without TLS.
+    /// Not the address of an HTTP server.
     #[error("{}", super::ServerAddressError)]
     NotServer,
     /// Not a list of alert rules.
@@ -89,6 +89,9 @@ pub enum SettingProblem {
     /// Not a list of destinations for notifications.
     #[error("{}", super::AlertTargetError)]
     NotAlertTargets,
+    /// Not the address of a mail server.
+    #[error("{}", super::MailServerError)]
+    NotMailServer,
 }
 
 impl SettingProblem {

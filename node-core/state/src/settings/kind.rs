@@ -8,7 +8,8 @@ use ts_rs::TS;
 use crate::{
     guard::RateRules,
     settings::{
-        AlertTargets, MetricRules, Names, ServerAddress, SettingProblem, parse_span, write_span,
+        AlertTargets, MailServer, MetricRules, Names, ServerAddress, SettingProblem, parse_span,
+        write_span,
     },
 };
 
@@ -69,6 +70,11 @@ pub enum SettingKind {
         /// Default value.
         default: AlertTargets,
     },
+    /// Address of an SMTP server.
+    MailServer {
+        /// Default value.
+        default: MailServer,
+    },
 }
 
 /// Value of a setting.
@@ -92,6 +98,8 @@ pub enum SettingValue {
     AlertRules(MetricRules),
     /// Destinations of notifications.
     AlertTargets(AlertTargets),
+    /// Address of an SMTP server.
+    MailServer(MailServer),
 }
 
 /// Log level; each level includes the levels before it.
@@ -141,6 +149,7 @@ impl SettingKind {
             Self::Server { default } => SettingValue::Server(default.clone()),
             Self::AlertRules { default } => SettingValue::AlertRules(default.clone()),
             Self::AlertTargets { default } => SettingValue::AlertTargets(default.clone()),
+            Self::MailServer { default } => SettingValue::MailServer(default.clone()),
         }
     }
 
@@ -191,6 +200,10 @@ impl SettingKind {
                 .parse()
                 .map(SettingValue::AlertTargets)
                 .map_err(|_not| SettingProblem::NotAlertTargets),
+            Self::MailServer { .. } => text
+                .parse()
+                .map(SettingValue::MailServer)
+                .map_err(|_not| SettingProblem::NotMailServer),
         }
     }
 }
@@ -208,6 +221,7 @@ impl fmt::Display for SettingValue {
             Self::Server(address) => address.fmt(f),
             Self::AlertRules(rules) => rules.fmt(f),
             Self::AlertTargets(targets) => targets.fmt(f),
+            Self::MailServer(server) => server.fmt(f),
         }
     }
 }

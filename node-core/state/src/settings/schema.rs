@@ -6,7 +6,10 @@ use covey_types::{ids::Name, node_summary::NodeSummary};
 
 use crate::{
     guard::RateRules,
-    settings::{AlertTargets, Level, MetricRules, Names, ServerAddress, SettingKind, SettingValue},
+    settings::{
+        AlertTargets, Level, MailServer, MetricRules, Names, ServerAddress, SettingKind,
+        SettingValue,
+    },
 };
 
 /// Definition of a setting.
@@ -107,6 +110,9 @@ schema! {
     alert_rules: MetricRules = MetricRules::NONE, "alerts.rules" Cluster
         AlertRules {}
         "Further alert rules: `late: agent worker queue > 100 for 30s`, separated by semicolons.";
+    mail_server: MailServer = MailServer::NONE, "alerts.smtp" Cluster
+        MailServer {}
+        "Mail server for `mailto:` destinations: `smtps://USER:PASSWORD@HOST`; empty: none.";
     breaker_failures: u32 = 20, "breakers.failures" Node
         Count { min: 0, max: 1_000_000, unit: "calls" }
         "Failed calls within `breakers.window` that open the circuit breaker of an agent; 0: off.";
@@ -196,7 +202,7 @@ schema! {
         "Agents get no tasks above this memory usage of their node.";
     trace_endpoint: ServerAddress = ServerAddress::NONE, "traces.endpoint" Node
         Server {}
-        "OpenTelemetry collector that gets the traces: `http://HOST:4318`; empty: none.";
+        "OpenTelemetry collector that gets the traces: `http[s]://HOST:4318`; empty: none.";
     voter_absence: Duration = Duration::from_secs(60), "voters.absence" Cluster
         Duration { min: Duration::from_secs(10), max: Duration::from_hours(24) }
         "Time that a voter must be offline before another member replaces it.";
@@ -222,6 +228,7 @@ pub fn setting(key: &str) -> Option<&'static Setting> {
 pub fn public_value(key: &Name, value: String) -> String {
     match setting(key.as_str()).map(|setting| setting.kind.parse(&value)) {
         Some(Ok(SettingValue::AlertTargets(targets))) => targets.redacted(),
+        Some(Ok(SettingValue::MailServer(server))) => server.redacted(),
         Some(_) | None => value,
     }
 }

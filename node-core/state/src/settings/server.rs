@@ -2,24 +2,22 @@
 
 use std::{fmt, str::FromStr};
 
-/// Address of an HTTP server without TLS, `http://HOST:PORT`; the empty text stands for no server.
+/// Address of an HTTP server, `http://HOST:PORT` or `https://HOST[:PORT]`; empty for no server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ServerAddress(String);
 
 /// Parse error of [`ServerAddress`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("expected http://HOST:PORT, like http://127.0.0.1:4318; Covey has no TLS client")]
+#[error("expected http://HOST:PORT or https://HOST[:PORT], like http://127.0.0.1:4318")]
 pub struct ServerAddressError;
 
 impl ServerAddress {
     /// No server.
     pub const NONE: Self = Self(String::new());
 
-    const SCHEME: &str = "http://";
-
-    /// Returns host and port, `HOST:PORT`; `None` without a server.
+    /// Returns scheme, host and port, without a `/` at the end; `None` without a server.
     #[must_use]
-    pub fn authority(&self) -> Option<&str> {
+    pub fn origin(&self) -> Option<&str> {
         (!self.0.is_empty()).then_some(self.0.as_str())
     }
 }
@@ -31,23 +29,32 @@ impl FromStr for ServerAddress {
         if text.is_empty() {
             return Ok(Self::NONE);
         }
-        let address = text.strip_prefix(Self::SCHEME).ok_or(ServerAddressError)?;
-        let address = address.strip_suffix('/').unwrap_or(address);
-        let (host, port) = address.rsplit_once(':').ok_or(ServerAddressError)?;
-        let is_name = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
-        let is_ipv6 = |byte: u8| byte.is_ascii_hexdigit() || b":.".contains(&byte);
-        let is_host = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
-            Some(address) => !address.is_empty() && address.bytes().all(is_ipv6),
-            None => !host.is_empty() && host.bytes().all(is_name),
-        };
-        let is_valid = is_host && port.parse::<u16>().is_ok_and(|port| port > 0);
-        is_valid.then(|| Self(address.to_owned())).ok_or(ServerAddressError)
+        let origin = text.strip_suffix('/').unwrap_or(text);
+        let (scheme, authority) = origin.split_once("://").ok_or(ServerAddressError)?;
+        let (_, port) = host_and_port(authority).ok_or(ServerAddressError)?;
+        let is_valid = scheme == "https" || scheme == "http" && port.is_some();
+        is_valid.then(|| Self(origin.to_owned())).ok_or(ServerAddressError)
     }
+}
+
+/// Parses `HOST[:PORT]`. An IPv6 address stands in brackets, and is returned without them.
+pub(super) fn host_and_port(authority: &str) -> Option<(&str, Option<u16>)> {
+    let (host, port) = match authority.rsplit_once(':').filter(|_| !authority.ends_with(']')) {
+        Some((host, port)) => (host, Some(port.parse().ok().filter(|port| *port > 0)?)),
+        None => (authority, None),
+    };
+    let is_name = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
+    let is_ipv6 = |byte: u8| byte.is_ascii_hexdigit() || b":.".contains(&byte);
+    let host = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
+        Some(address) => address.bytes().all(is_ipv6).then_some(address)?,
+        None => host.bytes().all(is_name).then_some(host)?,
+    };
+    (!host.is_empty()).then_some((host, port))
 }
 
 /// Writes the format that [`FromStr`] reads.
 impl fmt::Display for ServerAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.authority().map_or(Ok(()), |authority| write!(f, "{}{authority}", Self::SCHEME))
+        f.write_str(&self.0)
     }
 }

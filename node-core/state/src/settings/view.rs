@@ -66,6 +66,8 @@ pub enum SettingKindView {
     AlertRules,
     /// Destinations of notifications, such as `https://example.org/hook mailto:ann@example.org`.
     AlertTargets,
+    /// Address of an SMTP server, such as `smtps://ann:password@mail.example.org`; empty: none.
+    MailServer,
 }
 
 /// Value set in one layer.
@@ -180,6 +182,7 @@ impl From<&SettingKind> for SettingKindView {
             SettingKind::Server { .. } => Self::Server,
             SettingKind::AlertRules { .. } => Self::AlertRules,
             SettingKind::AlertTargets { .. } => Self::AlertTargets,
+            SettingKind::MailServer { .. } => Self::MailServer,
             SettingKind::Level { .. } => {
                 Self::Choice { choices: Level::ALL.map(|level| level.word().to_owned()).to_vec() }
             }

@@ -36,11 +36,13 @@ export function kindHint(kind: SettingKindView): string {
     case "names":
       return "Names or patterns, for example ticker, shop/*";
     case "server":
-      return "For example http://127.0.0.1:4318; empty for none";
+      return "For example http://127.0.0.1:4318 or https://otel.example.org; empty for none";
     case "alert_rules":
       return "For example late: agent worker queue > 100 for 30s; hot: node * cpu > 80 for 5m";
     case "alert_targets":
       return "Addresses, for example https://example.org/hook ntfy:https://ntfy.sh/topic mailto:ann@example.org";
+    case "mail_server":
+      return "For example smtps://ann@example.org:password@mail.example.org; smtp://… for STARTTLS";
   }
 }
 

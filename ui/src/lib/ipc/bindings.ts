@@ -6640,7 +6640,7 @@ min: string,
 /**
  * Maximum.
  */
-max: string, } | { "kind": "choice", choices: Array<string>, } | { "kind": "rates" } | { "kind": "names" } | { "kind": "server" } | { "kind": "alert_rules" } | { "kind": "alert_targets" };
+max: string, } | { "kind": "choice", choices: Array<string>, } | { "kind": "rates" } | { "kind": "names" } | { "kind": "server" } | { "kind": "alert_rules" } | { "kind": "alert_targets" } | { "kind": "mail_server" };
 
 /**
  * Source of the value of a setting; later layers override earlier layers.
@@ -6692,7 +6692,7 @@ max: string, } } | { "too_long": {
 /**
  * Maximum length in bytes.
  */
-max: number, } } | "not_server" | { "not_alert_rules": { reason: string, } } | "not_alert_targets";
+max: number, } } | "not_server" | { "not_alert_rules": { reason: string, } } | "not_alert_targets" | "not_mail_server";
 
 /**
  * Scope in which a setting can be set.

@@ -33,3 +33,7 @@ test("report has the host of a webhook, and not its password", () => {
     value: "https://a.example/… ntfy:http://b.example/… mailto:c@d.example",
   });
 });
+
+test("report omits the login of the mail server", () => {
+  expect(withoutPrivate("smtps://ann@a.example:p/ss@mail.example")).toBe("smtps://…");
+});

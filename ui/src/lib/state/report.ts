@@ -16,6 +16,8 @@ const PRIVATE = new Set(["command", "env", "files", "tail"]);
  * is a secret.
  */
 const URLS = /(https?:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)\S*/gu;
+/** Address of a mail server, whose password may contain any character. */
+const MAIL_SERVERS = /(smtps?:\/\/)\S*/gu;
 /** Fields of events that hold no private data. */
 const PUBLIC = ["kind", "name", "node", "cause", "reason", "next", "rule", "severity", "times"];
 
@@ -45,7 +47,9 @@ const valueOf = (result: Result<unknown>): unknown =>
 
 /** `value` with a note in place of each private field, and hosts in place of URLs, at any depth. */
 export function withoutPrivate(value: unknown): unknown {
-  if (typeof value === "string") return value.replaceAll(URLS, "$1$2/…");
+  if (typeof value === "string") {
+    return value.replaceAll(MAIL_SERVERS, "$1…").replaceAll(URLS, "$1$2/…");
+  }
   if (Array.isArray(value)) return value.map(withoutPrivate);
   if (!isRecord(value)) return value;
   const fields = Object.entries(value).map(([field, inner]) => [

@@ -14,18 +14,15 @@ use std::{
 use bytes::Bytes;
 use covey_os::task::TaskSet;
 use covey_types::mcp::{self, McpLifecycle, Members, headers};
-use http_body_util::{BodyExt as _, Full};
+use http_body_util::BodyExt as _;
 use hyper::{
-    Request, Response, StatusCode,
-    body::Incoming,
-    client::conn::http1,
+    Method, Response, StatusCode,
     header::{ACCEPT, CONTENT_TYPE, HOST, HeaderName, HeaderValue},
 };
-use hyper_util::rt::TokioIo;
+use reqwest::Body;
 use serde::Deserialize;
 use serde_json::{json, value::RawValue};
 use tokio::{
-    net::TcpStream,
     runtime::Handle,
     sync::{Mutex, mpsc},
     time::timeout,
@@ -33,6 +30,7 @@ use tokio::{
 
 use super::{LOST, MAX_MESSAGE_LEN, McpRequest, answer_as_client, api_error, failure};
 use crate::{
+    http_client::{self, HttpClientError},
     node_api::{NodeApiError, NodeApiResult},
     runtime::{
         lines::OutputLine,
@@ -68,7 +66,7 @@ struct OpenSession {
     id: Option<HeaderValue>,
     /// Empty until the server misses the header of an argument.
     schemas: ToolSchemas,
-    /// Connections to the server, and cancellations of requests.
+    /// Cancellations of requests.
     tasks: TaskSet,
 }
 
@@ -236,7 +234,7 @@ impl OpenSession {
         method: &str,
         params: &[u8],
         id: u64,
-    ) -> Result<(Response<Incoming>, Option<Box<RawValue>>), NodeApiError> {
+    ) -> Result<(Response<Body>, Option<Box<RawValue>>), NodeApiError> {
         let invalid = |error: serde_json::Error| NodeApiError::invalid_params(&error.to_string());
         let (params, token) = mcp::for_server(params, self.lifecycle, id).map_err(invalid)?;
         let body = message::finish(message::begin(method, params.as_bytes()), id);
@@ -263,35 +261,29 @@ impl OpenSession {
         &self,
         headers: Vec<(HeaderName, HeaderValue)>,
         body: Vec<u8>,
-    ) -> Result<Response<Incoming>, NodeApiError> {
-        let address = format!("localhost:{}", self.port);
-        let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port)).await;
-        let stream = stream
-            .map_err(|error| failure(&format!("the server accepts no connection: {error}")))?;
-        let (mut sender, connection) =
-            http1::handshake(TokioIo::new(stream)).await.map_err(broken)?;
-        // The request reports a failure of the connection.
-        self.tasks.spawn(async move {
-            let _reported = connection.await;
-        });
-        let mut post = Request::post(PATH)
-            .header(HOST, address)
-            .header(ACCEPT, "application/json, text/event-stream")
-            .header(CONTENT_TYPE, "application/json");
+    ) -> Result<Response<Body>, NodeApiError> {
+        let fixed = [
+            (HOST, HeaderValue::try_from(format!("localhost:{}", self.port)).map_err(broken)?),
+            (ACCEPT, HeaderValue::from_static("application/json, text/event-stream")),
+            (CONTENT_TYPE, HeaderValue::from_static("application/json")),
+        ];
         let revision = self.revision.clone().map(|revision| (REVISION, revision));
         let session = self.id.clone().map(|id| (SESSION, id));
-        for (name, value) in headers.into_iter().chain(revision).chain(session) {
-            post = post.header(name, value);
+        let headers = fixed.into_iter().chain(headers).chain(revision).chain(session).collect();
+        let url = format!("http://{}:{}{PATH}", Ipv4Addr::LOCALHOST, self.port);
+        match http_client::send(Method::POST, &url, headers, body.into()).await {
+            Err(HttpClientError::Connect(cause)) => {
+                Err(failure(&format!("the server accepts no connection: {cause}")))
+            }
+            sent => sent.map_err(broken),
         }
-        let post = post.body(Full::<Bytes>::from(body)).map_err(broken)?;
-        sender.send_request(post).await.map_err(broken)
     }
 
     /// Reads a response until the answer to the request `id`, and passes on the notifications about its
     /// progress.
     async fn read(
         &self,
-        response: Response<Incoming>,
+        response: Response<Body>,
         id: u64,
         progress: Option<ProgressClient>,
     ) -> NodeApiResult {

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_core::{Input, Node, monitor::AlertNotice};
 use covey_os::task::reap;
-use covey_state::settings::{AlertTarget, AlertTargets, Values};
+use covey_state::settings::{AlertTarget, MailServer, Values};
 use covey_types::alert::Subject;
 use futures::future::join_all;
 use tokio::{
@@ -44,8 +44,8 @@ pub(super) async fn notify(
     while !inputs.is_closed() {
         ticks.tick().await;
         reap(&mut deliveries);
-        let targets = values.borrow().alert_targets.clone();
-        if targets.as_slice().is_empty() {
+        let current = Arc::clone(&values.borrow());
+        if current.alert_targets.as_slice().is_empty() {
             continue;
         }
         let Ok(due) = requests.read(Node::alert_notices).await else { return };
@@ -62,7 +62,7 @@ pub(super) async fn notify(
         for (id, notice) in due.into_iter().take(room) {
             let name = name_of(&notice.alert.subject, &views);
             let message = AlertMessage::new(&notice, &name, &views.status.problems);
-            let sending = send((notice, message), targets.clone(), inputs.clone());
+            let sending = send((notice, message), Arc::clone(&current), inputs.clone());
             running.insert(id, deliveries.spawn(sending));
         }
     }
@@ -81,12 +81,12 @@ fn name_of(subject: &Subject, views: &Views) -> String {
 
 async fn send(
     (notice, message): (AlertNotice, AlertMessage),
-    targets: AlertTargets,
+    values: Arc<Values>,
     inputs: mpsc::Sender<Input>,
 ) {
-    let targets = targets.as_slice().iter();
+    let targets = values.alert_targets.as_slice().iter();
     tokio::select! {
-        _ = join_all(targets.map(|target| deliver_or_warn(target, &message))) => {
+        _ = join_all(targets.map(|target| deliver_or_warn(target, &values.mail_server, &message))) => {
             drop(inputs.send(Input::AlertNotified(notice)).await);
         }
         // The node has stopped, and the next steward sends the notification.
@@ -95,10 +95,10 @@ async fn send(
 }
 
 /// Repeats the delivery until the destination confirms the notification.
-async fn deliver_or_warn(target: &AlertTarget, message: &AlertMessage) {
+async fn deliver_or_warn(target: &AlertTarget, mail_server: &MailServer, message: &AlertMessage) {
     let mut pause = FIRST_PAUSE;
     for attempt in 1..=ATTEMPTS {
-        let Err(error) = deliver(target, message).await else { return };
+        let Err(error) = deliver(target, mail_server, message).await else { return };
         if attempt == ATTEMPTS {
             let to = target.redacted();
             tracing::warn!(to, %error, text = %message.text, "notification was not delivered");

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, future::pending, sync::Arc, time::Duration};
 
 use covey_core::{Input, Node};
+use covey_host::http_client;
 use covey_state::settings::Values;
 use covey_types::{NodeId, ids::TraceId};
 use hyper::StatusCode;
@@ -12,7 +13,7 @@ use tokio::{
 };
 
 use super::{TraceSpan, Traces, otlp, recorder::OutgoingSpans};
-use crate::base::{http_client, requests::RequestQueue};
+use crate::base::requests::RequestQueue;
 
 /// Time between two requests: people look for a trace some seconds after its end.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -35,12 +36,12 @@ pub(crate) async fn export(
     let mut spans = Vec::new();
     loop {
         let collector = values.borrow_and_update().trace_endpoint.clone();
-        traces.set_exported(collector.authority().is_some());
+        traces.set_exported(collector.origin().is_some());
         let due = async {
-            match collector.authority() {
-                Some(authority) => {
+            match collector.origin() {
+                Some(origin) => {
                     sleep(INTERVAL).await;
-                    authority
+                    origin
                 }
                 None => pending().await,
             }
@@ -48,11 +49,11 @@ pub(crate) async fn export(
         tokio::select! {
             () = inputs.closed() => return,
             changed = values.changed() => if changed.is_err() { return },
-            authority = due => {
+            origin = due => {
                 if spans.is_empty() {
                     spans = take(&traces);
                 }
-                if !spans.is_empty() && send(authority, &spans, &requests).await {
+                if !spans.is_empty() && send(origin, &spans, &requests).await {
                     spans.clear();
                 }
             }
@@ -69,11 +70,11 @@ fn take(traces: &Traces) -> Vec<(TraceId, TraceSpan)> {
 }
 
 /// Sends spans to a collector; returns `false` if they have to be sent again.
-async fn send(authority: &str, spans: &[(TraceId, TraceSpan)], requests: &RequestQueue) -> bool {
+async fn send(origin: &str, spans: &[(TraceId, TraceSpan)], requests: &RequestQueue) -> bool {
     let names = |node: &Node| node.nodes().into_iter().map(|node| (node.id, node.name)).collect();
     // A stopping node has no names, and ids suffice.
     let names: BTreeMap<NodeId, String> = requests.read(names).await.unwrap_or_default();
-    let url = format!("http://{authority}/v1/traces");
+    let url = format!("{origin}/v1/traces");
     let headers = [("Content-Type", "application/json")];
     let request = http_client::post(&url, &headers, otlp::document(spans, &names).to_string());
     let (reason, is_retryable) = match timeout(TIMEOUT, request).await {
@@ -83,6 +84,6 @@ async fn send(authority: &str, spans: &[(TraceId, TraceSpan)], requests: &Reques
         Err(_elapsed) => ("no answer in time".to_owned(), true),
     };
     let count = spans.len();
-    tracing::warn!(collector = authority, reason, count, is_retryable, "spans were not accepted");
+    tracing::warn!(collector = origin, reason, count, is_retryable, "spans were not accepted");
     !is_retryable
 }

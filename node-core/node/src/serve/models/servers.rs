@@ -2,9 +2,13 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
-use covey_host::{AgentIdentity, Host};
+use covey_host::{
+    AgentIdentity, Host,
+    http_client::{self, HttpClientError},
+};
 use covey_types::{Name, agent::PortProtocol};
 use futures::future::join_all;
+use hyper::HeaderMap;
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::{
@@ -14,10 +18,7 @@ use tokio::{
 };
 
 use super::{ModelServer, ServedModel};
-use crate::{
-    base::http_client::{self, HttpClientError},
-    observe::doctor::tcp_listeners,
-};
+use crate::observe::doctor::tcp_listeners;
 
 /// Server on this machine that no agent shares.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -184,14 +185,15 @@ async fn look_at(port: u16, last: Option<PortAnswer>) -> Option<PortAnswer> {
         return last.filter(|_| is_open);
     }
     let url = format!("http://{}:{port}/v1/models", Ipv4Addr::LOCALHOST);
-    let models = match timeout(TIMEOUT, http_client::get(&url, MAX_LIST_LEN)).await {
-        Ok(Ok((status, body))) if status.is_success() => models_in(&body),
-        // The server loads a model, or is busy.
-        Ok(Ok((status, _))) if status.is_server_error() => return last,
-        Err(_) => return last,
-        Ok(Err(HttpClientError::Connect(_))) => return None,
-        Ok(Ok(_) | Err(_)) => None,
-    };
+    let models =
+        match timeout(TIMEOUT, http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN)).await {
+            Ok(Ok((status, body))) if status.is_success() => models_in(&body),
+            // The server loads a model, or is busy.
+            Ok(Ok((status, _))) if status.is_server_error() => return last,
+            Err(_) => return last,
+            Ok(Err(HttpClientError::Connect(_))) => return None,
+            Ok(Ok(_) | Err(_)) => None,
+        };
     Some(PortAnswer { models, at: Instant::now() })
 }
 

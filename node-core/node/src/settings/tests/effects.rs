@@ -19,6 +19,17 @@ async fn change_of_each_setting_has_an_effect_without_a_restart() {
     node.node.stop("test").await;
 }
 
+/// Delivery through real servers: `tests/cluster/tls.rs`.
+async fn mail_needs_a_server(node: &Alone, key: &str) {
+    let error = async || node.ask("alert.test", json!({})).await.unwrap()[0]["error"].to_string();
+    node.set("alerts.notify", "mailto:ann@example.org").await;
+    assert!(error().await.contains("no mail server is set"));
+    // Nothing listens there.
+    node.set(key, "smtp://127.0.0.1:1").await;
+    assert!(error().await.contains("did not accept the email"));
+    node.change(json!([{ "key": "alerts.notify", "value": null }])).await;
+}
+
 /// Changes one setting, and checks its effect.
 async fn observe(node: &Alone, key: &str) {
     match key {
@@ -58,6 +69,7 @@ async fn observe(node: &Alone, key: &str) {
             assert!(outcomes[0]["error"].is_string(), "{outcomes}");
             node.change(json!([{ "key": key, "value": null }])).await;
         }
+        "alerts.smtp" => mail_needs_a_server(node, key).await,
         "alerts.rules" => rule_of_a_user_raises(node, key).await,
         alert if alert.starts_with("alerts.") => rule_follows(node, alert).await,
         guard if Box::pin(guards::observe(node, guard)).await => {}

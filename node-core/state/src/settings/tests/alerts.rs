@@ -8,8 +8,8 @@ use covey_types::{
 
 use super::change;
 use crate::settings::{
-    AlertTargets, MetricRuleError, MetricRules, SettingProblem, SettingTarget, Settings,
-    SettingsError, public_value,
+    AlertTargets, MailServer, MetricRuleError, MetricRules, SettingProblem, SettingTarget,
+    Settings, SettingsError, SmtpUrl, public_value,
 };
 
 #[test]
@@ -98,4 +98,33 @@ fn events_name_destinations_without_their_credentials() {
     let shown = public_value(&Name::new("alerts.notify").unwrap(), text.to_owned());
 
     assert_eq!(shown, "https://a.example/… ntfy:http://b.example:80/… mailto:c@d.example");
+}
+
+#[test]
+fn mail_server_has_login_host_port_and_sender() {
+    let text = "smtps://ann@a.example:p@ss:/?@[::1]:2465?from=covey@a.example";
+    let server: MailServer = text.parse().unwrap();
+
+    let expected = SmtpUrl {
+        has_implicit_tls: true,
+        login: Some(("ann@a.example", "p@ss:/?")),
+        host: "::1",
+        port: Some(2_465),
+        from: Some("covey@a.example"),
+    };
+    assert_eq!(server.url(), Some(expected));
+    assert_eq!(server.to_string(), text);
+    assert_eq!("".parse::<MailServer>().unwrap().url(), None);
+    for wrong in ["a.example", "http://a.example", "smtp://ann@a.example", "smtp://a?tls=none"] {
+        assert!(wrong.parse::<MailServer>().is_err(), "{wrong}");
+    }
+}
+
+#[test]
+fn events_name_the_mail_server_without_its_login() {
+    let text = "smtp://ann:hidden@a.example:587?from=covey@a.example";
+
+    let shown = public_value(&Name::new("alerts.smtp").unwrap(), text.to_owned());
+
+    assert_eq!(shown, "smtp://a.example/…");
 }

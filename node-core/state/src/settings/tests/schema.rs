@@ -66,18 +66,19 @@ fn name_patterns_are_exact_or_prefixes() {
 }
 
 #[test]
-fn server_is_an_address_without_tls() {
+fn server_is_an_http_or_https_origin() {
     let kind = SettingKind::Server { default: ServerAddress::NONE };
     let address = |text: &str| match kind.parse(text) {
-        Ok(SettingValue::Server(server)) => server.authority().map(str::to_owned),
+        Ok(SettingValue::Server(server)) => server.origin().map(str::to_owned),
         other => panic!("{text}: {other:?}"),
     };
 
     assert_eq!(address(""), None);
-    assert_eq!(address("http://tempo.lan:4318/").as_deref(), Some("tempo.lan:4318"));
-    assert_eq!(address("http://[::1]:4318").as_deref(), Some("[::1]:4318"));
+    assert_eq!(address("http://tempo.lan:4318/").as_deref(), Some("http://tempo.lan:4318"));
+    assert_eq!(address("http://[::1]:4318").as_deref(), Some("http://[::1]:4318"));
+    assert_eq!(address("https://tempo.lan").as_deref(), Some("https://tempo.lan"));
     for wrong in [
-        "https://tempo.lan:4318",
+        "ftp://tempo.lan:4318",
         "tempo.lan:4318",
         "http://tempo.lan",
         "http://tempo.lan:0",

@@ -1,0 +1,68 @@
+//! Reasons why the TLS certificate of a server is refused, in words for people.
+
+use std::{error::Error, io, iter};
+
+/// Reason why the certificate of a server was refused. The server has received no request.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CertificateError {
+    /// No trusted authority has signed the certificate: add the authority to the system.
+    #[error(
+        "the certificate of the server is refused: no authority that this computer trusts has \
+         signed it; add the authority to the system, or name its file in SSL_CERT_FILE"
+    )]
+    UnknownAuthority,
+    /// The certificate has expired or is not yet valid: renew it, or set the clock.
+    #[error(
+        "the certificate of the server is refused: it has expired or is not yet valid; renew it, \
+         or set the clock of this computer"
+    )]
+    Expired,
+    /// The certificate is for other host names: use one of them in the address.
+    #[error(
+        "the certificate of the server is refused: it is for a different host name; check the address"
+    )]
+    WrongName,
+    /// The certificate is malformed, revoked, or not for a server: replace it.
+    #[error("the certificate of the server is refused: it is invalid ({0})")]
+    Invalid(String),
+}
+
+impl CertificateError {
+    /// Searches the causes of `error` for a refused certificate.
+    #[must_use]
+    pub fn find(error: &(dyn Error + 'static)) -> Option<Self> {
+        use rustls::CertificateError as Cause;
+
+        let tls = causes(error).find_map(|cause| cause.downcast_ref::<rustls::Error>())?;
+        let rustls::Error::InvalidCertificate(cause) = tls else { return None };
+        let is_expired = matches!(
+            cause,
+            Cause::Expired
+                | Cause::ExpiredContext { .. }
+                | Cause::NotValidYet
+                | Cause::NotValidYetContext { .. }
+        );
+        Some(if is_expired {
+            Self::Expired
+        } else if matches!(cause, Cause::UnknownIssuer) {
+            Self::UnknownAuthority
+        } else if matches!(cause, Cause::NotValidForName | Cause::NotValidForNameContext { .. }) {
+            Self::WrongName
+        } else {
+            Self::Invalid(cause.to_string())
+        })
+    }
+}
+
+/// Returns `error` and its causes, the outermost first.
+pub(crate) fn causes<'e>(
+    error: &'e (dyn Error + 'static),
+) -> impl Iterator<Item = &'e (dyn Error + 'static)> {
+    iter::successors(Some(error), |&error| {
+        // The `source` of an I/O error skips the error that it wraps.
+        match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
+            Some(wrapped) => Some(wrapped),
+            None => error.source(),
+        }
+    })
+}

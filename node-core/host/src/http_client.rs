@@ -1,0 +1,286 @@
+//! HTTP client of a node: for hosted APIs, model and MCP servers, webhooks, and collectors of traces.
+//!
+//! Certificates are verified against the authorities of the system, which `SSL_CERT_FILE` and
+//! `SSL_CERT_DIR` replace on Linux. Proxies are those of `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and
+//! `NO_PROXY`. Both are read at the first request that needs them.
+//!
+//! - No redirect is followed, so a key reaches only the host that it is meant for.
+//! - No proxy gets a request to loopback, or one whose key it could read.
+//! - No error contains the URL, whose path may be a credential.
+//!
+//! Only connecting has a timeout. Callers limit the rest, since a model may respond for minutes.
+
+use std::{error::Error, net::IpAddr, time::Duration};
+
+use bytes::Bytes;
+use http_body_util::{BodyExt as _, Limited};
+use hyper::{
+    HeaderMap, Method, Response, StatusCode,
+    header::{AUTHORIZATION, HeaderName, HeaderValue},
+};
+use reqwest::{Body, Client, Url, redirect::Policy};
+use tokio::{sync::OnceCell, task::spawn_blocking, time::timeout};
+
+use crate::certificate::{CertificateError, causes};
+
+/// Timeout for a connection with its handshake, which takes a second at most unless the server is lost.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for which [`post`] reads a response body so that its connection returns to the pool.
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(250);
+/// Maximum length of such a body, in bytes: a confirmation has a few hundred.
+const MAX_DRAIN_LEN: usize = 64 << 10;
+/// Hosted APIs and webhooks may refuse a request without this header.
+const USER_AGENT: &str = concat!("covey/", env!("CARGO_PKG_VERSION"));
+
+/// Reason why a request has no response.
+#[derive(Debug, thiserror::Error)]
+pub enum HttpClientError {
+    /// The URL or a header is invalid. Nothing was sent.
+    #[error("the request is invalid: {0}")]
+    Invalid(String),
+    /// The server or the proxy is unreachable. Nothing was sent.
+    #[error("no connection to the server: {0}")]
+    Connect(String),
+    /// The certificate of the server was refused. Nothing was sent.
+    #[error(transparent)]
+    Certificate(CertificateError),
+    /// The connection ended before the response. The server may have executed the request.
+    #[error("the connection broke before the response: {0}")]
+    Broken(String),
+    /// The body of the response is too long, or the connection ended within it.
+    #[error("the response is incomplete: {0}")]
+    Body(String),
+}
+
+/// Way to a server; each has its own pool of connections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Transport {
+    /// Plain HTTP on this computer, with a new connection for each request: an idle one would block a
+    /// single-threaded server.
+    Loopback,
+    /// Never through a proxy.
+    Direct,
+    /// Through the proxy that the environment names, if any.
+    Proxied,
+}
+
+/// Sends a request, and returns the response as soon as its head has arrived. Dropping the future or
+/// the response cancels the request.
+///
+/// # Errors
+///
+/// See [`HttpClientError`].
+pub(crate) async fn send(
+    method: Method,
+    url: &str,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Response<Body>, HttpClientError> {
+    let url = Url::parse(url).map_err(|error| invalid(&error))?;
+    let client = Transport::of(&url, &headers).client().await?;
+    let response = client.request(method, url).headers(headers).body(body).send().await?;
+    Ok(response.into())
+}
+
+/// Sends a POST request, and returns the status of the response.
+///
+/// # Errors
+///
+/// See [`HttpClientError`].
+pub async fn post(
+    url: &str,
+    headers: &[(&str, &str)],
+    body: String,
+) -> Result<StatusCode, HttpClientError> {
+    let mut map = HeaderMap::new();
+    for &(name, value) in headers {
+        let name = HeaderName::try_from(name).map_err(|error| invalid(&error))?;
+        map.append(name, HeaderValue::try_from(value).map_err(|error| invalid(&error))?);
+    }
+    let (head, body) = send(Method::POST, url, map, body.into()).await?.into_parts();
+    // Without the body, the status is still valid and the connection is closed.
+    drop(timeout(DRAIN_TIMEOUT, read(body, MAX_DRAIN_LEN)).await);
+    Ok(head.status)
+}
+
+/// Sends a GET request, and returns status and body of the response, which has at most `limit` bytes.
+///
+/// # Errors
+///
+/// See [`HttpClientError`].
+pub async fn get(
+    url: &str,
+    headers: HeaderMap,
+    limit: usize,
+) -> Result<(StatusCode, Bytes), HttpClientError> {
+    let (head, body) = send(Method::GET, url, headers, Body::default()).await?.into_parts();
+    Ok((head.status, read(body, limit).await?))
+}
+
+async fn read(body: Body, limit: usize) -> Result<Bytes, HttpClientError> {
+    let body = Limited::new(body, limit).collect().await;
+    Ok(body.map_err(|error| HttpClientError::Body(root_cause(&*error)))?.to_bytes())
+}
+
+impl Transport {
+    fn of(url: &Url, headers: &HeaderMap) -> Self {
+        let is_plain = url.scheme() == "http";
+        let is_local = url.host_str().is_some_and(is_loopback);
+        let has_key = headers.contains_key(AUTHORIZATION) || url.password().is_some();
+        if is_local && is_plain {
+            Self::Loopback
+        } else if is_local || is_plain && has_key {
+            Self::Direct
+        } else {
+            Self::Proxied
+        }
+    }
+
+    async fn client(self) -> Result<&'static Client, HttpClientError> {
+        static LOOPBACK: OnceCell<Client> = OnceCell::const_new();
+        static DIRECT: OnceCell<Client> = OnceCell::const_new();
+        static PROXIED: OnceCell<Client> = OnceCell::const_new();
+
+        let client = match self {
+            Self::Loopback => &LOOPBACK,
+            Self::Direct => &DIRECT,
+            Self::Proxied => &PROXIED,
+        };
+        // Building reads the authorities of the system from the disk.
+        let build = || async move {
+            let built = spawn_blocking(move || self.build()).await;
+            built.map_err(|error| invalid(&error))?.map_err(HttpClientError::from)
+        };
+        client.get_or_try_init(build).await
+    }
+
+    #[expect(deprecated, reason = "`ring` lacks post-quantum key exchange, but needs no further C library")]
+    fn build(self) -> reqwest::Result<Client> {
+        // Fails if a provider is installed already, which then serves as well.
+        drop(rustls::crypto::ring::default_provider().install_default());
+        let builder = || {
+            let builder = Client::builder()
+                .user_agent(USER_AGENT)
+                .redirect(Policy::none())
+                .connect_timeout(CONNECT_TIMEOUT);
+            if self == Self::Proxied { builder } else { builder.no_proxy() }
+        };
+        match self {
+            Self::Loopback => builder().tls_certs_only([]).pool_max_idle_per_host(0).build(),
+            // A system without authorities still reaches servers without TLS.
+            Self::Direct | Self::Proxied => builder().build().or_else(|error| {
+                tracing::warn!(error = root_cause(&error), "no certificate authority is trusted");
+                builder().tls_certs_only([]).build()
+            }),
+        }
+    }
+}
+
+/// Returns `true` if the host of a URL is this computer (RFC 6761, section 6.3).
+#[must_use]
+pub fn is_loopback(host: &str) -> bool {
+    let address = host.trim_matches(['[', ']']).parse::<IpAddr>();
+    address.is_ok_and(|address| address.to_canonical().is_loopback())
+        || host.rsplit('.').next().is_some_and(|label| label.eq_ignore_ascii_case("localhost"))
+}
+
+impl From<reqwest::Error> for HttpClientError {
+    fn from(error: reqwest::Error) -> Self {
+        let error = error.without_url();
+        if let Some(refusal) = CertificateError::find(&error) {
+            Self::Certificate(refusal)
+        } else if error.is_builder() {
+            invalid(&error)
+        } else if error.is_connect() {
+            Self::Connect(root_cause(&error))
+        } else {
+            Self::Broken(root_cause(&error))
+        }
+    }
+}
+
+fn invalid(error: &(dyn Error + 'static)) -> HttpClientError {
+    HttpClientError::Invalid(root_cause(error))
+}
+
+/// Returns the text of the innermost cause; the outer ones name only layers of the client.
+fn root_cause(error: &(dyn Error + 'static)) -> String {
+    causes(error).last().unwrap_or(error).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use tokio::{
+        io::{AsyncReadExt as _, AsyncWriteExt as _},
+        net::TcpListener,
+    };
+
+    use super::*;
+
+    #[tokio::test]
+    async fn request_names_its_server_and_returns_the_status() {
+        let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+        let address = server.local_addr().unwrap();
+        let url = format!("http://{address}/hook?key=1");
+
+        let posted = post(&url, &[("Title", "a")], "b".to_owned());
+        let (status, request) = tokio::join!(posted, respond(&server, "202 Accepted"));
+
+        assert_eq!(status.unwrap(), StatusCode::ACCEPTED);
+        assert!(request.starts_with("post /hook?key=1 http/1.1\r\n"), "{request}");
+        for header in [format!("host: {address}\r\n"), "title: a\r\n".to_owned()] {
+            assert!(request.contains(&header), "{request}");
+        }
+    }
+
+    #[tokio::test]
+    async fn redirect_is_not_followed() {
+        let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+        let url = format!("http://{}/", server.local_addr().unwrap());
+        let redirect = "307 Temporary Redirect\r\nLocation: http://127.0.0.1:1/";
+
+        let posted = post(&url, &[("Authorization", "Bearer key")], String::new());
+        let (status, _) = tokio::join!(posted, respond(&server, redirect));
+
+        assert_eq!(status.unwrap(), StatusCode::TEMPORARY_REDIRECT);
+    }
+
+    #[tokio::test]
+    async fn error_contains_no_credential_of_the_url() {
+        let error = post("http://bot:hidden@127.0.0.1:1/hidden", &[], String::new()).await;
+
+        let error = error.unwrap_err();
+        assert!(matches!(error, HttpClientError::Connect(_)), "{error:?}");
+        assert!(!format!("{error} {error:?}").contains("hidden"), "{error:?}");
+    }
+
+    #[test]
+    fn proxy_gets_neither_loopback_nor_a_readable_key() {
+        let key = HeaderMap::from_iter([(AUTHORIZATION, HeaderValue::from_static("Bearer key"))]);
+        let none = HeaderMap::new();
+
+        for (url, headers, expected) in [
+            ("http://127.0.0.2:80", &none, Transport::Loopback),
+            ("http://web.localhost", &none, Transport::Loopback),
+            ("https://[::1]", &none, Transport::Direct),
+            ("http://example.org", &key, Transport::Direct),
+            ("http://bot:key@example.org", &none, Transport::Direct),
+            ("http://localhost.example.org", &none, Transport::Proxied),
+            ("https://example.org", &key, Transport::Proxied),
+        ] {
+            assert_eq!(Transport::of(&url.parse().unwrap(), headers), expected, "{url}");
+        }
+    }
+
+    /// Responds to the next request with a status line and further headers. Returns the request.
+    async fn respond(server: &TcpListener, head: &str) -> String {
+        let (mut client, _) = server.accept().await.unwrap();
+        let mut request = vec![0; 1 << 10];
+        let length = client.read(&mut request).await.unwrap();
+        let response = format!("HTTP/1.1 {head}\r\nContent-Length: 0\r\n\r\n");
+        client.write_all(response.as_bytes()).await.unwrap();
+        String::from_utf8_lossy(&request[..length]).to_lowercase()
+    }
+}

@@ -1,0 +1,83 @@
+//! Address of the SMTP server that sends notifications, and its text format.
+
+use std::{fmt, str::FromStr};
+
+use super::{alert_targets::is_mailbox, server::host_and_port};
+
+/// SMTP server, `smtp[s]://[USER:PASSWORD@]HOST[:PORT][?from=ADDRESS]`; empty for no server.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct MailServer(String);
+
+/// Parts of a [`MailServer`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SmtpUrl<'a> {
+    /// `true` for `smtps`, where the connection begins with TLS (RFC 8314).
+    pub has_implicit_tls: bool,
+    /// User and password, percent-encoded.
+    pub login: Option<(&'a str, &'a str)>,
+    pub host: &'a str,
+    /// `None` for the default port.
+    pub port: Option<u16>,
+    /// Address of the sender.
+    pub from: Option<&'a str>,
+}
+
+/// Parse error of [`MailServer`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "expected smtps://USER:PASSWORD@HOST, or smtp://… for STARTTLS; :PORT and ?from=ADDRESS may follow"
+)]
+pub struct MailServerError;
+
+impl MailServer {
+    /// No server.
+    pub const NONE: Self = Self(String::new());
+
+    /// Returns the parts of the address; `None` without a server.
+    #[must_use]
+    pub fn url(&self) -> Option<SmtpUrl<'_>> {
+        let (scheme, rest) = self.0.split_once("://")?;
+        let (rest, from) = match rest.rsplit_once("?from=") {
+            Some((rest, from)) => (rest, Some(is_mailbox(from).then_some(from)?)),
+            None => (rest, None),
+        };
+        // Users are often email addresses, so the last `@` ends the login.
+        let (login, authority) = match rest.rsplit_once('@') {
+            Some((login, authority)) => (Some(login.split_once(':')?), authority),
+            None => (None, rest),
+        };
+        let (host, port) = host_and_port(authority)?;
+        let url = SmtpUrl { has_implicit_tls: scheme == "smtps", login, host, port, from };
+        matches!(scheme, "smtp" | "smtps").then_some(url)
+    }
+
+    /// Returns the address for events and logs: scheme and host alone.
+    #[must_use]
+    pub fn redacted(&self) -> String {
+        let Some(SmtpUrl { has_implicit_tls, host, .. }) = self.url() else { return String::new() };
+        format!("{}://{host}/…", if has_implicit_tls { "smtps" } else { "smtp" })
+    }
+}
+
+impl FromStr for MailServer {
+    type Err = MailServerError;
+
+    fn from_str(text: &str) -> Result<Self, MailServerError> {
+        let server = Self(text.to_owned());
+        let is_url = server.url().is_some() && text.bytes().all(|byte| byte.is_ascii_graphic());
+        (is_url || text.is_empty()).then_some(server).ok_or(MailServerError)
+    }
+}
+
+/// Writes the format that [`FromStr`] reads, with the password.
+impl fmt::Display for MailServer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl fmt::Debug for MailServer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("MailServer").field(&self.redacted()).finish()
+    }
+}
