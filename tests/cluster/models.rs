@@ -89,7 +89,7 @@ http.server.ThreadingHTTPServer(("127.0.0.1", int(port)), Server).serve_forever(
 "#;
 
 /// Server that a person started, ended with the test.
-struct ForeignServer(Child);
+pub(crate) struct ForeignServer(pub(crate) Child);
 
 impl Drop for ForeignServer {
     fn drop(&mut self) {
@@ -218,7 +218,7 @@ fn hosted_api_serves_every_computer_and_its_key_stays_secret() {
 }
 
 /// Reads the beginning of a streamed answer.
-fn three_events(stream: &mut TcpStream) -> io::Result<String> {
+pub(crate) fn three_events(stream: &mut TcpStream) -> io::Result<String> {
     let mut text = String::new();
     while text.matches("data: ").count() < 3 {
         let mut bytes = [0; 64];
@@ -240,7 +240,7 @@ pub(crate) fn await_models(node: &Node, count: usize) {
 }
 
 /// Sends a chat to the models of a node, and leaves the answer to `work`.
-fn ask(
+pub(crate) fn ask(
     node: &Node,
     chat: &Value,
     work: impl FnOnce(&mut TcpStream) -> io::Result<String> + Send,

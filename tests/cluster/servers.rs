@@ -238,7 +238,7 @@ fn servers_run_unchanged_restart_and_move() {
 }
 
 /// Installs Rotel, a collector of another project. Prints its program.
-const COLLECTOR: &str = "
+pub(crate) const COLLECTOR: &str = "
 set -eu
 python3 -m venv .
 bin/pip install --quiet rotel==0.0.1a15 >&2

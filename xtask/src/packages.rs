@@ -50,10 +50,13 @@ pub(crate) const SERVERS: &[&str] = &[
     "imagemagick",
     "jetty9",
     "nginx",
+    "openssl",
     "postgresql",
     "prometheus-node-exporter",
+    "python3-aiosmtpd",
     "python3-venv",
     "redis-server",
+    "tinyproxy-bin",
     "vde-switch",
     "vde-wirefilter",
 ];

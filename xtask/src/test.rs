@@ -400,6 +400,7 @@ const SERVERS: &[&str] = &[
     "servers",
     "slow",
     "mcp_interop",
+    "tls",
     "two_computers",
 ];
 

@@ -154,7 +154,10 @@ impl Transport {
         client.get_or_try_init(build).await
     }
 
-    #[expect(deprecated, reason = "`ring` lacks post-quantum key exchange, but needs no further C library")]
+    #[expect(
+        deprecated,
+        reason = "`ring` lacks post-quantum key exchange, but needs no further C library"
+    )]
     fn build(self) -> reqwest::Result<Client> {
         // Fails if a provider is installed already, which then serves as well.
         drop(rustls::crypto::ring::default_provider().install_default());
