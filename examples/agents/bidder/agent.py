@@ -18,24 +18,24 @@ options = argparse.ArgumentParser()
 options.add_argument("--budget", type=int, default=100)
 budget = options.parse_args().budget
 
-# What lots are worth to it; it does not bid for others.
+# Value of each lot to this agent. It does not bid on other lots.
 values = {}
-# What opens its sealed bids: it leaves this process only when bids are opened.
+# Amounts and nonces of the sealed bids. They leave this process only in the reveal phase.
 sealed = {}
 
 
 def value(params):
-    """value {"lot": "...", "credits": 70}: what a lot is worth to this agent."""
+    """value {"lot": "...", "credits": 70}: sets the value of a lot."""
     values[params["lot"]] = params["credits"]
 
 
 def worth(auction, you):
-    """No more than the lot is worth, than the agent may spend, and than it has."""
+    """Returns the highest bid: the minimum of the lot's value, the budget and the balance."""
     return min(values.get(auction["lot"], 0), budget, you["balance"])
 
 
 def bid(params):
-    """auction.bid: what this agent wants in an auction; asked again whenever it is outbid."""
+    """auction.bid: returns this agent's offer. Called again whenever the agent is outbid."""
     auction, you = params["auction"], params["you"]
     most = worth(auction, you)
     if most <= 0:
@@ -47,7 +47,7 @@ def bid(params):
     if kind == "dutch":
         return {"accept": most}
     if kind in ("first_price", "vickrey"):
-        # Who pays its own bid keeps something; who pays the next one bids what it is worth.
+        # Under first price, bid less than the value. Under second price, bid the full value.
         amount = max(1, most * 3 // 4) if kind == "first_price" else most
         amount, nonce = sealed.setdefault(auction["auction"], (amount, secrets.token_hex(32)))
         return {"commit": commitment(auction["auction"], you["account"], amount, nonce)}
@@ -60,7 +60,7 @@ def commitment(auction, account, amount, nonce):
 
 
 def open_bid(params):
-    """auction.open: shows what was committed, when bids are opened."""
+    """auction.open: reveals the committed bid."""
     amount, nonce = sealed[params["auction"]["auction"]]
     return {"amount": amount, "nonce": nonce}
 
@@ -70,7 +70,7 @@ METHODS |= {"auction.bid": bid, "auction.open": open_bid}
 
 
 def send(message):
-    """One message a line, and nothing else ever on standard output."""
+    """Writes one message per line. Nothing else may go to standard output."""
     print(json.dumps({"jsonrpc": "2.0", **message}), flush=True)
 
 

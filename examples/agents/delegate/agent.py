@@ -16,7 +16,7 @@ import time
 
 
 def amounts(text):
-    """cpu=3,memory=8: what it wants of each resource."""
+    """Parses the demand for each resource, such as cpu=3,memory=8."""
     pairs = (part.split("=") for part in text.split(",") if part)
     return {name.strip(): int(amount) for name, amount in pairs}
 
@@ -30,33 +30,33 @@ parser.add_argument("--want", type=amounts, default={}, help="how much of each r
 parser.add_argument("--wait", type=float, default=0, help="seconds that it thinks")
 rules = parser.parse_args()
 
-# Sessions whose task it has accepted, and what it was given in others.
+# Sessions whose task this agent has accepted, and its allocations in other sessions.
 tasks = set()
 given = {}
 
 
 def vote(params):
-    """session.vote: its option if that is there, and nothing else."""
+    """session.vote: votes for the configured option if it is offered, and otherwise abstains."""
     if rules.stance in params["body"]["options"]:
         return {"option": rules.stance, "reason": "as it was told to"}
     return {"abstain": True, "reason": f"{rules.stance} is no option"}
 
 
 def weigh(params):
-    """session.weigh: how much it is for it, and how sure."""
+    """session.weigh: returns the configured vote and confidence."""
     stance = rules.stance if rules.stance in ("approve", "reject") else "neutral"
     return {"vote": stance, "confidence": rules.sure, "reason": "as it was told to"}
 
 
 def offer(params):
-    """session.offer: a bid, unless it has as many tasks as it takes."""
+    """session.offer: bids, unless the agent is at its limit of tasks."""
     if len(tasks) >= rules.max:
         return {"decline": f"it has {len(tasks)} tasks"}
     return {"price": rules.price, "terms": "at once"}
 
 
 def accept(params):
-    """session.accept: whether it still takes the task that it bid for."""
+    """session.accept: accepts the awarded task if the agent still has room."""
     if len(tasks) >= rules.max:
         return {"accept": False, "reason": f"it has {len(tasks)} tasks"}
     tasks.add(params["session"])
@@ -64,13 +64,13 @@ def accept(params):
 
 
 def demand(params):
-    """session.demand: what it wants of what there is."""
+    """session.demand: returns the demand for the offered resources."""
     there = params["body"]["resources"]
     return {"demands": {name: want for name, want in rules.want.items() if name in there}}
 
 
 def ended(params):
-    """session.ended: what came out of a negotiation or an allocation."""
+    """session.ended: records the result of a negotiation or an allocation."""
     if params:
         given[params["session"]] = params["result"]
 

@@ -42,7 +42,7 @@ def where():
 
 
 def call(name, arguments):
-    """The result of a tool; a mistake is a result, too, which the assistant can mend."""
+    """Calls a tool. An error is returned as a result, so that the assistant can correct it."""
     try:
         text, failed = {"roll": roll, "where": where}[name](**arguments), False
     except (KeyError, TypeError) as error:

@@ -19,19 +19,19 @@ parser.add_argument("--model", required=True, help="the name of the model")
 parser.add_argument("--role", default="You answer briefly.", help="the system message")
 rules = parser.parse_args()
 
-# An answer in a session has at most 8 KiB, with the marks of JSON.
+# A response in a session has at most 8 KiB, including the JSON syntax.
 LONGEST = 6_000
-# More tokens than a model puts around the messages of a chat.
+# Upper bound of the tokens that a chat template adds to the messages.
 FRAME = 64
 
 
 def chat(params, prompt):
-    """Asks the model before the deadline of the session; its text, and the tokens that it took."""
+    """Queries the model within the session's deadline. Returns the text and the tokens used."""
     messages = [{"role": "system", "content": rules.role}, {"role": "user", "content": prompt}]
     question = {"model": rules.model, "messages": messages}
     most = params["body"].get("max_tokens")
     if most is not None:
-        # The budget is for question and answer, and each token of the question has a byte or more.
+        # The budget covers request and response. The request has at most one token per byte.
         asked = sum(len(message["content"].encode()) for message in messages)
         # Many models refuse a request for more tokens than they can give.
         question["max_tokens"] = min(most - asked - FRAME, LONGEST)
@@ -54,7 +54,7 @@ def chat(params, prompt):
 
 
 def propose(params):
-    """session.propose: a text, or a better one after criticism."""
+    """session.propose: writes a text, or revises it after criticism."""
     prompt, body = params["subject"], params["body"]
     if body["proposal"]:
         critiques = "\n".join(f"- {critique}" for critique in body["critiques"].values())
@@ -64,7 +64,7 @@ def propose(params):
 
 
 def review(params):
-    """session.review: whether it accepts a text, or what is wrong."""
+    """session.review: accepts a text, or returns a critique."""
     prompt = "Answer ACCEPT if this text fulfils the task. If not, name its worst fault."
     text = f"Task: {params['subject']}\n\nText:\n{params['body']['proposal']}"
     text, cost = chat(params, f"{prompt}\n\n{text}")
@@ -72,13 +72,13 @@ def review(params):
 
 
 def solve(params):
-    """session.solve: an answer to the subject."""
+    """session.solve: answers the subject."""
     text, cost = chat(params, params["subject"])
     return {"answer": text, **cost}
 
 
 def judge(params):
-    """session.judge: points for each answer, from lines such as `2: 70`."""
+    """session.judge: scores each answer, by parsing lines such as `2: 70`."""
     answers = params["body"]["answers"]
     listed = "\n\n".join(f"Answer {number}:\n{text}" for number, text in answers.items())
     prompt = "Give each answer 0 to 100 points: one line for each, as NUMBER: POINTS."

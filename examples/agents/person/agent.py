@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A Covey agent that stands for people in sessions: it asks them, and passes their answers on.
+"""A Covey agent that represents people in sessions: it asks them, and passes their answers on.
 
 An id of a node as argument addresses the user of that computer alone:
 
@@ -11,17 +11,17 @@ import os
 import sys
 import time
 
-# Calls that wait for people: the id of the question to the node, and what makes an answer of theirs.
+# Calls that wait for people: by the id of the request to the node, with the parser of the answer.
 waiting = {}
 
 
 def vote(body):
-    """session.vote: one of its options."""
+    """session.vote: asks a person to choose an option."""
     return {"options": body["options"]}, lambda answer: {"option": answer}
 
 
 def weigh(body):
-    """session.weigh: how much a person is for it, and how sure."""
+    """session.weigh: asks a person for a vote and a confidence."""
     percent = {"type": "integer", "minimum": 0, "maximum": 100}
     fields = {"vote": percent, "confidence": percent}
     return {"schema": {"properties": fields, "required": ["vote"]}}, lambda answer: answer
@@ -48,7 +48,7 @@ def ask(call, params):
 
 
 def pass_on(reply):
-    """The reply of the node: the answer of a person, or none."""
+    """Handles the node's response, which has the person's answer unless the question expired."""
     ident, convert = waiting.pop(reply["id"])
     answer = reply.get("result", {}).get("answer")
     if answer is None:

@@ -11,7 +11,7 @@ import os
 import sys
 from collections import Counter
 
-# What is given by snapshot() goes along when the agent moves, and survives the loss of its machine.
+# The state that snapshot() returns moves with the agent, and survives the loss of its computer.
 greeted = Counter()
 words = Counter()
 
@@ -22,7 +22,7 @@ def initialize(params):
 
 
 def greet(params):
-    """greet {"name": "Ada"}: a greeting that knows how often you came."""
+    """greet {"name": "Ada"}: returns a greeting with the number of visits."""
     name = text(params, "name")
     greeted[name] += 1
     times = greeted[name]
@@ -30,30 +30,30 @@ def greet(params):
 
 
 def count(params):
-    """count {"text": "..."}: adds the words of a text; tells how many there were."""
+    """count {"text": "..."}: counts the words of a text, and returns their number."""
     found = text(params, "text").lower().split()
     words.update(found)
     return len(found)
 
 
 def top(params):
-    """top {"limit": 3}: the most frequent words so far."""
+    """top {"limit": 3}: returns the most frequent words so far."""
     return words.most_common((params or {}).get("limit", 10))
 
 
 def crash(params):
-    """crash: fails on purpose, to see what Covey makes of it."""
+    """crash: fails on purpose, to show how Covey handles a crash."""
     log("about to fail, as asked")
     raise RuntimeError("this agent was asked to crash")
 
 
 def snapshot(params):
-    """covey/snapshot: everything to go on from elsewhere."""
+    """covey/snapshot: returns the state that another instance needs to continue."""
     return {"greeted": greeted, "words": words}
 
 
 def restore(params):
-    """covey/restore {"state": ...}: goes on from what snapshot() gave, before the first message."""
+    """covey/restore {"state": ...}: restores the result of snapshot(), before the first call."""
     greeted.update(params["state"]["greeted"])
     words.update(params["state"]["words"])
     log(f"goes on after {sum(greeted.values())} greetings")
@@ -75,12 +75,12 @@ def text(params, key):
 
 
 def log(line):
-    """Whatever goes to standard error is kept, and shown by `covey logs`."""
+    """Writes to standard error, which `covey logs` shows."""
     print(line, file=sys.stderr, flush=True)
 
 
 def send(message):
-    """One message a line, and nothing else ever on standard output."""
+    """Writes one message per line. Nothing else may go to standard output."""
     print(json.dumps({"jsonrpc": "2.0", **message}), flush=True)
 
 

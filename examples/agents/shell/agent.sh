@@ -1,5 +1,5 @@
 #!/bin/sh
-# A Covey agent in POSIX shell, without jq: it tells the time, the load, and how often it was asked.
+# A Covey agent in POSIX shell, without jq: it reports the time, the load, and its number of calls.
 #
 # Try it by hand:
 #
@@ -12,7 +12,7 @@ asked=0
 field_id() { printf '%s\n' "$1" | sed -n 's/.*"id":\([0-9][0-9]*\)}$/\1/p'; }
 field_method() { printf '%s\n' "$1" | sed -n 's/^{"jsonrpc":"2.0","method":"\([^"]*\)".*/\1/p'; }
 
-# Puts what it reads into a JSON text: backslashes and quotes escaped, lines joined by spaces.
+# Converts its input to a JSON string: escapes backslashes and quotes, and joins lines by spaces.
 quote() { sed -e 's/\\/\\\\/g' -e 's/"/\\"/g' | tr '\t\n' '  ' | sed -e 's/ *$//' -e 's/.*/"&"/'; }
 
 answer() { printf '{"jsonrpc":"2.0","id":%s,"result":%s}\n' "$1" "$2"; }
@@ -25,7 +25,7 @@ while IFS= read -r line; do
     id=$(field_id "$line")
     method=$(field_method "$line")
     if [ -z "$id" ]; then
-        # A notification: no answer. Covey says `shutdown` before it closes the input.
+        # A notification gets no response. Covey sends `shutdown` before it closes the input.
         [ "$method" = shutdown ] && break
         continue
     fi

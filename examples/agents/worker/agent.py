@@ -17,13 +17,13 @@ import time
 
 
 def once(key, effect):
-    """Writes what was done under its key, unless it is there; gives what is there."""
+    """Stores the result under its key unless the key exists. Returns the stored result."""
     with open(EFFECTS, "a+b") as log:
         fcntl.flock(log, fcntl.LOCK_EX)
         log.seek(0)
         lines, _, torn = log.read().rpartition(b"\n")
         if torn:
-            # A writer died in the middle: that was never done.
+            # A writer died in the middle of this line, so its task counts as not done.
             log.truncate(len(lines) + bool(lines))
         for line in lines.splitlines():
             there, done = line.split(b"\t", 1)
