@@ -60,7 +60,7 @@ impl StoredFile {
         header.set_size(size as u64);
         header.set_mode(0o644);
         archive.append_data(&mut header, "file", &*bytes)?;
-        let stored = caller.content(("POST", "tree"), &archive.into_inner()?, limit)?;
+        let stored = caller.content("POST", "tree", &archive.into_inner()?, limit)?;
         let stored: Value = serde_json::from_reader(stored)?;
         assert_eq!(stored["size"], size);
         Ok(Self { bytes, address: format!("tree/{}", stored["id"].as_str().unwrap()) })
@@ -69,7 +69,7 @@ impl StoredFile {
     /// Fetches the file to the node of `caller`. The response is an archive, and begins once the
     /// whole file has arrived.
     pub(crate) fn fetch(&self, caller: &Caller, limit: Duration) -> io::Result<TcpStream> {
-        caller.content(("GET", &self.address), &[], limit)
+        caller.content("GET", &self.address, &[], limit)
     }
 
     /// Checks that an archive contains this file.

@@ -33,7 +33,7 @@ pub(crate) fn follow_data(database: &str, rounds: u32) {
     let scratch = tempfile::tempdir().unwrap();
     // This class does not wait for the return of a killed node.
     let eager = ["--class", "any-partition"];
-    let journal = Journal::start(&cluster.nodes[0], "journal", (database, &eager), scratch.path());
+    let journal = Journal::start(&cluster.nodes[0], "journal", database, &eager, scratch.path());
     let (mut instance, _) = journal.await_instance(0);
     for round in 0..rounds {
         let entries = usize::try_from(ENTRIES + MORE_ENTRIES * (round % CYCLE)).unwrap();
@@ -141,7 +141,8 @@ impl Journal {
     pub(crate) fn start(
         node: &Node,
         name: &'static str,
-        (database, options): (&str, &[&str]),
+        database: &str,
+        options: &[&str],
         folder: &Path,
     ) -> Self {
         let file = folder.join(name);

@@ -20,7 +20,7 @@ fn files_of_both_sides_of_a_split_are_kept() {
     let [divided, asked, _] = &cluster.nodes[..] else { panic!("three nodes") };
     let start = |name, class| {
         let options = ["--on", divided.name(), "--class", class];
-        let journal = Journal::start(asked, name, ("sqlite", &options), folder.path());
+        let journal = Journal::start(asked, name, "sqlite", &options, folder.path());
         let before = journal.await_entries(ENTRIES);
         // The preference for the node would bring the program back.
         asked.does(&["agent", "move", name, "--anywhere"]);

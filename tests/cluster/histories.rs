@@ -162,12 +162,7 @@ impl Site {
     }
 
     /// Sends a request once. Without a response, the call stays open in the history.
-    fn ask(
-        &self,
-        caller: &Caller,
-        (object, asked): (&str, &Asked),
-        session: usize,
-    ) -> Option<Said> {
+    fn ask(&self, caller: &Caller, object: &str, asked: &Asked, session: usize) -> Option<Said> {
         let (command, arguments) = wish(object, asked, session);
         let place = self.history.lock().unwrap().begin(self.now(), object, asked);
         let said = match caller.ask(command, &arguments, ANSWER_TIMEOUT) {
@@ -175,7 +170,7 @@ impl Site {
             Err(refused) => denied(asked, &refused),
         };
         if let Some(said) = &said {
-            self.history.lock().unwrap().end(self.now(), &place, (asked, said.clone()));
+            self.history.lock().unwrap().end(self.now(), &place, asked, said.clone());
         }
         said
     }
@@ -185,7 +180,7 @@ impl Site {
         for object in 0..OBJECTS {
             let object = self.object(object);
             for asked in [Asked::Counter(CounterOp::Read), Asked::Variable(VariableOp::Read)] {
-                match self.ask(&caller, (&object, &asked), node) {
+                match self.ask(&caller, &object, &asked, node) {
                     Some(Said::Undone) | None => return Err(format!("{object} is not read")),
                     Some(_) => {}
                 }
@@ -224,7 +219,7 @@ impl Client {
             let object = self.dice.below(OBJECTS);
             let asked = self.wants(object);
             let name = self.site.object(object);
-            match self.site.ask(&caller, (&name, &asked), self.number) {
+            match self.site.ask(&caller, &name, &asked, self.number) {
                 Some(Said::Lock(LockRet::Held(token))) => self.token = Some((object, token)),
                 Some(Said::Lock(LockRet::Freed)) => self.token = None,
                 Some(Said::Variable(

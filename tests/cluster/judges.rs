@@ -56,7 +56,7 @@ fn review_and_panel_keep_their_budgets_although_a_model_and_the_steward_are_lost
             // `cal`.
             "cost_thousandths": 1_000 + 2_000 + 149_000 / 50 * 30,
         });
-        check(&cluster, &review, (&result, 3), &file);
+        check(&cluster, &review, &result, 3, &file);
         let dissent = json!({ "ada": format!("prefers ben: {}", TEXTS[0]) });
         let result = json!({
             "text": TEXTS[2], "author": "cal", "dissent": dissent, "tokens": 500,
@@ -64,7 +64,7 @@ fn review_and_panel_keep_their_budgets_although_a_model_and_the_steward_are_lost
             // `cal`.
             "cost_thousandths": 6_000 + 3_000 + 144_000 / 60 * 30,
         });
-        check(&cluster, &panel, (&result, 6), &file);
+        check(&cluster, &panel, &result, 6, &file);
     }
 }
 
@@ -82,7 +82,7 @@ fn start_models(cluster: &Cluster, file: &Path) {
     for (place, node) in [first, first, second].into_iter().enumerate() {
         let url = format!("http://localhost:{}/v1", Address::of(node, "").port());
         let (model, price) = MODELS[place];
-        let spec = author(NAMES[place], (url.as_str(), model), TEXTS[place], price);
+        let spec = author(NAMES[place], url.as_str(), model, TEXTS[place], price);
         node.get("agent.start", &json!({ "spec": spec, "pin": node.id() }));
     }
     await_agents(cluster, &NAMES);
@@ -130,7 +130,8 @@ fn start_session(cluster: &Cluster, protocol: &str, gate: &Path) -> (Value, Path
 fn check(
     cluster: &Cluster,
     (session, gate): &(Value, PathBuf),
-    (result, answers): (&Value, usize),
+    result: &Value,
+    answers: usize,
     file: &Path,
 ) {
     let wait = json!({ "session": session, "wait_ms": 50_000 });

@@ -90,7 +90,7 @@ fn full_disk_damage_and_quota_stop_nothing_else() {
         file.write_all_at(&[byte[0] ^ 1], 0).unwrap();
     }
     let address = format!("{}?from={}", small.address, holder.id());
-    small.compare(at_full.content(("GET", &address), &[], PATIENCE).unwrap());
+    small.compare(at_full.content("GET", &address, &[], PATIENCE).unwrap());
     assert!(holder.log().contains("object of the content store is damaged"));
 
     source.does(&["setting", "set", &format!("content.quota={QUOTA}"), "--here"]);

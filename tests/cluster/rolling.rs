@@ -47,7 +47,7 @@ fn rolling_restart_loses_and_doubles_no_count() {
         let callers: Vec<_> = (0..CALLERS)
             .map(|caller| {
                 let (nodes, over, retries) = (&nodes, &over, &retries);
-                scope.spawn(move || call_until(nodes, caller, (over, retries)))
+                scope.spawn(move || call_until(nodes, caller, over, retries))
             })
             .collect();
         let ended = Ended(&over);
@@ -106,7 +106,8 @@ fn restart(node: &RwLock<Node>, nodes: &[RwLock<Node>]) {
 fn call_until(
     nodes: &[RwLock<Node>],
     caller: usize,
-    (over, retries): (&AtomicBool, &AtomicU64),
+    over: &AtomicBool,
+    retries: &AtomicU64,
 ) -> Vec<u64> {
     let mut counts = vec![0; COUNTERS];
     let mine: Vec<usize> = (0..COUNTERS).filter(|n| n % CALLERS == caller).collect();

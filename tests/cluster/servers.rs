@@ -141,7 +141,7 @@ fn answer_once_imported(cluster: &Cluster, engines: &[Podman], project: &str) {
     for agent in agents.iter().filter(is_server).map(name) {
         let get = format!("GET / HTTP/1.1\r\nHost: {agent}.localhost\r\nConnection: close\r\n\r\n");
         eventually(&format!("{agent} of {project} answers"), PATIENCE, || {
-            match answer(&cluster.nodes[1], &agent, (get.as_str(), Podman::PAGE)) {
+            match answer(&cluster.nodes[1], &agent, get.as_str(), Podman::PAGE) {
                 Ok(answer) if answer.contains(Podman::PAGE) => Ok(()),
                 answer => Err(format!("{answer:?}")),
             }
@@ -294,7 +294,7 @@ fn runs(
     let request: &str = if request.is_empty() { &get } else { request };
     for node in &cluster.nodes {
         eventually(&format!("{agent} answers on {}", node.name()), PATIENCE, || {
-            match answer(node, agent, (request, part)) {
+            match answer(node, agent, request, part) {
                 Ok(answer) if answer.contains(part) => Ok(()),
                 answer => Err(format!("{answer:?}")),
             }
@@ -304,7 +304,7 @@ fn runs(
 }
 
 /// Sends a request to the address of the agent, and reads until the expected part has come.
-fn answer(node: &Node, agent: &str, (request, part): (&str, &str)) -> io::Result<String> {
+fn answer(node: &Node, agent: &str, request: &str, part: &str) -> io::Result<String> {
     let url = node.does(&["url", agent]);
     let port = url["url"].as_str().and_then(|url| url.rsplit(':').next()?.parse::<u16>().ok());
     node.lan().inside(node.host(), || {

@@ -47,8 +47,8 @@ fn two_versions_work_in_one_cluster() {
     let refused = cluster.nodes[1].cli(&["lock", "acquire", "door", "--session", "other"]);
     assert_eq!(refused.code, Some(1), "{refused:?}");
 
-    passes_through_the_older(&mut cluster, (0, 2));
-    passes_through_the_older(&mut cluster, (2, 0));
+    passes_through_the_older(&mut cluster, 0, 2);
+    passes_through_the_older(&mut cluster, 2, 0);
     let older = &mut cluster.nodes[1];
     stop(older);
     older.update(Some(&next));
@@ -67,7 +67,7 @@ fn two_versions_work_in_one_cluster() {
 }
 
 /// `from` publishes data that only the next version knows, and is gone when `to` returns.
-fn passes_through_the_older(cluster: &mut Cluster, (from, to): (usize, usize)) {
+fn passes_through_the_older(cluster: &mut Cluster, from: usize, to: usize) {
     let (agent, skill) = (format!("diver-{from}"), format!("dive-{from}"));
     let mut spec = builtin(&agent, "echo");
     spec["skills"] = json!([skill]);

@@ -105,7 +105,7 @@ fn events_of_one_batch_stay_together_on_every_disk() {
 #[test]
 fn returning_member_continues_after_the_deleted_events() {
     each_seed("events::returning_member_continues_after", 0..200, |seed| {
-        let mut world = World::cluster(kept(seed, 3, (Duration::from_hours(1), 20_000)));
+        let mut world = World::cluster(kept(seed, 3, Duration::from_hours(1), 20_000));
         receipt(&mut world, 0, 10, EventClass::Local)?;
         world.run_for(Duration::from_secs(3));
         world.power_off(2);
@@ -123,7 +123,7 @@ fn returning_member_continues_after_the_deleted_events() {
 
 #[test]
 fn new_member_fetches_the_retained_events() {
-    let mut world = World::cluster(kept(1, 2, (Duration::from_hours(1), 20_000)));
+    let mut world = World::cluster(kept(1, 2, Duration::from_hours(1), 20_000));
     world.power_off(1);
     world.run_for(Duration::from_secs(10));
     for _ in 0..5 {
@@ -174,7 +174,7 @@ fn day_of_churn_loses_no_retained_event() {
     let age = Duration::from_hours(hours) / 4;
     each_seed("events::day_of_churn", 0..2, |seed| {
         let bytes = 400_000;
-        let mut world = World::cluster(kept(seed, 3, (age, bytes)));
+        let mut world = World::cluster(kept(seed, 3, age, bytes));
         let mut asked: Vec<Ticket> = Vec::new();
         for minute in 0..hours * 60 {
             let index = usize::try_from((seed + minute * 7) % 3).unwrap();
@@ -240,7 +240,7 @@ fn young_are_there(world: &World, age: Duration, bytes: u64) -> Result<(), Viola
     Ok(())
 }
 
-fn kept(seed: u64, machines: usize, (age, bytes): (Duration, u64)) -> Setup {
+fn kept(seed: u64, machines: usize, age: Duration, bytes: u64) -> Setup {
     Setup { retention: Retention { age, bytes }, ..setup(seed, machines) }
 }
 

@@ -49,7 +49,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResul
         AgentVerb::Broadcast(args) => message::broadcast(client, out, args).await,
         AgentVerb::Result { handle, wait } => message::result(client, out, handle, wait).await,
         AgentVerb::Why { name } => explain(client, out, &name).await,
-        AgentVerb::Tools { name, search } => mcp::tools(client, out, (name, search)).await,
+        AgentVerb::Tools { name, search } => mcp::tools(client, out, name, search).await,
     }
 }
 
@@ -136,7 +136,7 @@ async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>)
         // An instance that runs may continue; the end of any other is not the result of this start.
         let before = Some(agent).filter(|agent| agent.phase != Some(AgentPhase::Running));
         let remaining = deadline.saturating_duration_since(Instant::now());
-        wait_for(client, out, (&agent.id, before), remaining, is_running).await?;
+        wait_for(client, out, &agent.id, before, remaining, is_running).await?;
     }
     out.done(&format!("{name} runs"));
     Ok(())
@@ -268,7 +268,7 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     for name in &names {
         let left = end.saturating_duration_since(Instant::now());
         let runs = |agent: &AgentView| agent.phase == Some(AgentPhase::Running);
-        let agent = wait_for(client, out, (name, before(name)), left, runs).await?;
+        let agent = wait_for(client, out, name, before(name), left, runs).await?;
         // The replicas run the same program.
         if is_unchecked && names.first() == Some(name) {
             check_trial(client, &agent).await?;
@@ -317,7 +317,8 @@ fn has_crashed(before: &AgentView, after: &AgentView) -> bool {
 pub(super) async fn wait_for(
     client: &Client,
     out: &Out,
-    (name, before): (&Name, Option<&AgentView>),
+    name: &Name,
+    before: Option<&AgentView>,
     limit: Duration,
     is_done: impl Fn(&AgentView) -> bool,
 ) -> CliResult<AgentView> {
@@ -341,7 +342,7 @@ pub(super) async fn wait_for(
             Some(_) => ControlFlow::Continue(format!("{name} is {}", text::agent_state(agent))),
         }
     };
-    wait::until((client, out), &Topic::Agents, limit, check).await
+    wait::until(client, out, &Topic::Agents, limit, check).await
 }
 
 /// Explains the placement of an agent, or of each replica of a service.

@@ -36,7 +36,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AuctionVerb) -> CliRes
             client.show(out, &request, |bid| offer_result(bid.outcome)).await
         }
         AuctionVerb::Seal { auction, amount, by_hand } => {
-            seal(client, out, (auction, amount), by_hand).await
+            seal(client, out, auction, amount, by_hand).await
         }
         AuctionVerb::Reveal { auction, amount, nonce } => {
             let request = RevealBid { auction, amount, nonce, key: None };
@@ -86,7 +86,8 @@ async fn create(client: &Client, out: &Out, args: CreateArgs) -> CliResult<()> {
 async fn seal(
     client: &Client,
     out: &Out,
-    (auction, amount): (u64, Credits),
+    auction: u64,
+    amount: Credits,
     by_hand: bool,
 ) -> CliResult<()> {
     let status = client.request(&GetStatus {}).await?;

@@ -121,24 +121,25 @@ impl Client {
         limit: Duration,
     ) -> CliResult<R::Reply> {
         let arguments = covey_node::control::to_json(request);
-        let reply = self.call((R::COMMAND, &arguments), limit).await?;
+        let reply = self.call(R::COMMAND, &arguments, limit).await?;
         serde_json::from_value(reply).ok().ok_or(CliError::Garbled)
     }
 
     /// Executes a command by its wire name, with the timeout `limit`.
     pub(super) async fn call(
         &self,
-        (command, arguments): (&str, &Value),
+        command: &str,
+        arguments: &Value,
         limit: Duration,
     ) -> CliResult<Value> {
-        self.post((&format!("command/{command}"), arguments), limit).await
+        self.post(&format!("command/{command}"), arguments, limit).await
     }
 
     /// Sends a request to an address below `/api`, with the timeout `limit`.
-    async fn post(&self, (path, arguments): (&str, &Value), limit: Duration) -> CliResult<Value> {
+    async fn post(&self, path: &str, arguments: &Value, limit: Duration) -> CliResult<Value> {
         let late = |_| CliError::TimedOut("the node did not answer in time".to_owned());
-        let body = ("application/json", Body::from(arguments.to_string()));
-        timeout(limit, self.exchange(path, body)).await.map_err(late)?
+        let body = Body::from(arguments.to_string());
+        timeout(limit, self.exchange(path, "application/json", body)).await.map_err(late)?
     }
 
     /// Stores the files that `add` adds to an archive; `add` may block.
@@ -151,7 +152,7 @@ impl Client {
             add(&mut archive)?;
             archive.into_inner()?.flush()
         });
-        let stored = self.exchange("content/tree", ("application/x-tar", body)).await?;
+        let stored = self.exchange("content/tree", "application/x-tar", body).await?;
         serde_json::from_value(stored).ok().ok_or(CliError::Garbled)
     }
 
@@ -163,8 +164,8 @@ impl Client {
         folder: &Path,
         replaces: bool,
     ) -> CliResult<()> {
-        let body = ("application/x-tar", Body::empty());
-        let (answer, _connection) = self.send((Method::GET, path), body).await?;
+        let (answer, _connection) =
+            self.send(Method::GET, path, "application/x-tar", Body::empty()).await?;
         let body = answer.into_body().into_data_stream().map_err(io::Error::other);
         let (files, folder) = (SyncIoBridge::new(StreamReader::new(body)), folder.to_owned());
         let unpacked = spawn_blocking(move || unpack(files, &folder, replaces));
@@ -172,8 +173,8 @@ impl Client {
         unpacked.await.map_err(io::Error::other).flatten().map_err(failed)
     }
 
-    async fn exchange(&self, path: &str, body: (&str, Body)) -> CliResult<Value> {
-        let (answer, _connection) = self.send((Method::POST, path), body).await?;
+    async fn exchange(&self, path: &str, media_type: &str, body: Body) -> CliResult<Value> {
+        let (answer, _connection) = self.send(Method::POST, path, media_type, body).await?;
         let body = collect(answer.into_body()).await?;
         serde_json::from_slice(&body).ok().ok_or(CliError::Garbled)
     }
@@ -182,8 +183,10 @@ impl Client {
     /// ends with the connection.
     pub(super) async fn send(
         &self,
-        (method, path): (Method, &str),
-        (media_type, body): (&str, Body),
+        method: Method,
+        path: &str,
+        media_type: &str,
+        body: Body,
     ) -> CliResult<(Response<Incoming>, Sender)> {
         let (authority, mut sender) = self.connect().await?;
         let request = hyper::Request::builder()
@@ -256,7 +259,7 @@ impl Client {
     pub(super) async fn login(&self) -> CliResult<String> {
         let code = entropy::bytes::<32>().map_err(|error| CliError::Failed(error.to_string()))?;
         let code = hex(&code);
-        self.post((&format!("login/{code}"), &Value::Null), ANSWER_TIMEOUT).await?;
+        self.post(&format!("login/{code}"), &Value::Null, ANSWER_TIMEOUT).await?;
         Ok(format!("{}/login/{code}", self.endpoint.url))
     }
 

@@ -96,7 +96,7 @@ async fn show(client: &Client, out: &Out) -> CliResult<()> {
 async fn barrier(client: &Client, out: &Out, verb: BarrierVerb) -> CliResult<()> {
     match verb {
         BarrierVerb::Wait { name, parties, session, wait } => {
-            wait_at(client, out, (name, parties), session, wait).await
+            wait_at(client, out, name, parties, session, wait).await
         }
         BarrierVerb::Break { name } => break_barrier(client, out, name).await,
     }
@@ -116,7 +116,8 @@ async fn break_barrier(client: &Client, out: &Out, barrier: Name) -> CliResult<(
 async fn wait_at(
     client: &Client,
     out: &Out,
-    (name, parties): (Name, u32),
+    name: Name,
+    parties: u32,
     session: Option<Name>,
     wait: Duration,
 ) -> CliResult<()> {

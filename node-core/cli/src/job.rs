@@ -85,7 +85,7 @@ pub(super) fn parent() -> Option<u64> {
 async fn follow(socket: &mut JobSocket, out: &Out, number: u64) -> CliResult<JobView> {
     let mut messages = Vec::new();
     if !out.json {
-        messages = socket.print(out, (number, true)).await?;
+        messages = socket.print(out, number, true).await?;
     }
     if out.closed() {
         // The reader has left, for example `head` in `covey run … | head`.
@@ -194,7 +194,7 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
             });
         }
         JobVerb::Logs { job, follow } => {
-            JobSocket::open(client).await?.print(out, (job, follow)).await?;
+            JobSocket::open(client).await?.print(out, job, follow).await?;
         }
         JobVerb::Wait { job } => wait(client, out, job).await?,
         JobVerb::Cancel { jobs } => {

@@ -68,9 +68,9 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: McpArgs) -> CliRe
     let path = format!("mcp?{}", query.join("&"));
     let mut socket = client.socket(&path).await?;
     let (session, mut lines) = (Mutex::new(AssistantSession::default()), read_lines());
-    while !pass_on(socket, (&session, &mut lines), out).await {
+    while !pass_on(socket, &session, &mut lines, out).await {
         session.lock().fail(LOST).iter().for_each(|answer| out.text(answer));
-        let connected = reconnect((place, &path), (&session, &mut lines), out).await;
+        let connected = reconnect(place, &path, &session, &mut lines, out).await;
         let Some(connected) = connected else { break };
         socket = connected;
     }
@@ -80,7 +80,8 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: McpArgs) -> CliRe
 /// Passes messages on. Returns `true` at the end of the input, and `false` if the node is lost.
 async fn pass_on(
     socket: WebSocketStream<TcpStream>,
-    (session, lines): (&Mutex<AssistantSession>, &mut mpsc::Receiver<String>),
+    session: &Mutex<AssistantSession>,
+    lines: &mut mpsc::Receiver<String>,
     out: &Out,
 ) -> bool {
     let (mut to, mut from) = socket.split();
@@ -112,8 +113,10 @@ async fn pass_on(
 /// Connects to the node once it runs again; `None` if the input ends before. Requests are refused
 /// meanwhile.
 async fn reconnect(
-    (place, path): (&NodeSelector, &str),
-    (session, lines): (&Mutex<AssistantSession>, &mut mpsc::Receiver<String>),
+    place: &NodeSelector,
+    path: &str,
+    session: &Mutex<AssistantSession>,
+    lines: &mut mpsc::Receiver<String>,
     out: &Out,
 ) -> Option<WebSocketStream<TcpStream>> {
     let mut connected = pin!(async {
@@ -205,7 +208,8 @@ fn read_lines() -> mpsc::Receiver<String> {
 pub(super) async fn tools(
     client: &Client,
     out: &Out,
-    (name, search): (Option<Name>, Option<String>),
+    name: Option<Name>,
+    search: Option<String>,
 ) -> CliResult<()> {
     let tools = client.request(&ListTools { name, search }).await?;
     out.result(&tools, || {

@@ -22,7 +22,7 @@ use crate::{
 pub(super) async fn run(client: &Client, out: &Out, verb: NameVerb) -> CliResult<()> {
     match verb {
         NameVerb::Register { names, meta, holder } => {
-            register(client, out, (names, holder), &meta).await
+            register(client, out, names, holder, &meta).await
         }
         NameVerb::Deregister { matching: true, terms, .. } => {
             let terms = read(client, terms).await?;
@@ -65,7 +65,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: NameVerb) -> CliResult
 async fn register(
     client: &Client,
     out: &Out,
-    (names, holder): (Vec<Name>, Option<Name>),
+    names: Vec<Name>,
+    holder: Option<Name>,
     meta: &[(String, String)],
 ) -> CliResult<()> {
     let metadata = metadata(meta);

@@ -64,7 +64,7 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: NodeArgs) -> CliR
         NodeVerb::Freeze => scheduling::freeze(&place.client()?, out, true).await,
         NodeVerb::Unfreeze => scheduling::freeze(&place.client()?, out, false).await,
         NodeVerb::Logs { node, lines, search } => {
-            log(&place.client()?, out, node.as_deref(), (lines, search)).await
+            log(&place.client()?, out, node.as_deref(), lines, search).await
         }
         NodeVerb::WhatIf { node } => what_if(&place.client()?, out, &node).await,
         NodeVerb::Rebalance { verb } => scheduling::rebalance(&place.client()?, out, verb).await,
@@ -291,7 +291,8 @@ async fn log(
     client: &Client,
     out: &Out,
     text: Option<&str>,
-    (lines, search): (u32, Option<String>),
+    lines: u32,
+    search: Option<String>,
 ) -> CliResult<()> {
     let node = match text {
         Some(text) => find::node(text, &find::named(&client.request(&ListNodes {}).await?))?,
@@ -327,7 +328,7 @@ pub(super) async fn api(
     command: &str,
     arguments: &serde_json::Value,
 ) -> CliResult<()> {
-    let reply = client.call((command, arguments), client::LONGEST_TIMEOUT).await?;
+    let reply = client.call(command, arguments, client::LONGEST_TIMEOUT).await?;
     out.text(&format!("{reply:#}"));
     Ok(())
 }

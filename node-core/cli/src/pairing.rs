@@ -123,7 +123,7 @@ pub(super) async fn ask(client: &Client, out: &Out, args: AskArgs) -> CliResult<
     let nearby: Vec<_> =
         pairing.nearby.iter().map(|node| (node.node, node.name.as_str())).collect();
     let node = find::node(&args.node, &nearby)?;
-    send_join_request(client, out, (node, args.wait)).await
+    send_join_request(client, out, node, args.wait).await
 }
 
 /// Waits until a dialled node is listed as nearby, which takes a moment. A timeout is no error: the
@@ -137,7 +137,7 @@ async fn wait_until_nearby(client: &Client, out: &Out, node: NodeId) -> CliResul
             ControlFlow::Continue("the other node has not responded yet".to_owned())
         }
     };
-    match wait::until((client, out), &Topic::Pairing, HELLO_TIMEOUT, nearby).await {
+    match wait::until(client, out, &Topic::Pairing, HELLO_TIMEOUT, nearby).await {
         Ok(()) | Err(CliError::TimedOut(_)) => Ok(()),
         Err(error) => Err(error),
     }
@@ -147,7 +147,8 @@ async fn wait_until_nearby(client: &Client, out: &Out, node: NodeId) -> CliResul
 async fn send_join_request(
     client: &Client,
     out: &Out,
-    (node, wait_for_answer): (NodeId, bool),
+    node: NodeId,
+    wait_for_answer: bool,
 ) -> CliResult<()> {
     if client.request(&GetStatus {}).await?.nodes_known > 1 {
         client.request(&RequestJoin { node }).await?;
@@ -164,7 +165,7 @@ async fn send_join_request(
         None if !pairing.rows.is_empty() => ControlFlow::Break(Ok(None)),
         None => ControlFlow::Continue("the join request is not sent yet".to_owned()),
     };
-    let shown = wait::until((client, out), &Topic::Pairing, CODE_TIMEOUT, shows_code).await?;
+    let shown = wait::until(client, out, &Topic::Pairing, CODE_TIMEOUT, shows_code).await?;
     let shown_code = shown.is_some();
     if let Some(OwnRequestView { name, digits, words, unconfirmed, .. }) = shown {
         let digits = digits.unwrap_or_default();
@@ -201,7 +202,7 @@ async fn wait_until_joined(
     };
     tokio::select! {
         entered = member(client, out, host, limit) => entered,
-        refusal = wait::until((client, out), &Topic::Pairing, limit * 2, refused) => refusal,
+        refusal = wait::until(client, out, &Topic::Pairing, limit * 2, refused) => refusal,
     }?;
     print_membership(client, out).await
 }
@@ -215,7 +216,7 @@ async fn member(client: &Client, out: &Out, host: NodeId, limit: Duration) -> Cl
             ControlFlow::Continue("the other node has not accepted the request yet".to_owned())
         }
     };
-    wait::until((client, out), &Topic::Nodes, limit, member).await
+    wait::until(client, out, &Topic::Nodes, limit, member).await
 }
 
 /// Prints the cluster and the role of this node.
@@ -374,7 +375,7 @@ pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResul
         return print_membership(client, out).await;
     }
     if !by_link {
-        return join_node(client, out, (host, args.wait)).await;
+        return join_node(client, out, host, args.wait).await;
     }
     warn(client, out).await?;
     client.request_within(&Join { link: target }, CODE_TIMEOUT * 2).await?;
@@ -387,13 +388,14 @@ pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResul
 async fn join_node(
     client: &Client,
     out: &Out,
-    (host, wait_for_answer): (NodeId, bool),
+    host: NodeId,
+    wait_for_answer: bool,
 ) -> CliResult<()> {
     wait_until_nearby(client, out, host).await?;
     let pairing = client.request(&GetPairing {}).await?;
     let near = pairing.nearby.iter().find(|near| near.node == host);
     let shares_key = near.is_some_and(|near| near.join_key == KeyMatch::Same);
-    match send_join_request(client, out, (host, wait_for_answer)).await {
+    match send_join_request(client, out, host, wait_for_answer).await {
         Err(refused) if shares_key || is_member(client, host).await? => {
             match member(client, out, host, JOIN_KEY_TIMEOUT).await {
                 Ok(()) => print_membership(client, out).await,

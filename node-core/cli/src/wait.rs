@@ -18,7 +18,8 @@ pub(super) const SILENCE: Duration = Duration::from_secs(1);
 /// Waits until `check` breaks with a result on the rows of `topic`. `check` continues with a
 /// description of the missing condition, which is printed as progress.
 pub(super) async fn until<R: DeserializeOwned, T>(
-    (client, out): (&Client, &Out),
+    client: &Client,
+    out: &Out,
     topic: &Topic,
     limit: Duration,
     mut check: impl FnMut(&TopicTable<R>) -> ControlFlow<CliResult<T>, String>,

@@ -164,7 +164,7 @@ impl Host {
             let error = "the node is stopping".to_owned();
             return self.refuse(&spec, epoch, ExitReason::NotStarted { error });
         }
-        let (instance, orders) = Instance::new(&spec, (epoch, token), body);
+        let (instance, orders) = Instance::new(&spec, epoch, token, body);
         match self.0.table.add(Arc::clone(&instance)) {
             Ok(()) => {
                 self.0

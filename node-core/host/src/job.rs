@@ -210,7 +210,8 @@ impl JobSpool {
     /// I/O errors, and `UnexpectedEof` if the output was closed before its end.
     pub async fn copy(
         &self,
-        (mut offset, follows): (u64, bool),
+        mut offset: u64,
+        follows: bool,
         to: &mut (impl AsyncWrite + Unpin + Send),
     ) -> io::Result<()> {
         let (mut size, mut file) = (self.0.size.subscribe(), None);
@@ -248,7 +249,8 @@ impl JobSpool {
     /// I/O errors.
     pub async fn separate<W: AsyncWrite + Unpin + Send>(
         &self,
-        (mut stdout, mut stderr): (W, W),
+        mut stdout: W,
+        mut stderr: W,
     ) -> io::Result<(W, W)> {
         if self.size() > 0 {
             let mut frames = BufReader::new(File::open(&self.0.path).await?).chain(END);
@@ -276,7 +278,7 @@ mod tests {
         let spool = JobSpool::new(folder.path().join("output"));
         let (mut near, mut far) = tokio::io::duplex(64);
         let reader = spool.clone();
-        let reading = tokio::spawn(async move { reader.copy((0, true), &mut far).await });
+        let reading = tokio::spawn(async move { reader.copy(0, true, &mut far).await });
         let frame = |stream, bytes: &[u8]| Some(OutputFrame { stream, bytes: bytes.to_vec() });
 
         spool.append(JobStream::Stdout, b"one").await.unwrap();
@@ -287,7 +289,7 @@ mod tests {
         assert_eq!(OutputFrame::read(&mut near).await.unwrap(), None);
 
         reading.await.unwrap().unwrap();
-        let (stdout, stderr) = spool.separate((Vec::new(), Vec::new())).await.unwrap();
+        let (stdout, stderr) = spool.separate(Vec::new(), Vec::new()).await.unwrap();
         assert_eq!((spool.size(), &stdout[..], &stderr[..]), (6, &b"one"[..], &b"two"[..]));
     }
 
@@ -300,7 +302,7 @@ mod tests {
         }
 
         let (mut end, mut length) = (Vec::new(), 0);
-        spool.copy((spool.end().await, false), &mut end).await.unwrap();
+        spool.copy(spool.end().await, false, &mut end).await.unwrap();
         let mut frames = &end[..];
         while let Some(frame) = OutputFrame::read(&mut frames).await.unwrap() {
             length += frame.bytes.len();
@@ -317,7 +319,7 @@ mod tests {
         spool.close();
 
         let mut read = Vec::new();
-        let error = spool.copy((0, true), &mut read).await.unwrap_err();
+        let error = spool.copy(0, true, &mut read).await.unwrap_err();
 
         assert_eq!(
             (error.kind(), &read[..]),

@@ -137,8 +137,10 @@ struct ReceivedBeacon {
 
 /// Sends beacons and receives those of other nodes, for ever. Cancel safe.
 pub(super) async fn run(
-    (node, instance): (NodeId, u64),
-    (beacons, book): (Beacons, AddressBook),
+    node: NodeId,
+    instance: u64,
+    beacons: Beacons,
+    book: AddressBook,
     sightings: mpsc::Sender<DuplicateSighting>,
 ) {
     let (arrivals, mut arrived) = mpsc::channel(ARRIVALS);
@@ -162,8 +164,8 @@ pub(super) async fn run(
             () = beacons.0.wake.notified() => look = now,
             Some(ReceivedBeacon { link, beacon, from: mut lobby }) = arrived.recv() => {
                 lobby.set_port(beacon.port);
-                let heard = (&beacon, lobby.ip());
-                match beacons.with(|state| state.on_beacon((node, instance), &link, heard)) {
+                let from = lobby.ip();
+                match beacons.with(|state| state.on_beacon(node, instance, &link, &beacon, from)) {
                     BeaconMeaning::Nothing => {}
                     BeaconMeaning::Node => {
                         let heard = vec![address::tcp_at(lobby)];

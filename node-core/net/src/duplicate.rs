@@ -79,9 +79,11 @@ impl DetectedDuplicate {
 
 /// Verifies sightings of a duplicate identity and reports real ones to the driver. Cancel safe.
 pub(super) async fn run(
-    (node, instance): (NodeId, ProcessInstance),
+    node: NodeId,
+    instance: ProcessInstance,
     met: DetectedDuplicate,
-    (mut sightings, events): (mpsc::Receiver<DuplicateSighting>, mpsc::Sender<NetEvent>),
+    mut sightings: mpsc::Receiver<DuplicateSighting>,
+    events: mpsc::Sender<NetEvent>,
 ) {
     let Some(peer) = peer_of(node) else { return };
     let mut asked: BTreeMap<SocketAddr, Instant> = BTreeMap::new();

@@ -54,8 +54,10 @@ pub(super) struct Witness {
 impl Net {
     pub(super) fn new(
         node: NodeId,
-        (table, book): (SendQueues, AddressBook),
-        (lobby, fabric): (mpsc::Sender<lobby::LobbyCommand>, mpsc::Sender<fabric::FabricCommand>),
+        table: SendQueues,
+        book: AddressBook,
+        lobby: mpsc::Sender<lobby::LobbyCommand>,
+        fabric: mpsc::Sender<fabric::FabricCommand>,
         witness: Witness,
         tasks: TaskSet,
     ) -> Self {

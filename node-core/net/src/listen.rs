@@ -54,13 +54,13 @@ impl Listeners {
         };
         let ips = of_this_machine(ips);
         if wanted == 0 {
-            return Self::begin(swarm, (network, ips), any_port, None);
+            return Self::begin(swarm, network, ips, any_port, None);
         }
         match check_free(network, &ips, wanted) {
-            Ok(()) => Self::begin(swarm, (network, ips), |_| wanted, None),
+            Ok(()) => Self::begin(swarm, network, ips, |_| wanted, None),
             Err(error) if wanted == default && concerns_port(&error) => {
                 tracing::info!(%network, %error, "default port refused: using another");
-                Self::begin(swarm, (network, ips), any_port, Some(wanted))
+                Self::begin(swarm, network, ips, any_port, Some(wanted))
             }
             Err(error) => Err(error),
         }
@@ -68,7 +68,8 @@ impl Listeners {
 
     fn begin<B: NetworkBehaviour>(
         swarm: &mut Swarm<B>,
-        (network, ips): (Network, Vec<IpAddr>),
+        network: Network,
+        ips: Vec<IpAddr>,
         port: impl FnOnce(&[IpAddr]) -> u16,
         missing: Option<u16>,
     ) -> Result<Self, NetError> {
@@ -188,8 +189,9 @@ mod tests {
         let other = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let wanted = other.local_addr().unwrap().port();
         let mut swarm = lobby::swarm(&Keypair::generate_ed25519()).unwrap();
-        let here = (Network::Lobby, vec![Ipv4Addr::LOCALHOST.into()]);
-        let mut listeners = Listeners::begin(&mut swarm, here, any_port, Some(wanted)).unwrap();
+        let ips = vec![Ipv4Addr::LOCALHOST.into()];
+        let mut listeners =
+            Listeners::begin(&mut swarm, Network::Lobby, ips, any_port, Some(wanted)).unwrap();
         let mut now = Instant::now();
         let mut look = |swarm: &mut _| {
             now += 2 * LOOK;

@@ -216,7 +216,7 @@ impl Lobby {
             }
             LobbyCommand::Answer(ticket, answer) => self.answer(ticket, &answer),
             LobbyCommand::SetHello(hello) => self.dials.hello = Some(hello),
-            LobbyCommand::Check(fabric, begun, reply) => self.check_peers((fabric, begun), reply),
+            LobbyCommand::Check(fabric, begun, reply) => self.check_peers(fabric, begun, reply),
             #[cfg(test)]
             LobbyCommand::Suspect(lobby) => {
                 let _full = self.sightings.try_send(DuplicateSighting { lobby });

@@ -62,7 +62,7 @@ pub(super) async fn run(
             _ = tick.tick() => {}
         }
         let lobby = own.borrow_and_update().clone();
-        let found = exchange_files(&folder, &file, (&lobby, &mut noted)).await;
+        let found = exchange_files(&folder, &file, &lobby, &mut noted).await;
         let failed = found.is_err();
         if let Err(error) = &found
             && !failing
@@ -82,7 +82,8 @@ pub(super) async fn run(
 async fn exchange_files(
     folder: &Path,
     file: &Path,
-    (lobby, noted): (&Vec<String>, &mut Vec<String>),
+    lobby: &Vec<String>,
+    noted: &mut Vec<String>,
 ) -> io::Result<Vec<LocalInstance>> {
     match check_private(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => create_private(folder)?,
@@ -169,8 +170,7 @@ mod tests {
         {
             let (own, lobby) = (folder.join("own.json"), vec!["/ip4/10.0.0.1/tcp/1".to_owned()]);
 
-            let refused =
-                exchange_files(&folder, &own, (&lobby, &mut Vec::new())).await.unwrap_err();
+            let refused = exchange_files(&folder, &own, &lobby, &mut Vec::new()).await.unwrap_err();
 
             assert!(refused.to_string().contains(reason), "{refused}");
         }

@@ -86,11 +86,11 @@ pub fn start(
     let (beacons, duplicates) = (Beacons::default(), DetectedDuplicate::default());
     // Held by the lobby: the tasks below end with the lobby.
     let (alive, over) = watch::channel(());
-    let follow = duplicate::run((node, instance), duplicates.clone(), (seen, events.clone()));
+    let follow = duplicate::run(node, instance, duplicates.clone(), seen, events.clone());
     tasks.spawn_critical("duplicate detection", until_over(over.clone(), follow));
     if config.mdns {
-        let known = (beacons.clone(), book.clone());
-        let beacon = beacon::run((node, instance.number), known, sightings.clone());
+        let beacon =
+            beacon::run(node, instance.number, beacons.clone(), book.clone(), sightings.clone());
         tasks.spawn_critical("beacons", until_over(over, beacon));
     }
     let same_machine = config.same_machine.is_some();
@@ -141,7 +141,7 @@ pub fn start(
     });
     tasks.spawn_critical("lobby", lobby_task.run(lobby_commands));
     let witness = Witness { beacons: config.mdns.then_some(beacons), duplicates, ports };
-    let net = Net::new(node, (table, book), (lobby, fabric), witness, tasks);
+    let net = Net::new(node, table, book, lobby, fabric, witness, tasks);
     Ok((net, driver, PendingFabric(Box::new(start_fabric))))
 }
 

@@ -73,7 +73,7 @@ fn write(path: &Path) -> io::Result<()> {
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let fresh = path.with_extension("fresh");
     let file = fs::File::create(&fresh)?;
-    exchange(path, (&fresh, file), bytes)
+    exchange(path, &fresh, file, bytes)
 }
 
 /// Replaces a file like [`replace`], by a file that only this user can read.
@@ -93,11 +93,11 @@ pub fn replace_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let file = options.open(&fresh)?;
-    exchange(path, (&fresh, file), bytes)
+    exchange(path, &fresh, file, bytes)
 }
 
 /// Writes `bytes` to the draft, and renames the draft to `path`.
-fn exchange(path: &Path, (fresh, mut file): (&Path, fs::File), bytes: &[u8]) -> io::Result<()> {
+fn exchange(path: &Path, fresh: &Path, mut file: fs::File, bytes: &[u8]) -> io::Result<()> {
     file.write_all(bytes)?;
     file.sync_all()?;
     fs::rename(fresh, path)?;

@@ -128,7 +128,8 @@ impl RaftCalls {
     /// request.
     pub(super) async fn request(
         &self,
-        (node, to): (NodeId, Option<RaftId>),
+        node: NodeId,
+        to: Option<RaftId>,
         question: RaftRequest,
         mut timeout: Duration,
     ) -> Result<RaftResponse, RaftCallError> {

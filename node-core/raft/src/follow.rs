@@ -130,9 +130,10 @@ impl GroupFollower {
 
     async fn try_open(&self, path: &Path) -> Result<(), ConsensusError> {
         let Some((of, around)) = &self.target else { return Ok(()) };
-        let watched = (around.subscribe(), self.thresholds.clone());
+        let around = around.subscribe();
+        let thresholds = self.thresholds.clone();
         let transport = Arc::clone(&self.transport);
-        let group = RaftGroup::open(path, (*of, self.me), transport, watched).await?;
+        let group = RaftGroup::open(path, *of, self.me, transport, around, thresholds).await?;
         self.current.store(Some(group));
         self.opened.send_replace(());
         Ok(())

@@ -60,6 +60,14 @@ use super::{
 /// Slow machines and networks extend every such timeout in proportion.
 pub const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Stored state from which a member starts.
+pub(super) struct LoadedStore {
+    pub(super) id: RaftId,
+    pub(super) log: RaftLog,
+    pub(super) state: StateMachine,
+    pub(super) overlay: OverlayStore,
+}
+
 /// Member of the Raft group on this node, until closed.
 pub struct RaftGroup {
     pub(super) me: NodeId,
@@ -138,34 +146,37 @@ impl RaftGroup {
     /// See [`ConsensusError`].
     pub async fn open(
         path: &Path,
-        (of, me): (RaftGroupId, NodeId),
+        of: RaftGroupId,
+        me: NodeId,
         transport: Arc<dyn RaftTransport>,
-        (around, thresholds): (
-            watch::Receiver<MembershipSnapshot>,
-            watch::Receiver<VoterThresholds>,
-        ),
+        around: watch::Receiver<MembershipSnapshot>,
+        thresholds: watch::Receiver<VoterThresholds>,
     ) -> Result<Arc<Self>, ConsensusError> {
         let (disk, mut loaded) = LogDisk::open(path).await?;
         let id = loaded.id;
         let state = StateMachine::new(disk.clone(), &mut loaded).map_err(|source| {
             ConsensusError::Damaged { path: path.to_owned(), what: "the state", source }
         })?;
-        let kept = (id, RaftLog::new(disk, &mut loaded), state);
-        let tuning = (thresholds, Self::config());
+        let log = RaftLog::new(disk, &mut loaded);
         let overlay = OverlayStore::open(path, of.cluster, me).await?;
-        let group = Self::start(kept, overlay, (of, me), (transport, around), tuning).await?;
+        let store = LoadedStore { id, log, state, overlay };
+        let group =
+            Self::start(store, of, me, transport, around, thresholds, Self::config()).await?;
         group.follow_majority();
         Ok(group)
     }
 
-    /// Starts the member from a loaded store: Raft id, log and cluster state.
+    /// Starts the member from a loaded store.
     pub(super) async fn start(
-        (id, log, state): (RaftId, RaftLog, StateMachine),
-        overlay: OverlayStore,
-        (of, me): (RaftGroupId, NodeId),
-        (transport, around): (Arc<dyn RaftTransport>, watch::Receiver<MembershipSnapshot>),
-        (thresholds, config): (watch::Receiver<VoterThresholds>, Config),
+        store: LoadedStore,
+        of: RaftGroupId,
+        me: NodeId,
+        transport: Arc<dyn RaftTransport>,
+        around: watch::Receiver<MembershipSnapshot>,
+        thresholds: watch::Receiver<VoterThresholds>,
+        config: Config,
     ) -> Result<Arc<Self>, ConsensusError> {
+        let LoadedStore { id, log, state, overlay } = store;
         let calls = Arc::new(RaftCalls::new(transport, of)?);
         let links = RaftLinks { calls: Arc::clone(&calls), disk: log.disk().clone() };
         let raft = Raft::new(id, Arc::new(config), links, log.clone(), state.clone()).await;
@@ -211,11 +222,13 @@ impl RaftGroup {
     #[cfg(test)]
     pub(super) async fn open_with(
         path: &Path,
-        who: (RaftGroupId, NodeId),
-        (transport, around): (Arc<dyn RaftTransport>, watch::Receiver<MembershipSnapshot>),
+        of: RaftGroupId,
+        me: NodeId,
+        transport: Arc<dyn RaftTransport>,
+        around: watch::Receiver<MembershipSnapshot>,
         thresholds: VoterThresholds,
     ) -> Result<Arc<Self>, ConsensusError> {
-        Self::open(path, who, transport, (around, watch::channel(thresholds).1)).await
+        Self::open(path, of, me, transport, around, watch::channel(thresholds).1).await
     }
 
     pub(super) fn config() -> Config {
@@ -282,7 +295,7 @@ impl RaftGroup {
         key: Option<IdempotencyKey>,
         timeout: Duration,
     ) -> Result<ApplyResponse, ProposeError> {
-        self.propose_as(&self.number(), (None, proposal.into()), key, timeout).await
+        self.propose_as(&self.number(), None, proposal.into(), key, timeout).await
     }
 
     /// Returns a new proposal number. While the number exists, its proposal is applied once,
@@ -300,7 +313,8 @@ impl RaftGroup {
     pub async fn propose_as(
         &self,
         number: &ProposalNumber,
-        (agent, proposal): (Option<&Name>, Proposal),
+        agent: Option<&Name>,
+        proposal: Proposal,
         key: Option<IdempotencyKey>,
         timeout: Duration,
     ) -> Result<ApplyResponse, ProposeError> {
@@ -311,7 +325,7 @@ impl RaftGroup {
         if checked && role < Some(least) {
             return Err(ProposeError::Forbidden);
         }
-        let key = key.map(|key| RequestKey::new(key, (self.me, agent), &proposal));
+        let key = key.map(|key| RequestKey::new(key, self.me, agent, &proposal));
         let (agent, id) = (agent.cloned(), Some(number.id));
         let entry = ProposalEntry {
             agent,
@@ -352,7 +366,7 @@ impl RaftGroup {
                 Some((id, node)) => {
                     let question = RaftRequest::Propose(entry.clone());
                     let limit = left.min(self.stretch(Self::PROPOSE_TIMEOUT));
-                    let asked = self.calls.request((node, Some(id)), question, limit);
+                    let asked = self.calls.request(node, Some(id), question, limit);
                     let mut leader = self.leader.clone();
                     let answer = tokio::select! {
                         biased;
@@ -417,7 +431,7 @@ impl RaftGroup {
             let index = match leader_of(&metrics) {
                 Some((id, _)) if id == self.id => self.read_index(left).await.ok(),
                 Some((id, node)) => {
-                    match self.calls.request((node, Some(id)), RaftRequest::Index, left).await {
+                    match self.calls.request(node, Some(id), RaftRequest::Index, left).await {
                         Ok(RaftResponse::Index(index)) => index.ok(),
                         Ok(_) | Err(_) => None,
                     }

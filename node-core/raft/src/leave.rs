@@ -59,7 +59,7 @@ impl RaftGroup {
                     }
                 }
                 Some((id, node)) => {
-                    let asked = self.calls.request((node, Some(id)), RaftRequest::Leave, left);
+                    let asked = self.calls.request(node, Some(id), RaftRequest::Leave, left);
                     if let Ok(RaftResponse::Left) = asked.await {
                         return;
                     }
@@ -148,7 +148,8 @@ impl RaftGroup {
                 return;
             }
             let asked = self.calls.request(
-                (node, Some(next)),
+                node,
+                Some(next),
                 RaftRequest::Stand,
                 Self::ELECTION_START_TIMEOUT,
             );

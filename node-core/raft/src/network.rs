@@ -54,7 +54,7 @@ impl RaftNetworkFactory<Types> for RaftLinks {
 
     async fn new_client(&mut self, target: RaftId, peer: &RaftNode) -> RaftPeer {
         let (calls, disk) = (Arc::clone(&self.calls), self.disk.clone());
-        let telling = ReplicationStream::new(Arc::clone(&calls), (*peer, target));
+        let telling = ReplicationStream::new(Arc::clone(&calls), *peer, target);
         RaftPeer { calls, disk, target, peer: *peer, last_ack: None, stream: telling }
     }
 }
@@ -65,8 +65,10 @@ impl RaftPeer {
         question: RaftRequest,
         option: &RPCOption,
     ) -> Result<RaftResponse, RpcError<E>> {
-        let to = (self.peer.node(), Some(self.target));
-        self.calls.request(to, question, option.hard_ttl()).await.map_err(rpc_error)
+        self.calls
+            .request(self.peer.node(), Some(self.target), question, option.hard_ttl())
+            .await
+            .map_err(rpc_error)
     }
 
     #[expect(clippy::result_large_err, reason = "the error is openraft's")]

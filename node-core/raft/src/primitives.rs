@@ -117,8 +117,8 @@ impl Primitives {
     ) -> Result<CoordinationResponse, ProposeError> {
         act.check_for_user()?;
         let (group, limit) = (self.open_group().await?, limit.max(PROPOSE_TIMEOUT));
-        let asked = (self.agent.as_ref(), act.into());
-        let granted = group.propose_as(&group.number(), asked, key, limit).await?;
+        let granted =
+            group.propose_as(&group.number(), self.agent.as_ref(), act.into(), key, limit).await?;
         if let ApplyResponse::Coordination(done) = granted {
             Ok(done)
         } else {

@@ -86,9 +86,8 @@ impl RaftGroup {
         }
         let alive = self.membership.borrow().alive.clone();
         for (id, peer) in members.nodes().filter(|(_, peer)| alive.contains(&peer.node())) {
-            let to = (peer.node(), Some(*id));
             if let Ok(RaftResponse::Who { last, .. }) =
-                self.calls.request(to, RaftRequest::Who, ASK_TIMEOUT).await
+                self.calls.request(peer.node(), Some(*id), RaftRequest::Who, ASK_TIMEOUT).await
                 && last > self.log.last()
             {
                 return Err(RecoveryError::Elsewhere { node: peer.node() });
@@ -141,7 +140,7 @@ impl RaftGroup {
         agreed.begin_generation();
         let (term, index) = self.log.last();
         let last = LogId::new(openraft::CommittedLeaderId::new(term, self.id), index);
-        begin(path, self.me, (&agreed, last)).await?;
+        begin(path, self.me, &agreed, last).await?;
         Ok(agreed.revision())
     }
 }
@@ -152,14 +151,15 @@ pub(super) async fn create_empty_generation(path: &Path, me: NodeId) -> Result<(
     let mut agreed = ClusterState::default();
     agreed.begin_generation();
     let first = LogId::new(openraft::CommittedLeaderId::new(0, 0), 0);
-    begin(path, me, (&agreed, first)).await
+    begin(path, me, &agreed, first).await
 }
 
 /// Writes a generation with the cluster state `agreed`, as of entry `last`; `me` is the only voter.
 async fn begin(
     path: &Path,
     me: NodeId,
-    (agreed, last): (&ClusterState, LogId),
+    agreed: &ClusterState,
+    last: LogId,
 ) -> Result<(), ConsensusError> {
     let (disk, loaded) = LogDisk::open(path).await?;
     let nodes = BTreeMap::from([(loaded.id, RaftNode::from(me))]);

@@ -47,9 +47,16 @@ struct DelayedAppend {
 }
 
 impl ReplicationStream {
-    pub(super) fn new(calls: Arc<RaftCalls>, target: (RaftNode, RaftId)) -> Self {
+    pub(super) fn new(calls: Arc<RaftCalls>, node: RaftNode, id: RaftId) -> Self {
         let waiting = AppendWaiter::default();
-        Self { calls, target, sent_commit: None, last_message: None, follows: false, waiting }
+        Self {
+            calls,
+            target: (node, id),
+            sent_commit: None,
+            last_message: None,
+            follows: false,
+            waiting,
+        }
     }
 
     /// Returns `true` if `commit` is later than the commit index of the follower.

@@ -593,8 +593,8 @@ impl Site {
         self.around.insert(node, sender);
         let port = Arc::new(Port { switch: Arc::clone(&self.switch), from: id(node) });
         let path = self.path_in(of, node);
-        let parts = (port as Arc<dyn RaftTransport>, around);
-        let group = RaftGroup::open_with(&path, (of, id(node)), parts, self.thresholds);
+        let transport = port as Arc<dyn RaftTransport>;
+        let group = RaftGroup::open_with(&path, of, id(node), transport, around, self.thresholds);
         let group = group.await.unwrap();
         self.switch.ports.lock().unwrap().insert(id(node), Arc::downgrade(&group));
         self.groups.insert(node, group);

@@ -87,8 +87,8 @@ impl<'a> Encoded<'a> {
     pub(super) fn new(event: &'a EventRecord) -> Result<Self, sql::Error> {
         let fact = serde_json::to_string(&event.fact)
             .map_err(|error| sql::Error::Encode(Box::new(error)))?;
-        let names = (event.origin.0.as_slice(), event.actor.as_ref().map(|it| it.0.as_slice()));
-        let sum = checksum(names, numbers_of(event), &fact);
+        let actor = event.actor.as_ref().map(|it| it.0.as_slice());
+        let sum = checksum(event.origin.0.as_slice(), actor, numbers_of(event), &fact);
         Ok(Self { event, fact, sum })
     }
 }
@@ -159,7 +159,7 @@ impl EventRow {
 
 /// CRC-32 of an event: origin, actor, numbers and fact. A fast checksum suffices against errors of
 /// the disk, and thousands are computed per second.
-fn checksum((origin, actor): (&[u8], Option<&[u8]>), numbers: [i64; 3], fact: &str) -> i64 {
+fn checksum(origin: &[u8], actor: Option<&[u8]>, numbers: [i64; 3], fact: &str) -> i64 {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(origin);
     hasher.update(actor.unwrap_or_default());
@@ -177,9 +177,10 @@ pub(super) fn event_of(row: &SqliteRow) -> Result<Arc<EventRecord>, BadRow> {
 /// Verifies the checksum of a row of [`COLUMNS`], if there is one; `None` if the row is no event.
 pub(super) fn has_valid_checksum(row: &SqliteRow) -> Option<bool> {
     let Some(sum) = row.try_get::<Option<i64>, _>(6).ok()? else { return Some(true) };
-    let names = (row.try_get(0).ok()?, row.try_get(4).ok()?);
+    let origin = row.try_get(0).ok()?;
+    let actor = row.try_get(4).ok()?;
     let number = |index: usize| row.try_get::<i64, _>(index).ok();
-    Some(sum == checksum(names, [number(1)?, number(2)?, number(3)?], row.try_get(5).ok()?))
+    Some(sum == checksum(origin, actor, [number(1)?, number(2)?, number(3)?], row.try_get(5).ok()?))
 }
 
 fn read(row: &SqliteRow) -> Option<EventRecord> {

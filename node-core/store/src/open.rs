@@ -79,11 +79,12 @@ impl Store {
         me: NodeId,
         events: mpsc::Sender<StoreEvent>,
     ) -> Result<(Self, StoredState), StoreError> {
-        Self::open_with((path, me), events, writing(path)).await
+        Self::open_with(path, me, events, writing(path)).await
     }
 
     pub(super) async fn open_with(
-        (path, me): (&Path, NodeId),
+        path: &Path,
+        me: NodeId,
         events: mpsc::Sender<StoreEvent>,
         options: SqliteConnectOptions,
     ) -> Result<(Self, StoredState), StoreError> {
@@ -105,7 +106,7 @@ impl Store {
         let (commits, news) = watch::channel(0);
         let (say, fault) = watch::channel(None);
         let file = DatabaseFile { connection, options, ids, recovery_file: keeper };
-        let writer = StoreWriter::new(file, queue, events.clone(), (commits, say));
+        let writer = StoreWriter::new(file, queue, events.clone(), commits, say);
         writer.start().map_err(|error| fail(error.into()))?;
         let check = Task::spawn(check_soon(readers.clone(), jobs.downgrade()));
         let store = Self {

@@ -143,7 +143,7 @@ impl RecordBatch {
         let size = write_events(&self.events, ids, to).await?;
         for (origin, first) in &self.starts {
             let origin = ids.node(*origin, to).await?;
-            write_start((origin, column(*first)), to).await?;
+            write_start(origin, column(*first), to).await?;
         }
         if let Some(addresses) = &self.addresses {
             write_addresses(addresses, to).await?;
@@ -353,10 +353,7 @@ fn plain_insert_sql(rows: usize) -> String {
 }
 
 /// Removes the events of a node before `first`; the next event has that number, or a later one.
-async fn write_start(
-    (origin, first): (i64, i64),
-    to: &mut SqliteConnection,
-) -> Result<(), sql::Error> {
+async fn write_start(origin: i64, first: i64, to: &mut SqliteConnection) -> Result<(), sql::Error> {
     sql::query("DELETE FROM event WHERE origin = ? AND seq < ?")
         .bind(origin)
         .bind(first)

@@ -179,7 +179,7 @@ async fn full_disk_fails_this_append_whole_and_every_later_one() {
     let folder = Folder::new();
     let (events, said) = mpsc::channel(16);
     let options = writing(&folder.database()).pragma("max_page_count", "60");
-    let (store, _) = Store::open_with((&folder.database(), A), events, options).await.unwrap();
+    let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
     let mut store = Told { store, said };
 
     store.append(1, vec![event(A, 1, 1, started())]).await;

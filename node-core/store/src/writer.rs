@@ -127,7 +127,8 @@ impl StoreWriter {
         file: DatabaseFile,
         jobs: mpsc::Receiver<WriterJob>,
         events: mpsc::Sender<StoreEvent>,
-        (news, fault): (watch::Sender<u64>, watch::Sender<Option<StoreFault>>),
+        news: watch::Sender<u64>,
+        fault: watch::Sender<Option<StoreFault>>,
     ) -> Self {
         let grown = (Retention::default().bytes, 0);
         let (unsaid, unwritten, damage) = (VecDeque::new(), None, None);

@@ -120,7 +120,7 @@ impl Certificate {
     #[must_use]
     pub fn found(cluster_key: &SigningKey, node: NodeId, now: Wall) -> Self {
         let cluster = ClusterId(cluster_key.verifying_key().to_bytes());
-        let link = Link::sign(cluster_key, cluster, (node, Role::Admin), (1, now, None));
+        let link = Link::sign(cluster_key, cluster, node, Role::Admin, 1, now, None);
         Self { cluster, links: vec![link] }
     }
 
@@ -129,10 +129,13 @@ impl Certificate {
     pub fn issue(
         &self,
         key: &SigningKey,
-        (node, role): (NodeId, Role),
-        (serial, issued, expires): (u64, Wall, Option<Wall>),
+        node: NodeId,
+        role: Role,
+        serial: u64,
+        issued: Wall,
+        expires: Option<Wall>,
     ) -> Self {
-        let link = Link::sign(key, self.cluster, (node, role), (serial, issued, expires));
+        let link = Link::sign(key, self.cluster, node, role, serial, issued, expires);
         let links = self.links.iter().cloned().chain([link]).collect();
         Self { cluster: self.cluster, links }
     }
@@ -266,8 +269,11 @@ impl Link {
     fn sign(
         key: &SigningKey,
         cluster: ClusterId,
-        (node, role): (NodeId, Role),
-        (serial, issued, expires): (u64, Wall, Option<Wall>),
+        node: NodeId,
+        role: Role,
+        serial: u64,
+        issued: Wall,
+        expires: Option<Wall>,
     ) -> Self {
         let issuer = key.verifying_key().to_bytes();
         let signature = NodeSignature([0; 64]);
@@ -350,8 +356,8 @@ mod tests {
     #[test]
     fn chain_of_admins_leads_back_to_the_cluster_key() {
         let (cluster, founder) = founded();
-        let second = founder.issue(&key(2), (node(3), Role::Admin), (7, Wall(20), None));
-        let third = second.issue(&key(3), (node(4), Role::Worker), (8, Wall(30), None));
+        let second = founder.issue(&key(2), node(3), Role::Admin, 7, Wall(20), None);
+        let third = second.issue(&key(3), node(4), Role::Worker, 8, Wall(30), None);
 
         assert_eq!(third.verify(cluster, Wall(40)), Ok((node(4), Role::Worker)));
     }
@@ -359,8 +365,8 @@ mod tests {
     #[test]
     fn worker_cannot_admit_anyone() {
         let (cluster, founder) = founded();
-        let worker = founder.issue(&key(2), (node(3), Role::Worker), (7, Wall(20), None));
-        let forged = worker.issue(&key(3), (node(4), Role::Admin), (8, Wall(30), None));
+        let worker = founder.issue(&key(2), node(3), Role::Worker, 7, Wall(20), None);
+        let forged = worker.issue(&key(3), node(4), Role::Admin, 8, Wall(30), None);
 
         assert_eq!(
             forged.verify(cluster, Wall(40)),
@@ -379,9 +385,9 @@ mod tests {
     #[test]
     fn revoked_admin_vouches_only_for_its_existing_members() {
         let (_, founder) = founded();
-        let second = founder.issue(&key(2), (node(3), Role::Admin), (7, Wall(20), None));
-        let third = second.issue(&key(3), (node(4), Role::Worker), (8, Wall(30), None));
-        let forged = founder.issue(&key(2), (node(5), Role::Admin), (9, Wall(20), None));
+        let second = founder.issue(&key(2), node(3), Role::Admin, 7, Wall(20), None);
+        let third = second.issue(&key(3), node(4), Role::Worker, 8, Wall(30), None);
+        let forged = founder.issue(&key(2), node(5), Role::Admin, 9, Wall(20), None);
         let mut revocations = Revocations::default();
 
         let kept = second.signed_by(node(2)).collect();
@@ -396,8 +402,8 @@ mod tests {
     #[test]
     fn lowered_role_holds_for_every_certificate_that_the_node_ever_had() {
         let (_, founder) = founded();
-        let second = founder.issue(&key(2), (node(3), Role::Admin), (7, Wall(20), None));
-        let forged = second.issue(&key(3), (node(5), Role::Admin), (9, Wall(20), None));
+        let second = founder.issue(&key(2), node(3), Role::Admin, 7, Wall(20), None);
+        let forged = second.issue(&key(3), node(5), Role::Admin, 9, Wall(20), None);
         let mut revocations = Revocations::default();
 
         let operator = Revocation { role: Some(Role::Operator), ..Revocation::default() };
@@ -413,7 +419,7 @@ mod tests {
     #[test]
     fn certificate_ends_at_its_expiry() {
         let (cluster, founder) = founded();
-        let guest = founder.issue(&key(2), (node(3), Role::Worker), (7, Wall(20), Some(Wall(30))));
+        let guest = founder.issue(&key(2), node(3), Role::Worker, 7, Wall(20), Some(Wall(30)));
 
         assert!(guest.verify(cluster, Wall(30)).is_ok());
         assert_eq!(guest.verify(cluster, Wall(31)), Err(CertificateError::Expired));

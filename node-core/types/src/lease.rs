@@ -71,7 +71,7 @@ impl LeaseHolder {
     /// else any session of the node: all sessions belong to one user, and the token distinguishes
     /// them.
     #[must_use]
-    pub fn is(&self, (node, agent): (NodeId, Option<&Name>)) -> bool {
+    pub fn is(&self, node: NodeId, agent: Option<&Name>) -> bool {
         self.node == node && agent == self.agent.then_some(&self.session)
     }
 }

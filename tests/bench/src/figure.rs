@@ -33,13 +33,14 @@ impl Report {
 
     /// Reports the median of `samples`; nothing without samples.
     pub(crate) fn median(&mut self, name: &'static str, unit: &'static str, samples: &[f64]) {
-        self.quantile((name, unit), samples, 50);
+        self.quantile(name, unit, samples, 50);
     }
 
     /// Reports the given percentile of `samples`; nothing without samples.
     pub(crate) fn quantile(
         &mut self,
-        (name, unit): (&'static str, &'static str),
+        name: &'static str,
+        unit: &'static str,
         samples: &[f64],
         percent: usize,
     ) {
@@ -119,7 +120,7 @@ mod tests {
 
     fn told(samples: &[f64], percent: usize) -> Figure {
         let mut report = Report::new(false);
-        report.quantile(("name", "ms"), samples, percent);
+        report.quantile("name", "ms", samples, percent);
         report.table.pop().unwrap()
     }
 

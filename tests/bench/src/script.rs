@@ -38,7 +38,7 @@ pub(crate) async fn measure(
     let ended = tokio::time::timeout(SCRIPT_TIMEOUT, run(before, what, &mut measured)).await;
     for Wanted(name, unit, percent) in wanted {
         match measured.iter().find(|figure| figure.name == *name) {
-            Some(figure) => report.quantile((name, unit), &figure.samples, *percent),
+            Some(figure) => report.quantile(name, unit, &figure.samples, *percent),
             None => report.absent(name, "its script did not come to an end"),
         }
     }

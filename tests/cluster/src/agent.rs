@@ -92,7 +92,7 @@ pub fn delegate(name: &str, rules: &[&str]) -> Value {
 /// The session participant from the examples that asks a language model, behind the API at `url`. States
 /// its price in credits for 1,000 tokens.
 #[must_use]
-pub fn author(name: &str, (url, model): (&str, &str), role: &str, price: u64) -> Value {
+pub fn author(name: &str, url: &str, model: &str, role: &str, price: u64) -> Value {
     let program = STANDARD.encode(include_bytes!("../../../examples/agents/model/agent.py"));
     let files = json!([{ "path": "agent.py", "contents": program }]);
     let url = format!("OPENAI_BASE_URL={url}");

@@ -46,11 +46,12 @@ impl Caller {
     /// The head of an answer that reports an error, and I/O errors.
     pub fn content(
         &self,
-        (method, address): (&str, &str),
+        method: &str,
+        address: &str,
         body: &[u8],
         limit: Duration,
     ) -> io::Result<TcpStream> {
-        self.lan.inside(self.host, || self.door.content((method, address), body, limit))
+        self.lan.inside(self.host, || self.door.content(method, address, body, limit))
     }
 }
 
@@ -143,7 +144,8 @@ impl Door {
 
     fn content(
         &self,
-        (method, address): (&str, &str),
+        method: &str,
+        address: &str,
         body: &[u8],
         limit: Duration,
     ) -> io::Result<TcpStream> {

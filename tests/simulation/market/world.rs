@@ -288,7 +288,7 @@ impl Bazaar {
             Turn::Said(node, number) => {
                 if self.reaches(node) {
                     let act = self.said[number].clone();
-                    drop(self.agree((node, None), None, act));
+                    drop(self.agree(node, None, None, act));
                 }
             }
             Turn::Follow(node) => {
@@ -353,7 +353,7 @@ impl Bazaar {
         let fresh = self.storm.planted == Some(Planted::FreshNumbers);
         let process = if fresh { tries } else { 0 };
         let id = ProposalId { process, number: number.try_into().unwrap(), oldest: 0 };
-        let outcome = self.agree((by, Some(number)), Some(id), act);
+        let outcome = self.agree(by, Some(number), Some(id), act);
         if !self.lost() && self.wanted[number].answered.is_none() {
             self.wanted[number].answered = Some(outcome);
             let delay = self.dice.log_micros(200, 200_000) * 1_000;
@@ -375,19 +375,15 @@ impl Bazaar {
             let (amount, nonce) = self.sealed[&(auction, by)];
             self.offer_when(
                 by,
-                (auction, AuctionPhase::Revealing),
+                auction,
+                AuctionPhase::Revealing,
                 AuctionOffer::Reveal { amount, nonce },
             );
         }
     }
 
     /// Makes an offer some time after the auction has reached `phase`.
-    fn offer_when(
-        &mut self,
-        by: usize,
-        (auction, phase): (u64, AuctionPhase),
-        offer: AuctionOffer,
-    ) {
+    fn offer_when(&mut self, by: usize, auction: u64, phase: AuctionPhase, offer: AuctionOffer) {
         let economics = self.truth.economics();
         let Some(it) = economics.auctions().get(auction) else { return };
         let due = if it.phase == phase { self.now } else { it.due().max(self.now) };
@@ -411,7 +407,8 @@ impl Bazaar {
 
     fn agree(
         &mut self,
-        (node, wanted): (usize, Option<usize>),
+        node: usize,
+        wanted: Option<usize>,
         id: Option<ProposalId>,
         act: EconomicsCommand,
     ) -> ApplyResult {

@@ -60,7 +60,8 @@ impl Disk {
     /// Queues a write and returns the time at which it becomes durable.
     pub(crate) fn append(
         &mut self,
-        (now, delay): (u64, u64),
+        now: u64,
+        delay: u64,
         ticket: Ticket,
         records: Vec<StoreRecord>,
     ) -> u64 {

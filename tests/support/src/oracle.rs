@@ -88,7 +88,8 @@ impl Oracle {
         &mut self,
         ticket: Ticket,
         result: &Result<CommandOutcome, CommandError>,
-        (machines, wall): (&[Machine], Wall),
+        machines: &[Machine],
+        wall: Wall,
     ) {
         let Some((process, command)) = self.asked.remove(&ticket) else { return };
         let Ok(outcome) = result else {
@@ -97,7 +98,7 @@ impl Oracle {
         };
         self.kept += 1;
         self.claimed(process, &command, outcome);
-        self.told(process, outcome, (machines, wall));
+        self.told(process, outcome, machines, wall);
         let disk = machines.get(process.0).map(|machine| &machine.disk);
         for key in written_by(&command) {
             let stamp = disk.and_then(|disk| disk.shared.get(&key)).map(|(stamp, _)| *stamp);
@@ -117,7 +118,8 @@ impl Oracle {
         &mut self,
         process: (usize, u64),
         outcome: &CommandOutcome,
-        (machines, wall): (&[Machine], Wall),
+        machines: &[Machine],
+        wall: Wall,
     ) {
         let CommandOutcome::Reported(receipt) = outcome else { return };
         let last = receipt.first + u64::from(receipt.count) - 1;

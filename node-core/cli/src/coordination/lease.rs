@@ -21,7 +21,7 @@ const WATCH: Duration = Duration::from_mins(5);
 pub(super) async fn lock(client: &Client, out: &Out, verb: LockVerb) -> CliResult<()> {
     match verb {
         LockVerb::Acquire { name, hold } => {
-            acquire(client, out, (LockKey::lock(name), 1), hold).await
+            acquire(client, out, LockKey::lock(name), 1, hold).await
         }
         LockVerb::Renew { name, token } => renew(client, out, LockKey::lock(name), token).await,
         LockVerb::Release { name, token } => {
@@ -38,7 +38,7 @@ pub(super) async fn lock(client: &Client, out: &Out, verb: LockVerb) -> CliResul
 pub(super) async fn election(client: &Client, out: &Out, verb: ElectionVerb) -> CliResult<()> {
     match verb {
         ElectionVerb::Campaign { name, hold } => {
-            acquire(client, out, (LockKey::election(name), 1), hold).await
+            acquire(client, out, LockKey::election(name), 1, hold).await
         }
         ElectionVerb::Renew { name, term } => {
             renew(client, out, LockKey::election(name), term).await
@@ -60,7 +60,7 @@ pub(super) async fn election(client: &Client, out: &Out, verb: ElectionVerb) -> 
 pub(super) async fn semaphore(client: &Client, out: &Out, verb: SemaphoreVerb) -> CliResult<()> {
     match verb {
         SemaphoreVerb::Acquire { name, permits, hold } => {
-            acquire(client, out, (LockKey::semaphore(name), permits), hold).await
+            acquire(client, out, LockKey::semaphore(name), permits, hold).await
         }
         SemaphoreVerb::Renew { name, token } => {
             renew(client, out, LockKey::semaphore(name), token).await
@@ -79,7 +79,8 @@ pub(super) async fn semaphore(client: &Client, out: &Out, verb: SemaphoreVerb) -
 async fn acquire(
     client: &Client,
     out: &Out,
-    (lock, permits): (LockKey, u32),
+    lock: LockKey,
+    permits: u32,
     hold: HoldArgs,
 ) -> CliResult<()> {
     let HoldArgs { session, lease, wait, key } = hold;

@@ -96,7 +96,7 @@ async fn start_one(
     let mut started = Vec::new();
     for name in spec.instances() {
         let before = agents.iter().find(|agent| agent.id == name);
-        let view = agent::wait_for(client, out, (&name, before), START_TIMEOUT, is_done).await?;
+        let view = agent::wait_for(client, out, &name, before, START_TIMEOUT, is_done).await?;
         let node = view.node.unwrap_or(view.owner);
         if !out.json {
             let titles = node::names(client).await?;

@@ -110,14 +110,15 @@ pub(super) async fn with_command(
 /// or back to the folder.
 fn add(archive: &mut Builder<impl io::Write>, path: &Path) -> io::Result<()> {
     archive.follow_symlinks(false);
-    add_entry(archive, (path, &fs::metadata(path)?), &sent_name(path))
+    add_entry(archive, path, &fs::metadata(path)?, &sent_name(path))
 }
 
 /// Adds a file, folder or link under the path `name`. Sockets, pipes and devices are left out, and so are
 /// files in a folder that vanish meanwhile.
 fn add_entry(
     archive: &mut Builder<impl io::Write>,
-    (path, metadata): (&Path, &Metadata),
+    path: &Path,
+    metadata: &Metadata,
     name: &Path,
 ) -> io::Result<()> {
     let at =
@@ -140,7 +141,7 @@ fn add_entry(
             let entry = entry.map_err(at)?;
             let (path, name) = (entry.path(), name.join(entry.file_name()));
             let found = entry.metadata();
-            match found.and_then(|found| add_entry(archive, (&path, &found), &name)) {
+            match found.and_then(|found| add_entry(archive, &path, &found, &name)) {
                 Err(error) if error.kind() == ErrorKind::NotFound => {}
                 added => added?,
             }
@@ -249,7 +250,7 @@ mod tests {
         let mut archive = Builder::new(Vec::new());
         let mut add = |length: usize, name: &str| {
             fs::write(&path, vec![7; length]).unwrap();
-            add_entry(&mut archive, (&path, &metadata), Path::new(name))
+            add_entry(&mut archive, &path, &metadata, Path::new(name))
         };
 
         add(5_000, "longer").unwrap();

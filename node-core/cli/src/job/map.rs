@@ -289,7 +289,7 @@ impl JobSeries<'_> {
             return Ok(());
         };
         if !self.out.json && result.out.is_some() {
-            for message in self.socket.print(self.out, (view.job, false)).await? {
+            for message in self.socket.print(self.out, view.job, false).await? {
                 self.on_message(message);
             }
         } else if !self.out.json {

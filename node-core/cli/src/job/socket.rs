@@ -76,7 +76,8 @@ impl JobSocket {
     pub(super) async fn print(
         &mut self,
         out: &Out,
-        (job, follows): (u64, bool),
+        job: u64,
+        follows: bool,
     ) -> CliResult<Vec<JobMessage>> {
         self.read(job, follows).await?;
         let mut others = Vec::new();

@@ -35,7 +35,8 @@ impl LocalVariables {
     /// Applies a change and returns the new state; `None`: the variable is removed.
     pub(super) fn change(
         &mut self,
-        (wall, actor): (u64, NodeId),
+        wall: u64,
+        actor: NodeId,
         variable: &Name,
         act: VariableCommand,
     ) -> Result<Option<&LocalVariable>, CoordinationError> {

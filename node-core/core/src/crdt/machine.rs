@@ -88,13 +88,14 @@ impl CrdtState {
     /// See [`CoordinationError`]; nothing changed.
     pub fn on_command(
         &mut self,
-        (now, actor): (Now, NodeId),
+        now: Now,
+        actor: NodeId,
         command: CrdtCommand,
         gossip: &GossipState,
         out: &mut Outbox,
     ) -> Result<CrdtOutcome, CoordinationError> {
         match command {
-            CrdtCommand::Count { counter, by } => self.count(now, (counter, by), gossip, out),
+            CrdtCommand::Count { counter, by } => self.count(now, counter, by, gossip, out),
             CrdtCommand::Variable { variable, reach: CrdtScope::Local, act } => {
                 if self.variable(&variable, gossip).is_some() {
                     return Err(CoordinationError::OtherScope {
@@ -102,7 +103,7 @@ impl CrdtState {
                         scope: ReplicationScope::Global,
                     });
                 }
-                let changed = self.locals.change((now.wall.0, actor), &variable, act)?.cloned();
+                let changed = self.locals.change(now.wall.0, actor, &variable, act)?.cloned();
                 let version = changed.as_ref().map(|it| it.version);
                 out.record(StoreRecord::Local(variable, changed));
                 Ok(version.map_or(CrdtOutcome::Erased, |version| CrdtOutcome::Wrote { version }))
@@ -114,7 +115,7 @@ impl CrdtState {
                         scope: ReplicationScope::Local,
                     });
                 }
-                self.change((now, actor), (variable, act), gossip, out)
+                self.change(now, actor, variable, act, gossip, out)
             }
         }
     }
@@ -122,7 +123,8 @@ impl CrdtState {
     fn count(
         &mut self,
         now: Now,
-        (counter, by): (Name, i64),
+        counter: Name,
+        by: i64,
         gossip: &GossipState,
         out: &mut Outbox,
     ) -> Result<CrdtOutcome, CoordinationError> {
@@ -136,14 +138,16 @@ impl CrdtState {
             return Err(CoordinationError::Overflow { counter });
         };
         let writer = self.writer(now, out);
-        self.write(now, (SharedKey::Tally(counter, writer), SharedValue::Tally(tally)), out);
+        self.write(now, SharedKey::Tally(counter, writer), SharedValue::Tally(tally), out);
         Ok(CrdtOutcome::Counted { value })
     }
 
     fn change(
         &mut self,
-        (now, actor): (Now, NodeId),
-        (variable, act): (Name, VariableCommand),
+        now: Now,
+        actor: NodeId,
+        variable: Name,
+        act: VariableCommand,
         gossip: &GossipState,
         out: &mut Outbox,
     ) -> Result<CrdtOutcome, CoordinationError> {
@@ -179,7 +183,7 @@ impl CrdtState {
         let stamp = out.stamp(now);
         let (at, clock) = ((stamp.wall, stamp.counter), words.clock(writer));
         let said = VariableEntry::Write(CrdtWrite { value, clock, at, merge });
-        self.write(now, (SharedKey::Variable(variable.clone(), writer), variable_of(said)), out);
+        self.write(now, SharedKey::Variable(variable.clone(), writer), variable_of(said), out);
         if erased {
             return Ok(CrdtOutcome::Erased);
         }
@@ -204,7 +208,7 @@ impl CrdtState {
         if words.is_superseded(writer) {
             let count = words.0.get(&writer).map_or(0, |said| said.count(&writer));
             let key = SharedKey::Variable(variable.clone(), writer);
-            self.write(now, (key, variable_of(VariableEntry::Withdrawn { count })), out);
+            self.write(now, key, variable_of(VariableEntry::Withdrawn { count }), out);
         }
     }
 
@@ -238,7 +242,7 @@ impl CrdtState {
         writer
     }
 
-    fn write(&mut self, now: Now, (key, value): (SharedKey, SharedValue), out: &mut Outbox) {
+    fn write(&mut self, now: Now, key: SharedKey, value: SharedValue, out: &mut Outbox) {
         let stamp = out.stamp(now);
         out.record(StoreRecord::Shared { key: key.clone(), stamp, value: value.clone() });
         self.index.note(&key, &value);

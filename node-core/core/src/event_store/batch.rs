@@ -15,7 +15,8 @@ pub(super) fn complete_batches(mut events: Vec<Arc<EventRecord>>) -> Vec<Arc<Eve
 /// message alone.
 pub(super) fn split_into_messages(
     events: Vec<Arc<EventRecord>>,
-    (count, bytes): (usize, usize),
+    count: usize,
+    bytes: usize,
 ) -> Vec<Vec<Arc<EventRecord>>> {
     let (mut pieces, mut piece, mut size): (Vec<Vec<_>>, Vec<Arc<EventRecord>>, _) =
         (Vec::new(), Vec::new(), 0);

@@ -37,8 +37,8 @@ impl EventStore {
         events: Vec<Arc<EventRecord>>,
         out: &mut Outbox,
     ) {
-        if let Err(lacking) = self.append_contiguous(now, events, out) {
-            self.request_events(now, from, lacking, out);
+        if let Err((origin, first)) = self.append_contiguous(now, events, out) {
+            self.request_events(now, from, origin, first, out);
         }
     }
 
@@ -46,7 +46,7 @@ impl EventStore {
     pub fn on_head(&mut self, now: Now, from: NodeId, last: u64, out: &mut Outbox) {
         let next = self.next(from);
         if from != self.me && next <= last {
-            self.request_events(now, from, (from, next), out);
+            self.request_events(now, from, from, next, out);
         }
     }
 
@@ -69,7 +69,7 @@ impl EventStore {
         }
         if next > before && next <= held.last {
             self.requested.remove(&origin);
-            self.request_events(now, from, (origin, next), out);
+            self.request_events(now, from, origin, next, out);
         }
     }
 
@@ -129,7 +129,7 @@ impl EventStore {
             let piece = EventBatch { origin, held, events: Vec::new() };
             send(from, piece, out);
         } else if let Some(events) = self.cached_events(origin, first) {
-            send_event_batch(from, (origin, held), events, out);
+            send_event_batch(from, origin, held, events, out);
         } else if self.loading.len() < Self::MAX_LOADING {
             let ticket = out.ticket();
             self.loading.insert(ticket, (from, origin));
@@ -142,7 +142,7 @@ impl EventStore {
     pub fn on_loaded(&mut self, ticket: Ticket, events: Vec<Arc<EventRecord>>, out: &mut Outbox) {
         let Some((to, origin)) = self.loading.remove(&ticket) else { return };
         let Some(held) = self.extents.get(&origin).copied() else { return };
-        send_event_batch(to, (origin, held), events, out);
+        send_event_batch(to, origin, held, events, out);
     }
 
     /// Returns the events of `origin` from number `first` on, if they are in memory and on this
@@ -184,7 +184,7 @@ impl EventStore {
                 if *origin == self.me {
                     self.extend_recovery(now);
                 }
-                self.request_events(now, from, (*origin, next), out);
+                self.request_events(now, from, *origin, next, out);
             }
         }
     }
@@ -195,7 +195,8 @@ impl EventStore {
         &mut self,
         now: Now,
         from: NodeId,
-        (origin, first): (NodeId, u64),
+        origin: NodeId,
+        first: u64,
         out: &mut Outbox,
     ) {
         let recently = |at: &Instant| now.at.since(*at) < REPAIR_INTERVAL / 4;
@@ -222,7 +223,7 @@ impl EventStore {
     fn push(&mut self, out: &mut Outbox) {
         let events = std::mem::take(&mut self.unpushed);
         let last = events.last().map_or(0, |event| event.seq);
-        let pieces = batch::split_into_messages(events, (Self::BURST, PUSH_SIZE));
+        let pieces = batch::split_into_messages(events, Self::BURST, PUSH_SIZE);
         if pieces.len() > 1 || pieces.iter().any(|piece| batch::weight(piece) > PUSH_SIZE) {
             return out.effect(Effect::Publish(Publication::EventNews(last)));
         }
@@ -235,13 +236,18 @@ impl EventStore {
 /// Sends as many events as fit into a message, and only whole batches.
 fn send_event_batch(
     to: NodeId,
-    (origin, held): (NodeId, SeqRange),
+    origin: NodeId,
+    held: SeqRange,
     events: Vec<Arc<EventRecord>>,
     out: &mut Outbox,
 ) {
-    let limits = (EventStore::CHUNK_SIZE, REPAIR_SIZE);
-    let events =
-        batch::split_into_messages(batch::complete_batches(events), limits).into_iter().next();
+    let events = batch::split_into_messages(
+        batch::complete_batches(events),
+        EventStore::CHUNK_SIZE,
+        REPAIR_SIZE,
+    )
+    .into_iter()
+    .next();
     send(to, EventBatch { origin, held, events: events.unwrap_or_default() }, out);
 }
 

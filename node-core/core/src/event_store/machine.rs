@@ -77,7 +77,8 @@ impl EventStore {
     pub fn new(
         now: Now,
         me: NodeId,
-        (extents, events): (BTreeMap<NodeId, SeqRange>, Vec<Arc<EventRecord>>),
+        extents: BTreeMap<NodeId, SeqRange>,
+        events: Vec<Arc<EventRecord>>,
         retention: Retention,
     ) -> Self {
         let durable = extents.iter().map(|(origin, extent)| (*origin, extent.last)).collect();
@@ -175,7 +176,7 @@ impl EventStore {
     }
 
     fn record(&mut self, now: Now, actor: Option<NodeId>, fact: EventKind, out: &mut Outbox) {
-        if let Some(fact) = self.hold(now, (actor, fact), out) {
+        if let Some(fact) = self.hold(now, actor, fact, out) {
             let stamp = out.event_stamp(now);
             self.number(stamp, actor, fact, out);
         }
@@ -205,8 +206,10 @@ impl EventStore {
     pub fn report(
         &mut self,
         now: Now,
-        (ticket, actor): (Ticket, NodeId),
-        (reports, class): (Vec<AppEvent>, EventClass),
+        ticket: Ticket,
+        actor: NodeId,
+        reports: Vec<AppEvent>,
+        class: EventClass,
         out: &mut Outbox,
     ) -> Result<Option<Receipt>, ReportError> {
         AppEvent::check(&reports)?;
@@ -316,7 +319,7 @@ impl EventStore {
             let all = standing() == StoreContext::Single;
             let own =
                 if all { self.copies.durable(self.me) } else { self.copies.replicated_up_to() };
-            if let Some(expiry) = self.schedule.take_due(now, (self.me, own)) {
+            if let Some(expiry) = self.schedule.take_due(now, self.me, own) {
                 out.effect(Effect::DropEvents(expiry));
             }
         }

@@ -52,7 +52,8 @@ impl EventStore {
     pub(super) fn hold(
         &mut self,
         now: Now,
-        (actor, fact): (Option<NodeId>, EventKind),
+        actor: Option<NodeId>,
+        fact: EventKind,
         out: &mut Outbox,
     ) -> Option<EventKind> {
         let Some(regain) = &mut self.recovery else { return Some(fact) };

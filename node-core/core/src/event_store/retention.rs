@@ -76,7 +76,7 @@ impl Schedule {
     }
 
     /// Returns the conditions if a run is due; `own` limits the dropped events of this node.
-    pub(super) fn take_due(&mut self, now: Now, own: (NodeId, u64)) -> Option<Expiry> {
+    pub(super) fn take_due(&mut self, now: Now, me: NodeId, last: u64) -> Option<Expiry> {
         if self.busy || now.at < self.due {
             return None;
         }
@@ -84,7 +84,7 @@ impl Schedule {
         let age = u64::try_from(self.retention.age.as_millis()).unwrap_or(u64::MAX);
         self.trusted = Now { wall: self.trusted_time(now), ..now };
         let before = Wall(self.trusted.wall.min(now.wall).0.saturating_sub(age));
-        Some(Expiry { before, bytes: self.retention.bytes, own })
+        Some(Expiry { before, bytes: self.retention.bytes, own: (me, last) })
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
@@ -106,7 +106,7 @@ mod tests {
         let retention = Retention { age: Duration::ZERO, bytes: 0 };
         let mut schedule = Schedule::new(start, retention, dates.iter().copied());
         let now = Now { at: start.at + MINUTE, wall: wall + MINUTE };
-        schedule.take_due(now, (NodeId([1; 32]), 0)).unwrap().before
+        schedule.take_due(now, NodeId([1; 32]), 0).unwrap().before
     }
 
     #[test]

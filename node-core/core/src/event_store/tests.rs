@@ -386,9 +386,10 @@ struct Store {
 impl Store {
     fn new() -> Self {
         let now = Now { at: Instant(1_000_000), wall: Wall(1_700_000_000_000) };
-        let kept = (BTreeMap::new(), Vec::new());
+        let extents = BTreeMap::new();
+        let events = Vec::new();
         Self {
-            events: EventStore::new(now, ME, kept, Retention::default()),
+            events: EventStore::new(now, ME, extents, events, Retention::default()),
             out: Outbox::new(Clock::new(ME, Wall(0)), [1; 32]),
             now,
             effects: Vec::new(),
@@ -401,7 +402,7 @@ impl Store {
         reports: Vec<AppEvent>,
         class: EventClass,
     ) -> Result<Option<Receipt>, ReportError> {
-        self.events.report(self.now, (ASKED, ME), (reports, class), &mut self.out)
+        self.events.report(self.now, ASKED, ME, reports, class, &mut self.out)
     }
 
     fn hear(&mut self, events: Vec<Arc<EventRecord>>) {

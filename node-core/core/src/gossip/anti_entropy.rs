@@ -57,7 +57,8 @@ impl GossipState {
     pub fn on_sync_message(
         &mut self,
         now: Now,
-        (from, repair): (NodeId, SyncMessage),
+        from: NodeId,
+        repair: SyncMessage,
         events: &SeqRanges,
         out: &mut Outbox,
     ) {
@@ -67,7 +68,7 @@ impl GossipState {
         }
         match repair {
             SyncMessage::Offer { turn, hash } => {
-                self.on_offer(now, (from, turn, hash), events, out);
+                self.on_offer(now, from, turn, hash, events, out);
             }
             SyncMessage::Equal => {
                 self.sessions.on_answer(now, None);
@@ -84,12 +85,12 @@ impl GossipState {
             SyncMessage::Differ { turn, outline } => {
                 self.sessions.on_answer(now, Some(turn));
                 self.sessions.note(from, false);
-                if self.is_current(now, (from, turn), out) {
-                    self.on_outline((from, turn), &outline, events, out);
+                if self.is_current(now, from, turn, out) {
+                    self.on_outline(from, turn, &outline, events, out);
                 }
             }
             SyncMessage::Compare { turn, digest } => {
-                if self.is_current(now, (from, turn), out) {
+                if self.is_current(now, from, turn, out) {
                     self.send_missing(from, &digest, out);
                     let mine = self.digest_of(digest.groups, events);
                     send(from, SyncMessage::Lack(mine), out);
@@ -129,7 +130,9 @@ impl GossipState {
     fn on_offer(
         &mut self,
         now: Now,
-        (from, turn, hash): (NodeId, u64, u64),
+        from: NodeId,
+        turn: u64,
+        hash: u64,
         events: &SeqRanges,
         out: &mut Outbox,
     ) {
@@ -143,13 +146,14 @@ impl GossipState {
         } else if self.sessions.accept(now, from, turn) {
             send(from, SyncMessage::Differ { turn, outline: self.outline(events) }, out);
         } else {
-            self.postpone_session((from, turn), out);
+            self.postpone_session(from, turn, out);
         }
     }
 
     fn on_outline(
         &self,
-        (from, turn): (NodeId, u64),
+        from: NodeId,
+        turn: u64,
         theirs: &StateOutline,
         events: &SeqRanges,
         out: &mut Outbox,
@@ -167,11 +171,11 @@ impl GossipState {
 
     /// Returns `true` if the session is active on this node too. A peer that this node made wait is
     /// notified that this node will start a session.
-    fn is_current(&mut self, now: Now, of: (NodeId, u64), out: &mut Outbox) -> bool {
-        match self.sessions.state(now, of.0, of.1) {
+    fn is_current(&mut self, now: Now, peer: NodeId, turn: u64, out: &mut Outbox) -> bool {
+        match self.sessions.state(now, peer, turn) {
             SyncState::Current => true,
             SyncState::Busy => {
-                self.postpone_session(of, out);
+                self.postpone_session(peer, turn, out);
                 false
             }
             SyncState::Over => false,
@@ -179,7 +183,7 @@ impl GossipState {
     }
 
     /// Notifies a peer that this node is busy and will start a session later.
-    fn postpone_session(&mut self, (peer, turn): (NodeId, u64), out: &mut Outbox) {
+    fn postpone_session(&mut self, peer: NodeId, turn: u64, out: &mut Outbox) {
         self.sessions.call(peer);
         send(peer, SyncMessage::Busy { turn }, out);
     }

@@ -22,7 +22,8 @@ impl GossipState {
     pub fn on_delta(
         &mut self,
         now: Now,
-        (from, delta): (NodeId, GossipDelta),
+        from: NodeId,
+        delta: GossipDelta,
         members: &impl Fn(NodeId) -> bool,
         out: &mut Outbox,
     ) {
@@ -100,7 +101,7 @@ impl GossipState {
             Some(held) => {
                 let version = held.shard(kind).digest().version;
                 if start > version {
-                    self.request_shard(now, from, (id, version), out);
+                    self.request_shard(now, from, id, version, out);
                     return;
                 }
                 if to < version || (to == version && !whole) {
@@ -108,7 +109,7 @@ impl GossipState {
                 }
             }
             None if start > 0 => {
-                self.request_shard(now, from, (id, 0), out);
+                self.request_shard(now, from, id, 0, out);
                 return;
             }
             None => {
@@ -134,7 +135,8 @@ impl GossipState {
         &mut self,
         now: Now,
         from: NodeId,
-        (id, version): (ShardId, u64),
+        id: ShardId,
+        version: u64,
         out: &mut Outbox,
     ) {
         if self.sessions.is_busy(now) {

@@ -44,7 +44,8 @@ impl GossipState {
     #[must_use]
     pub fn new(
         now: Now,
-        (me, incarnation): (NodeId, Incarnation),
+        me: NodeId,
+        incarnation: Incarnation,
         shared: Vec<(SharedKey, Stamp, SharedValue)>,
     ) -> Self {
         let mut values = SharedValues::default();
@@ -139,13 +140,19 @@ impl GossipState {
     /// Writes a shared value.
     pub fn share(&mut self, now: Now, key: SharedKey, value: SharedValue, out: &mut Outbox) {
         let stamp = out.stamp(now);
-        self.adopt(now, (key, stamp, value), out);
+        self.adopt(now, key, stamp, value, out);
     }
 
     /// Writes a shared value with an existing stamp.
-    pub fn adopt(&mut self, now: Now, entry: (SharedKey, Stamp, SharedValue), out: &mut Outbox) {
-        let (key, stamp, value) = entry.clone();
-        if self.publish_stored(now, entry, out) {
+    pub fn adopt(
+        &mut self,
+        now: Now,
+        key: SharedKey,
+        stamp: Stamp,
+        value: SharedValue,
+        out: &mut Outbox,
+    ) {
+        if self.publish_stored(now, key.clone(), stamp, value.clone(), out) {
             out.record(StoreRecord::Shared { key, stamp, value });
         }
     }
@@ -155,7 +162,9 @@ impl GossipState {
     pub fn publish_stored(
         &mut self,
         now: Now,
-        (key, stamp, value): (SharedKey, Stamp, SharedValue),
+        key: SharedKey,
+        stamp: Stamp,
+        value: SharedValue,
         out: &mut Outbox,
     ) -> bool {
         let later = self.shared.merge(key.clone(), stamp, value);

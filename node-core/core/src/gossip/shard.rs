@@ -104,7 +104,7 @@ impl Shard {
         }
         let (mut pieces, mut changes, mut used, mut start, mut last) =
             (Vec::new(), Vec::new(), 0, from, from);
-        let piece = |from, to, changes| self.delta((from, to), false, changes);
+        let piece = |from, to, changes| self.delta(from, to, false, changes);
         for (version, key) in self.changes.range((Bound::Excluded(from), Bound::Unbounded)) {
             let change = (*version, key.clone(), self.whole_value(key).cloned());
             let length = wire::encode(&change).len();
@@ -130,12 +130,13 @@ impl Shard {
                 Some((*version, key.clone(), Some(self.whole_value(key)?.clone())))
             })
             .collect();
-        self.delta((0, self.version), true, changes)
+        self.delta(0, self.version, true, changes)
     }
 
     fn delta(
         &self,
-        (from, to): (u64, u64),
+        from: u64,
+        to: u64,
         whole: bool,
         changes: Vec<(u64, NodeRecordKey, Option<NodeRecord>)>,
     ) -> ShardDelta {

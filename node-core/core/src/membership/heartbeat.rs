@@ -34,7 +34,9 @@ impl Membership {
         &mut self,
         now: Now,
         from: NodeId,
-        (sign, seq, waking): (LivenessStamp, u64, bool),
+        sign: LivenessStamp,
+        seq: u64,
+        waking: bool,
         out: &mut Outbox,
     ) {
         let Some(peer) = self.peers.get_mut(&from) else { return };

@@ -169,7 +169,7 @@ impl Membership {
     pub fn on_detect(&mut self, now: Now, from: NodeId, detect: DetectorMessage, out: &mut Outbox) {
         match detect {
             DetectorMessage::Heartbeat { sign, seq, waking } => {
-                self.on_heartbeat(now, from, (sign, seq, waking), out);
+                self.on_heartbeat(now, from, sign, seq, waking, out);
             }
             DetectorMessage::Echo { seq } => {
                 if let Some(peer) = self.peers.get_mut(&from) {
@@ -177,19 +177,19 @@ impl Membership {
                 }
             }
             DetectorMessage::Probe { target, incarnation } => {
-                self.on_probe(now, from, (target, incarnation), out);
+                self.on_probe(now, from, target, incarnation, out);
             }
             DetectorMessage::ProbeAnswer { target, incarnation, reach } => {
-                self.on_probe_answer(now, from, (target, incarnation, reach), out);
+                self.on_probe_answer(now, from, target, incarnation, reach, out);
             }
             DetectorMessage::Accusation { target, sign } => {
-                self.on_accusation(from, (target, sign), out);
+                self.on_accusation(from, target, sign, out);
             }
             DetectorMessage::Refutation { target, sign } => {
-                self.on_refutation(now, (target, sign), out);
+                self.on_refutation(now, target, sign, out);
             }
             DetectorMessage::Sleep { incarnation, seq } => {
-                self.on_sleep(now, from, (incarnation, seq), out);
+                self.on_sleep(now, from, incarnation, seq, out);
             }
             DetectorMessage::Goodbye { incarnation } => {
                 self.on_graceful_leave(now, from, incarnation, out);

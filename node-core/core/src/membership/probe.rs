@@ -61,7 +61,8 @@ impl Membership {
         &mut self,
         now: Now,
         from: NodeId,
-        (target, asked): (NodeId, Incarnation),
+        target: NodeId,
+        asked: Incarnation,
         out: &mut Outbox,
     ) {
         let accuses = self.may_accuse();
@@ -88,7 +89,9 @@ impl Membership {
         &mut self,
         now: Now,
         from: NodeId,
-        (target, incarnation, reach): (NodeId, Incarnation, Reachability),
+        target: NodeId,
+        incarnation: Incarnation,
+        reach: Reachability,
         out: &mut Outbox,
     ) {
         let Some(peer) = self.peers.get_mut(&target) else { return };

@@ -159,7 +159,8 @@ impl Membership {
         &mut self,
         now: Now,
         from: NodeId,
-        (life, seq): (Incarnation, u64),
+        life: Incarnation,
+        seq: u64,
         out: &mut Outbox,
     ) {
         if let Some(peer) = self.peers.get_mut(&from)

@@ -62,7 +62,8 @@ impl Membership {
     pub(super) fn on_accusation(
         &mut self,
         from: NodeId,
-        (target, sign): (NodeId, LivenessStamp),
+        target: NodeId,
+        sign: LivenessStamp,
         out: &mut Outbox,
     ) {
         if target == self.me {
@@ -101,7 +102,8 @@ impl Membership {
     pub(super) fn on_refutation(
         &mut self,
         now: Now,
-        (target, sign): (NodeId, LivenessStamp),
+        target: NodeId,
+        sign: LivenessStamp,
         out: &mut Outbox,
     ) {
         let Some(peer) = self.peers.get_mut(&target) else { return };

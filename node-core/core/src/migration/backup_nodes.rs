@@ -58,7 +58,7 @@ pub(super) fn backup_node(name: &Name, holder: NodeId, tables: Tables<'_>) -> Op
 pub(crate) fn may_have_state(wanted: &DesiredState<'_>, node: NodeId, tables: Tables<'_>) -> bool {
     let is_host = tables.roster.role(node).is_some_and(|role| role != Role::Observer);
     let summary = summary_of(tables.gossip, node).filter(|_| is_host);
-    summary.is_some_and(|summary| is_permitted(wanted.spec, &wanted.intent, (node, summary)))
+    summary.is_some_and(|summary| is_permitted(wanted.spec, &wanted.intent, node, summary))
 }
 
 /// Returns the next node by rendezvous hashing of the name. Nodes that fulfil the constraints of the

@@ -39,7 +39,8 @@ impl Migration {
     /// [`CommandError::NoNode`].
     pub fn cordon(
         actor: NodeId,
-        (node, cordoned): (NodeId, bool),
+        node: NodeId,
+        cordoned: bool,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
@@ -66,7 +67,8 @@ impl Migration {
     /// above [`Self::MAX_DRAIN`].
     pub fn drain(
         actor: NodeId,
-        (node, deadline): (NodeId, Duration),
+        node: NodeId,
+        deadline: Duration,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {

@@ -20,7 +20,7 @@ use crate::{
     message::{MigrationMessage, TransferId},
     migration::{
         backup_nodes::BackupNodes,
-        transfer::{ChunkResult, IncomingTransfer, OutgoingTransfer, send, transfer},
+        transfer::{Chunk, ChunkResult, IncomingTransfer, OutgoingTransfer, send, transfer},
     },
     outbox::{InternalEvent, Outbox, StoreRecord},
     records::{NodeRecord, NodeRecordKey, Snapshot, SnapshotVersion},
@@ -115,7 +115,8 @@ impl SnapshotCopies {
     /// Stores the state that a running agent of this node exported.
     pub(super) fn on_snapshot(
         &mut self,
-        (name, epoch): (&Name, Epoch),
+        name: &Name,
+        epoch: Epoch,
         state: AgentState,
         tables: Tables<'_>,
         out: &mut Outbox,
@@ -125,14 +126,15 @@ impl SnapshotCopies {
             desired_state(tables.gossip, name).is_some_and(|wanted| wanted.spec.handoff.state);
         if status.epoch == epoch && keeps_state {
             let life = (epoch, status.generation);
-            self.store_snapshot((name, life), state, tables, out);
+            self.store_snapshot(name, life, state, tables, out);
         }
     }
 
     /// Stores the next snapshot of an instance on this node, and sends it to the backup node.
     pub(super) fn store_snapshot(
         &mut self,
-        (name, (epoch, generation)): (&Name, (Epoch, u64)),
+        name: &Name,
+        (epoch, generation): (Epoch, u64),
         state: AgentState,
         tables: Tables<'_>,
         out: &mut Outbox,
@@ -218,7 +220,8 @@ impl SnapshotCopies {
     /// Handles a request to store a snapshot.
     pub(super) fn on_store_request(
         &mut self,
-        (from, id): (NodeId, TransferId),
+        from: NodeId,
+        id: TransferId,
         name: Name,
         kept: SnapshotVersion,
         out: &mut Outbox,
@@ -232,12 +235,7 @@ impl SnapshotCopies {
     }
 
     /// Handles a request for the snapshot of `name`.
-    pub(super) fn on_fetch(
-        &mut self,
-        (from, id): (NodeId, TransferId),
-        name: &Name,
-        out: &mut Outbox,
-    ) {
+    pub(super) fn on_fetch(&mut self, from: NodeId, id: TransferId, name: &Name, out: &mut Outbox) {
         let Some(snapshot) = self.snapshots.get(name) else {
             let reason = "no copy is kept here".to_owned();
             return send(from, MigrationMessage::Failed { id, reason }, out);
@@ -250,23 +248,24 @@ impl SnapshotCopies {
     /// Handles a chunk of a snapshot to store, or of a state that an instance waits for.
     pub(super) fn on_chunk(
         &mut self,
-        (from, id): (NodeId, TransferId),
-        (at, total, bytes): (u32, u32, &AgentState),
+        from: NodeId,
+        id: TransferId,
+        chunk: Chunk<'_>,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) {
         if let Some((name, kept, receiving)) = self.incoming.get_mut(&(from, id)) {
-            match receiving.append_chunk(at, total, &bytes.0) {
+            match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
                 ChunkResult::Part(bytes) => send(from, MigrationMessage::Got { id, bytes }, out),
                 ChunkResult::TooLong => drop(self.incoming.remove(&(from, id))),
                 ChunkResult::Whole(state) => {
                     let (name, kept) = (name.clone(), *kept);
                     self.incoming.remove(&(from, id));
-                    send(from, MigrationMessage::Got { id, bytes: total }, out);
+                    send(from, MigrationMessage::Got { id, bytes: chunk.total }, out);
                     let snapshot = Snapshot { kept, state };
                     // The published record of this node shows that the snapshot is stored.
                     if !self.store(&name, snapshot, out) {
-                        self.refuse(tables.now, (from, name), out);
+                        self.refuse(tables.now, from, name, out);
                     }
                 }
             }
@@ -278,7 +277,7 @@ impl SnapshotCopies {
             return;
         };
         fetching.last_message = tables.now.at;
-        match fetching.state.append_chunk(at, total, &bytes.0) {
+        match fetching.state.append_chunk(chunk.at, chunk.total, chunk.bytes) {
             ChunkResult::Part(bytes) => send(from, MigrationMessage::Got { id, bytes }, out),
             ChunkResult::TooLong => {
                 fetching.failed.insert(from);
@@ -287,13 +286,13 @@ impl SnapshotCopies {
             ChunkResult::Whole(state) => {
                 let (name, epoch) = (name.clone(), fetching.epoch);
                 self.fetching.remove(&name);
-                fetch::restore((&name, epoch), (from, state), out);
+                fetch::restore(&name, epoch, from, state, out);
             }
         }
     }
 
     /// Tells `from` that this node has no room for the snapshots of an agent.
-    fn refuse(&mut self, now: Now, (from, name): (NodeId, Name), out: &mut Outbox) {
+    fn refuse(&mut self, now: Now, from: NodeId, name: Name, out: &mut Outbox) {
         send(from, MigrationMessage::NoRoom { name: name.clone() }, out);
         self.backup_nodes.on_refusal(name, self.me, now.at);
     }
@@ -301,7 +300,8 @@ impl SnapshotCopies {
     /// Sends a snapshot to the next backup node, as `from` has no room for it.
     pub(super) fn on_refusal(
         &mut self,
-        (from, name): (NodeId, &Name),
+        from: NodeId,
+        name: &Name,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) {
@@ -311,12 +311,7 @@ impl SnapshotCopies {
     }
 
     /// Handles an acknowledgement of the receiver.
-    pub(super) fn on_ack(
-        &mut self,
-        (from, id): (NodeId, TransferId),
-        bytes: u32,
-        out: &mut Outbox,
-    ) {
+    pub(super) fn on_ack(&mut self, from: NodeId, id: TransferId, bytes: u32, out: &mut Outbox) {
         let going =
             self.uploads.values_mut().find(|copy| copy.id == id).map(|copy| &mut copy.sending);
         if let Some(sending) = going.or_else(|| self.serving.get_mut(&(from, id))) {
@@ -325,12 +320,7 @@ impl SnapshotCopies {
     }
 
     /// Handles the end of a transfer by the other node.
-    pub(super) fn on_failed(
-        &mut self,
-        now: Now,
-        (from, id): (NodeId, TransferId),
-        out: &mut Outbox,
-    ) {
+    pub(super) fn on_failed(&mut self, now: Now, from: NodeId, id: TransferId, out: &mut Outbox) {
         if self.uploads.extract_if(.., |_, copy| copy.id == id).next().is_some() {
             // The other node stores a newer snapshot; its published record was lost.
             out.internal_event(InternalEvent::Outdated(from));
@@ -363,8 +353,14 @@ impl SnapshotCopies {
             if fetching.timeouts > Self::MAX_SILENCES {
                 fetching.failed.insert(fetching.from);
             }
-            let tried = (fetching.failed, fetching.timeouts);
-            self.find_snapshot((&name, fetching.epoch), tried, tables, out);
+            self.find_snapshot(
+                &name,
+                fetching.epoch,
+                fetching.failed,
+                fetching.timeouts,
+                tables,
+                out,
+            );
         }
         if self.sweep_at <= now.at {
             self.sweep_at = now.at + Self::SWEEP_INTERVAL;

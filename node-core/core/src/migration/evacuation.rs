@@ -136,7 +136,8 @@ impl Evacuation {
     pub(super) fn advance(
         &mut self,
         now: Now,
-        (me, outgoing): (NodeId, &mut OutgoingHandOffs),
+        me: NodeId,
+        outgoing: &mut OutgoingHandOffs,
         sight: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
@@ -189,7 +190,7 @@ impl Evacuation {
             // Only the target can end a hand-off once it may run the agent.
             let wait = if late { outgoing.may_run_at_target(name) } else { busy || going };
             if !wait {
-                self.evacuate((name, phase), (late, &places), (me, outgoing, sight), out);
+                self.evacuate(name, phase, &places, outgoing, sight, out);
             }
         }
     }
@@ -204,18 +205,22 @@ impl Evacuation {
 
     fn evacuate(
         &mut self,
-        (name, phase): (&Name, AgentPhase),
-        (late, places): (bool, &[PlacementCandidate<'_>]),
-        (me, outgoing, sight): (NodeId, &mut OutgoingHandOffs, MigrationContext<'_>),
+        name: &Name,
+        phase: AgentPhase,
+        places: &[PlacementCandidate<'_>],
+        outgoing: &mut OutgoingHandOffs,
+        sight: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
         let tables = sight.tables;
         let now = tables.now;
+        let me = outgoing.me;
+        let late = self.is_late(now);
         let Some(wanted) = desired_state(tables.gossip, name) else { return };
         let leaves = matches!(self.until, EvacuationDeadline::Leave(_));
         let stays = leaves && travels_from(me, &wanted, tables);
         let to = sight.choose(name, places).filter(|_| !stays);
-        let supports_hand_off = to.is_some_and(|to| moves_by_hand_off(name, (me, to), tables));
+        let supports_hand_off = to.is_some_and(|to| moves_by_hand_off(name, me, to, tables));
         // The agent runs elsewhere, and the instance here finishes its requests.
         let is_replaced = phase == AgentPhase::Migrating && outgoing.get(name).is_none();
         let ends_soon = phase == AgentPhase::Arriving || is_replaced;
@@ -232,7 +237,7 @@ impl Evacuation {
             out.internal_event(InternalEvent::AgentReleased(name.clone()));
         } else if let Some(to) = to.filter(|_| supports_hand_off) {
             if phase == AgentPhase::Running && outgoing.len() < Self::MAX_CONCURRENT {
-                outgoing.begin(now, (name, to, HandOffCause::Evacuated), tables, out);
+                outgoing.begin(now, name, to, HandOffCause::Evacuated, tables, out);
             }
         } else {
             self.schedule_retry(now, name.clone(), "no eligible node".to_owned());

@@ -16,12 +16,22 @@ use crate::{
     migration::{
         MigrationContext,
         plan::supports_hand_off,
-        transfer::{ChunkResult, IncomingTransfer, send},
+        transfer::{Chunk, ChunkResult, IncomingTransfer, send},
     },
     outbox::{Effect, InternalEvent, Outbox},
     records::RecordVersion,
     supervision::{desired_state, exclusions_of, status_of},
 };
+
+/// Offer of another node to hand an agent over.
+#[derive(Debug)]
+pub(super) struct HandOffOffer {
+    pub(super) id: TransferId,
+    pub(super) name: Name,
+    /// Epoch of the instance at the source.
+    pub(super) epoch: Epoch,
+    pub(super) generation: u64,
+}
 
 /// Incoming hand-off of an agent.
 #[derive(Debug)]
@@ -85,7 +95,8 @@ impl IncomingHandOffs {
         &self,
         name: &Name,
         generation: u64,
-        (closed, sight): (bool, MigrationContext<'_>),
+        closed: bool,
+        sight: MigrationContext<'_>,
     ) -> Option<String> {
         let tables = sight.tables;
         let Some(wanted) = desired_state(tables.gossip, name) else {
@@ -117,15 +128,17 @@ impl IncomingHandOffs {
     pub(super) fn on_offer(
         &mut self,
         from: NodeId,
-        (id, name, (epoch, generation)): (TransferId, Name, (Epoch, u64)),
-        (closed, sight): (bool, MigrationContext<'_>),
+        offer: HandOffOffer,
+        closed: bool,
+        sight: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
+        let HandOffOffer { id, name, epoch, generation } = offer;
         let now = sight.tables.now;
         if self.all.contains_key(&(from, id)) || self.ended(from, id).is_some() {
             return self.on_ask(now, from, id, out);
         }
-        if let Some(reason) = self.refusal(&name, generation, (closed, sight)) {
+        if let Some(reason) = self.refusal(&name, generation, closed, sight) {
             return self.end((from, id), MigrationMessage::Failed { id, reason }, out);
         }
         out.observe_epoch(now, epoch, from);
@@ -171,14 +184,15 @@ impl IncomingHandOffs {
     pub(super) fn on_chunk(
         &mut self,
         now: Now,
-        (from, id): (NodeId, TransferId),
-        (at, total, bytes): (u32, u32, &AgentState),
+        from: NodeId,
+        id: TransferId,
+        chunk: Chunk<'_>,
         out: &mut Outbox,
     ) -> (bool, Option<ReceivedState>) {
         let Some(incoming) = self.all.get_mut(&(from, id)) else { return (false, None) };
         incoming.last_message = now.at;
         let IncomingStage::Warm(receiving) = &mut incoming.stage else { return (true, None) };
-        match receiving.append_chunk(at, total, &bytes.0) {
+        match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
             ChunkResult::Part(bytes) => {
                 send(from, MigrationMessage::Got { id, bytes }, out);
                 (true, None)

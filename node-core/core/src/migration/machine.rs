@@ -142,14 +142,14 @@ impl Migration {
                 self.outgoing.on_instance_end(name, *epoch, out);
                 self.copies.on_instance_end(name, *epoch);
                 self.incoming.on_failed(name, *epoch, "the agent stopped before it ran", out);
-                self.state_conflicts.on_instance_end((name, *epoch), tables, out);
+                self.state_conflicts.on_instance_end(name, *epoch, tables, out);
             }
             InternalEvent::ClaimLost { name, epoch, winner } => {
-                self.on_claim_lost((name, *epoch), *winner, tables);
+                self.on_claim_lost(name, *epoch, *winner, tables);
                 self.outgoing.on_overtaken(name, tables, out);
             }
             InternalEvent::RecordChanged(node, NodeRecordKey::Agent(name)) if *node != self.me => {
-                self.end_if_overtaken((*node, name), tables, out);
+                self.end_if_overtaken(*node, name, tables, out);
             }
             InternalEvent::LivenessChanged(node, Liveness::Present) => {
                 self.new_node_checks.on_open(now, *node);
@@ -171,21 +171,22 @@ impl Migration {
 
     /// Queues the state of an instance that lost its name, unless the state was handed off. No program
     /// can merge two data folders: their lineage decides.
-    fn on_claim_lost(&mut self, (name, epoch): (&Name, Epoch), winner: NodeId, tables: Tables<'_>) {
+    fn on_claim_lost(&mut self, name: &Name, epoch: Epoch, winner: NodeId, tables: Tables<'_>) {
         let own = status_of(tables.gossip, self.me, name).is_some_and(|it| it.epoch == epoch);
         let supports_hand_off =
             desired_state(tables.gossip, name).is_some_and(|wanted| wanted.spec.handoff.state);
         if own && supports_hand_off && !self.outgoing.may_run_at_target(name) {
             let newest = self.copies.get(name).filter(|snapshot| snapshot.kept.epoch == epoch);
             let state = newest.map(|snapshot| snapshot.state.clone());
-            self.state_conflicts.on_lost((name, epoch), winner, state);
+            self.state_conflicts.on_lost(name, epoch, winner, state);
         }
     }
 
     /// Ends a hand-off whose target already runs the agent, as its confirmation was lost.
     fn end_if_overtaken(
         &mut self,
-        (node, name): (NodeId, &Name),
+        node: NodeId,
+        name: &Name,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) {
@@ -206,7 +207,7 @@ impl Migration {
         let newer = |name: &Name, epoch: Epoch| {
             newest(name, tables).is_some_and(|(kept, _)| kept.epoch > epoch)
         };
-        self.outgoing.on_node_down((tables.now, node), newer, out);
+        self.outgoing.on_node_down(tables.now, node, newer, out);
     }
 
     /// Queues a hand-off if the agent was pinned to another node, in place of an earlier one.
@@ -300,7 +301,8 @@ impl Migration {
     pub fn on_move(
         &mut self,
         now: Now,
-        (from, said): (NodeId, MigrationMessage),
+        from: NodeId,
+        said: MigrationMessage,
         sight: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
@@ -311,37 +313,37 @@ impl Migration {
         }
         match said {
             MigrationMessage::Offer { id, name, epoch, generation } => {
-                let closed = (self.is_closed(), sight);
-                self.incoming.on_offer(from, (id, name, (epoch, generation)), closed, out);
+                let offer = super::incoming::HandOffOffer { id, name, epoch, generation };
+                self.incoming.on_offer(from, offer, self.is_closed(), sight, out);
             }
             MigrationMessage::Piece { id, at, total, bytes } => {
-                let piece = (at, total, &bytes);
-                let (mine, arrival) = self.incoming.on_chunk(now, (from, id), piece, out);
+                let chunk = super::transfer::Chunk { at, total, bytes: &bytes.0 };
+                let (mine, arrival) = self.incoming.on_chunk(now, from, id, chunk, out);
                 if !mine {
-                    self.copies.on_chunk((from, id), piece, tables, out);
-                    self.state_conflicts.on_chunk((from, id), piece, tables, out);
+                    self.copies.on_chunk(from, id, chunk, tables, out);
+                    self.state_conflicts.on_chunk(from, id, chunk, tables, out);
                 }
                 if let Some(arrival) = arrival {
                     let life = (arrival.epoch, arrival.generation);
-                    self.copies.store_snapshot((&arrival.name, life), arrival.state, tables, out);
+                    self.copies.store_snapshot(&arrival.name, life, arrival.state, tables, out);
                 }
             }
             MigrationMessage::Ask { id } => self.incoming.on_ask(now, from, id, out),
             MigrationMessage::Cancel { id } => self.incoming.on_cancel(from, id, out),
             MigrationMessage::Keep { id, name, kept } => {
-                self.copies.on_store_request((from, id), name, kept, out);
+                self.copies.on_store_request(from, id, name, kept, out);
             }
-            MigrationMessage::Fetch { id, name } => self.copies.on_fetch((from, id), &name, out),
+            MigrationMessage::Fetch { id, name } => self.copies.on_fetch(from, id, &name, out),
             MigrationMessage::Got { id, bytes } => {
-                self.copies.on_ack((from, id), bytes, out);
-                self.state_conflicts.on_ack((from, id), bytes, out);
+                self.copies.on_ack(from, id, bytes, out);
+                self.state_conflicts.on_ack(from, id, bytes, out);
             }
             MigrationMessage::Merge { id, name, epoch } => {
-                self.state_conflicts.on_offer((from, id), (name, epoch), tables);
+                self.state_conflicts.on_offer(from, id, name, epoch, tables);
             }
-            MigrationMessage::Failed { id, .. } => self.copies.on_failed(now, (from, id), out),
+            MigrationMessage::Failed { id, .. } => self.copies.on_failed(now, from, id, out),
             MigrationMessage::NoRoom { name } => {
-                self.copies.on_refusal((from, &name), tables, out);
+                self.copies.on_refusal(from, &name, tables, out);
             }
             // The instance is ready for a hand-off that was abandoned.
             MigrationMessage::Accept { id } | MigrationMessage::Ready { id } => {
@@ -360,24 +362,26 @@ impl Migration {
     pub fn on_suspended(
         &mut self,
         now: Now,
-        life: (&Name, Epoch),
+        name: &Name,
+        epoch: Epoch,
         result: Result<AgentState, String>,
         out: &mut Outbox,
     ) {
         self.dirty = true;
-        self.outgoing.on_suspended(now, life, result, out);
+        self.outgoing.on_suspended(now, name, epoch, result, out);
     }
 
     /// Handles a state exported by a running agent.
     pub fn on_snapshot(
         &mut self,
-        life: (&Name, Epoch),
+        name: &Name,
+        epoch: Epoch,
         state: AgentState,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) {
-        self.state_conflicts.on_snapshot(life, &state, tables, out);
-        self.copies.on_snapshot(life, state, tables, out);
+        self.state_conflicts.on_snapshot(name, epoch, &state, tables, out);
+        self.copies.on_snapshot(name, epoch, state, tables, out);
     }
 
     /// Assigns the records of this step to write `ticket`.
@@ -449,12 +453,18 @@ impl Migration {
         }
         self.start_requested_moves(now, tables, out);
         if let Some(evacuation) = &mut self.evacuation {
-            evacuation.advance(now, (self.me, &mut self.outgoing), sight, out);
+            evacuation.advance(now, self.me, &mut self.outgoing, sight, out);
         } else {
-            let moves = (self.me, &mut self.outgoing, &mut self.planned);
-            self.new_node_checks.advance(now, moves, sight, out);
+            self.new_node_checks.advance(
+                now,
+                self.me,
+                &mut self.outgoing,
+                &mut self.planned,
+                sight,
+                out,
+            );
             self.returns.advance(now, &mut self.outgoing, sight, out);
-            self.planned.advance(now, (self.me, &mut self.outgoing), sight, out);
+            self.planned.advance(now, self.me, &mut self.outgoing, sight, out);
         }
         self.publish_status(out);
     }
@@ -475,8 +485,7 @@ impl Migration {
         });
         for (name, to) in ready.collect::<Vec<_>>() {
             let here = status_of(tables.gossip, self.me, &name).is_some();
-            let asked = (&name, to, HandOffCause::Asked);
-            if here && !self.outgoing.begin(now, asked, tables, out) {
+            if here && !self.outgoing.begin(now, &name, to, HandOffCause::Asked, tables, out) {
                 let reason = "the other node is offline".to_owned();
                 out.fact(EventKind::HandOverFailed { name, to, reason });
             }

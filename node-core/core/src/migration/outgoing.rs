@@ -80,7 +80,7 @@ pub(super) struct EndedHandOff {
 /// All outgoing hand-offs.
 #[derive(Debug)]
 pub(super) struct OutgoingHandOffs {
-    me: NodeId,
+    pub(super) me: NodeId,
     all: BTreeMap<Name, OutgoingHandOff>,
     ended: Vec<EndedHandOff>,
     /// Agents whose new node is published, with the end of publication; the oldest first.
@@ -136,14 +136,16 @@ impl OutgoingHandOffs {
     pub(super) fn begin(
         &mut self,
         now: Now,
-        (name, to, cause): (&Name, NodeId, HandOffCause),
+        name: &Name,
+        to: NodeId,
+        cause: HandOffCause,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) -> bool {
         let wanted = desired_state(tables.gossip, name).filter(|wanted| wanted.intent.run);
         let status = status_of(tables.gossip, self.me, name);
         let Some((wanted, status)) = wanted.zip(status) else { return false };
-        let supports_hand_off = moves_by_hand_off(name, (self.me, to), tables);
+        let supports_hand_off = moves_by_hand_off(name, self.me, to, tables);
         let runs = status.phase == AgentPhase::Running;
         let free = !self.all.contains_key(name) && to != self.me;
         if !supports_hand_off || !runs || !free || !tables.membership.is_present(to) {
@@ -243,7 +245,7 @@ impl OutgoingHandOffs {
                 ));
                 if state == HandedState::Nothing {
                     let nothing = AgentState::from(Vec::new());
-                    self.on_suspended(now, (&name, epoch), Ok(nothing), out);
+                    self.on_suspended(now, &name, epoch, Ok(nothing), out);
                 } else {
                     out.effect(Effect::SuspendAgent { name, epoch });
                 }
@@ -277,7 +279,8 @@ impl OutgoingHandOffs {
     pub(super) fn on_suspended(
         &mut self,
         now: Now,
-        (name, epoch): (&Name, Epoch),
+        name: &Name,
+        epoch: Epoch,
         result: Result<AgentState, String>,
         out: &mut Outbox,
     ) {
@@ -341,7 +344,7 @@ impl OutgoingHandOffs {
             // A claim proves that the agent runs, but not which version of the target's records
             // contains it: only the target's confirmation does.
             let version = if runs { heard.version } else { u64::MAX };
-            self.publish_target(tables.now, (name, to), RecordVersion { version, ..heard }, out);
+            self.publish_target(tables.now, name, to, RecordVersion { version, ..heard }, out);
         }
         out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Done));
         self.mark_ended(name);
@@ -360,7 +363,8 @@ impl OutgoingHandOffs {
     fn publish_target(
         &mut self,
         now: Now,
-        (name, to): (&Name, NodeId),
+        name: &Name,
+        to: NodeId,
         said: RecordVersion,
         out: &mut Outbox,
     ) {
@@ -380,7 +384,8 @@ impl OutgoingHandOffs {
     /// snapshot later than the instance here.
     pub(super) fn on_node_down(
         &mut self,
-        (now, node): (Now, NodeId),
+        now: Now,
+        node: NodeId,
         newer: impl Fn(&Name, Epoch) -> bool,
         out: &mut Outbox,
     ) {
@@ -443,7 +448,7 @@ impl OutgoingHandOffs {
         let Some(outgoing) = self.all.remove(name) else { return };
         let OutgoingHandOff { to, epoch, cause, is_over: over, .. } = outgoing;
         if let Some(said) = said {
-            self.publish_target(now, (name, to), said, out);
+            self.publish_target(now, name, to, said, out);
         }
         if !over {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Done));

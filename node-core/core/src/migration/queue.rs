@@ -58,7 +58,9 @@ impl NewNodeChecks {
     pub(super) fn advance(
         &mut self,
         now: Now,
-        (me, outgoing, planned): (NodeId, &mut OutgoingHandOffs, &mut PlannedMoves),
+        me: NodeId,
+        outgoing: &mut OutgoingHandOffs,
+        planned: &mut PlannedMoves,
         sight: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
@@ -91,14 +93,14 @@ impl NewNodeChecks {
                     self.waiting.push_back(name);
                 } else {
                     // A rejected move leaves the replica in its place.
-                    let _rejected = planned.restart(now, (&name, to), sight, out);
+                    let _rejected = planned.restart(now, &name, to, sight, out);
                 }
                 continue;
             }
             let asks = desired_state(tables.gossip, &name)
                 .is_some_and(|it| it.spec.placement.redistribute && it.spec.hands_over_state());
             if asks && let Some(to) = sight.share(&name, &places) {
-                outgoing.begin(now, (&name, to, HandOffCause::Joined), tables, out);
+                outgoing.begin(now, &name, to, HandOffCause::Joined, tables, out);
             }
         }
     }
@@ -149,7 +151,8 @@ impl PlannedMoves {
     pub(super) fn advance(
         &mut self,
         now: Now,
-        (me, outgoing): (NodeId, &mut OutgoingHandOffs),
+        me: NodeId,
+        outgoing: &mut OutgoingHandOffs,
         sight: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
@@ -173,15 +176,15 @@ impl PlannedMoves {
                 continue;
             }
             let is_handed_off = supports_hand_off(&step.name, tables)
-                || moves_by_hand_off(&step.name, (me, step.to), tables);
+                || moves_by_hand_off(&step.name, me, step.to, tables);
             let began = if is_handed_off {
                 let begun =
-                    outgoing.begin(now, (&step.name, step.to, HandOffCause::Planned), tables, out);
+                    outgoing.begin(now, &step.name, step.to, HandOffCause::Planned, tables, out);
                 begun.then_some(()).ok_or_else(|| {
                     "the agent does not run here, or the other node is offline".to_owned()
                 })
             } else {
-                self.restart(now, (&step.name, step.to), sight, out)
+                self.restart(now, &step.name, step.to, sight, out)
             };
             if let Err(reason) = began {
                 self.on_failed(step.name.clone(), reason);
@@ -197,11 +200,12 @@ impl PlannedMoves {
     fn restart(
         &mut self,
         now: Now,
-        (name, to): (&Name, NodeId),
+        name: &Name,
+        to: NodeId,
         sight: MigrationContext<'_>,
         out: &mut Outbox,
     ) -> Result<(), String> {
-        let pinned = sight.supervision.pin((name.clone(), Some(to)), sight.tables, out);
+        let pinned = sight.supervision.pin(name.clone(), Some(to), sight.tables, out);
         pinned.map_err(|error| error.to_string())?;
         let wanted = desired_state(sight.tables.gossip, name);
         let grace = wanted.map(|wanted| wanted.spec.stop_grace()).unwrap_or_default();
@@ -236,7 +240,7 @@ impl PlannedMoves {
             if pin != Some(to) {
                 continue;
             }
-            let unpinned = sight.supervision.pin((name.clone(), None), tables, out);
+            let unpinned = sight.supervision.pin(name.clone(), None, tables, out);
             if let Err(error) = unpinned {
                 self.on_failed(name, error.to_string());
             } else if !runs(&name, to) {

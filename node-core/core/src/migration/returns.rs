@@ -107,8 +107,8 @@ impl Returns {
             if !runs || is_frozen || context.choose(&name, &places) != Some(to) {
                 continue;
             }
-            if moves_by_hand_off(&name, (me, to), tables) {
-                outgoing.begin(now, (&name, to, HandOffCause::Joined), tables, out);
+            if moves_by_hand_off(&name, me, to, tables) {
+                outgoing.begin(now, &name, to, HandOffCause::Joined, tables, out);
             } else {
                 // Placement starts it on the same node that was chosen here.
                 out.internal_event(InternalEvent::AgentReleased(name));

@@ -17,7 +17,7 @@ use covey_types::{
 
 use crate::{
     message::{MigrationMessage, TransferId},
-    migration::transfer::{ChunkResult, IncomingTransfer, OutgoingTransfer, send, transfer},
+    migration::transfer::{Chunk, ChunkResult, IncomingTransfer, OutgoingTransfer, send, transfer},
     outbox::{Effect, Outbox},
     supervision::{Tables, status_of},
 };
@@ -76,7 +76,8 @@ impl StateConflicts {
     /// newest snapshot.
     pub(super) fn on_lost(
         &mut self,
-        (name, epoch): (&Name, Epoch),
+        name: &Name,
+        epoch: Epoch,
         winner: NodeId,
         state: Option<AgentState>,
     ) {
@@ -86,20 +87,22 @@ impl StateConflicts {
     /// Offers the exported state of a losing instance.
     pub(super) fn on_snapshot(
         &mut self,
-        (name, epoch): (&Name, Epoch),
+        name: &Name,
+        epoch: Epoch,
         state: &AgentState,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) {
         if let Some(lost) = self.lost.remove(&(name.clone(), epoch)) {
-            self.offer((name, epoch), (lost.winner, state.clone()), tables.now, out);
+            self.offer(name, epoch, lost.winner, state.clone(), tables.now, out);
         }
     }
 
     /// Offers the newest snapshot of a losing instance that stops without exporting its state.
     pub(super) fn on_instance_end(
         &mut self,
-        (name, epoch): (&Name, Epoch),
+        name: &Name,
+        epoch: Epoch,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) {
@@ -109,19 +112,21 @@ impl StateConflicts {
             && let Some(LostInstance { winner, state: Some(state) }) =
                 self.lost.remove(&(name.clone(), epoch))
         {
-            self.offer((name, epoch), (winner, state), tables.now, out);
+            self.offer(name, epoch, winner, state, tables.now, out);
         }
     }
 
     fn offer(
         &mut self,
-        (name, epoch): (&Name, Epoch),
-        (to, state): (NodeId, AgentState),
+        name: &Name,
+        epoch: Epoch,
+        to: NodeId,
+        state: AgentState,
         now: Now,
         out: &mut Outbox,
     ) {
         let id = transfer(out);
-        let sending = begin(to, (id, name, epoch), &state, out);
+        let sending = begin(to, id, name, epoch, &state, out);
         let again_at = now.at + Self::SILENCE;
         let offer =
             StateOffer { id, state, sending, last_confirmed: 0, tries: 1, retry_at: again_at };
@@ -129,12 +134,7 @@ impl StateConflicts {
     }
 
     /// Handles an acknowledgement of the winner.
-    pub(super) fn on_ack(
-        &mut self,
-        (from, id): (NodeId, TransferId),
-        bytes: u32,
-        out: &mut Outbox,
-    ) {
+    pub(super) fn on_ack(&mut self, from: NodeId, id: TransferId, bytes: u32, out: &mut Outbox) {
         let is_it = |offer: &StateOffer| offer.id == id && offer.sending.to == from;
         for offer in self.offers.values_mut().filter(|offer| is_it(offer)) {
             offer.sending.on_ack(bytes, out);
@@ -146,8 +146,10 @@ impl StateConflicts {
     /// with the node that runs the agent by then.
     pub(super) fn on_offer(
         &mut self,
-        (from, id): (NodeId, TransferId),
-        (name, epoch): (Name, Epoch),
+        from: NodeId,
+        id: TransferId,
+        name: Name,
+        epoch: Epoch,
         tables: Tables<'_>,
     ) {
         if self.winner(&name, epoch, tables).is_some() {
@@ -165,20 +167,21 @@ impl StateConflicts {
     /// Handles a chunk of an offered state.
     pub(super) fn on_chunk(
         &mut self,
-        (from, id): (NodeId, TransferId),
-        (at, total, bytes): (u32, u32, &AgentState),
+        from: NodeId,
+        id: TransferId,
+        chunk: Chunk<'_>,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) {
         let Some((name, epoch, receiving)) = self.incoming.get_mut(&(from, id)) else { return };
-        match receiving.append_chunk(at, total, &bytes.0) {
+        match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
             ChunkResult::Part(bytes) => send(from, MigrationMessage::Got { id, bytes }, out),
             ChunkResult::TooLong => drop(self.incoming.remove(&(from, id))),
             ChunkResult::Whole(state) => {
                 let lost = (name.clone(), *epoch);
                 self.incoming.remove(&(from, id));
                 if self.merge_state(lost, state, tables, out) {
-                    send(from, MigrationMessage::Got { id, bytes: total }, out);
+                    send(from, MigrationMessage::Got { id, bytes: chunk.total }, out);
                 }
             }
         }
@@ -226,7 +229,7 @@ impl StateConflicts {
                     self.merge_state((name, epoch), offer.state, tables, out);
                     continue;
                 }
-                offer.sending = begin(to, (offer.id, &name, epoch), &offer.state, out);
+                offer.sending = begin(to, offer.id, &name, epoch, &offer.state, out);
             }
             if offer.tries <= Self::MAX_TRIES {
                 self.offers.insert((name, epoch), offer);
@@ -247,7 +250,9 @@ impl StateConflicts {
 
 fn begin(
     to: NodeId,
-    (id, name, epoch): (TransferId, &Name, Epoch),
+    id: TransferId,
+    name: &Name,
+    epoch: Epoch,
     state: &AgentState,
     out: &mut Outbox,
 ) -> OutgoingTransfer {

@@ -83,6 +83,16 @@ impl OutgoingTransfer {
 #[derive(Debug, Default)]
 pub(super) struct IncomingTransfer(Vec<u8>);
 
+/// Part of a state in transfer.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Chunk<'a> {
+    /// Offset of `bytes` in the state.
+    pub(super) at: u32,
+    /// Size of the whole state in bytes.
+    pub(super) total: u32,
+    pub(super) bytes: &'a [u8],
+}
+
 /// Result of a received chunk.
 pub(super) enum ChunkResult {
     /// More chunks are missing; this many bytes have arrived.

@@ -123,7 +123,7 @@ impl AlertEvaluator {
                 self.watches.remove(&(rule, subject));
                 continue;
             };
-            self.evaluate(now, (rule, subject), (value, &band));
+            self.evaluate(now, (rule, subject), value, &band);
         }
         self.watches.values().filter_map(|(_, breach)| breach.clone()).collect()
     }
@@ -132,7 +132,8 @@ impl AlertEvaluator {
         &mut self,
         now: Now,
         key: (AlertRule, Subject),
-        (value, band): (Option<f32>, &AlertThresholds),
+        value: Option<f32>,
+        band: &AlertThresholds,
     ) {
         let (mut watch, mut breach) = self.watches.remove(&key).unwrap_or_default();
         let raised = watch.judge(now.at, value, band);

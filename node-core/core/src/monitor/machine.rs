@@ -136,7 +136,7 @@ impl AlertMonitor {
         let mut rows: Vec<AlertView> = alerts(gossip)
             .map(|((rule, subject), alert)| {
                 let quiet = silence_of(gossip, rule, subject);
-                AlertView::new((rule, subject), alert, quiet, now)
+                AlertView::new(rule, subject, alert, quiet, now)
             })
             .collect();
         rows.sort_by_key(|row| std::cmp::Reverse((row.cleared.is_none(), row.raised)));
@@ -150,8 +150,8 @@ impl AlertMonitor {
         let notice = |((rule, subject), alert): ((AlertRule, &Subject), &Alert)| {
             let change = alert.unreported()?;
             let silence = silence_of(inputs.gossip, rule, subject);
-            let view = AlertView::new((rule, subject), alert, silence, inputs.now.wall);
-            let is_due = view.muted.is_none() && self.is_steward((rule, subject), &able);
+            let view = AlertView::new(rule, subject, alert, silence, inputs.now.wall);
+            let is_due = view.muted.is_none() && self.is_steward(rule, subject, &able);
             is_due.then_some(AlertNotice { alert: view, change, episode: alert.episode })
         };
         alerts(inputs.gossip).filter_map(notice).collect()
@@ -188,7 +188,7 @@ impl AlertMonitor {
             active.map(|((rule, subject), alert)| ((rule, subject.clone()), alert)).collect();
         let keys: BTreeSet<&AlertKey> = evidence.keys().chain(active.keys()).collect();
         for (rule, subject) in keys {
-            if !self.is_steward((*rule, subject), &able) {
+            if !self.is_steward(*rule, subject, &able) {
                 continue;
             }
             let of = (*rule, subject.clone());
@@ -211,7 +211,7 @@ impl AlertMonitor {
     }
 
     /// Returns `true` if this node is the steward of a rule and a subject.
-    fn is_steward(&self, (rule, subject): (AlertRule, &Subject), able: &[NodeId]) -> bool {
+    fn is_steward(&self, rule: AlertRule, subject: &Subject, able: &[NodeId]) -> bool {
         // A node cannot be the steward of its own loss.
         let able = able
             .iter()

@@ -42,7 +42,8 @@ pub struct AlertView {
 
 impl AlertView {
     pub(super) fn new(
-        (rule, subject): (AlertRule, &Subject),
+        rule: AlertRule,
+        subject: &Subject,
         alert: &Alert,
         quiet: Option<&AlertSilence>,
         now: Wall,

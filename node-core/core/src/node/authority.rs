@@ -180,7 +180,7 @@ impl Node {
                 DataService::discard(actor, name, id, tables!(self), &mut self.out)?;
             }
             Command::MoveAgent { name, to } => {
-                self.run_supervision(actor, (name, to), Supervision::move_agent)?;
+                self.supervision.move_agent(actor, name, to, tables!(self), &mut self.out)?;
             }
             Command::Register { .. } if self.membership.is_resuming(self.me) => {
                 self.deferred_commands.push((ticket, actor, command));
@@ -188,20 +188,20 @@ impl Node {
             }
             Command::Register { names } => {
                 self.refuse_if_draining()?;
-                return self.registry.register((now, ticket), None, names, &mut self.out);
+                return self.registry.register(now, ticket, None, names, &mut self.out);
             }
             Command::Name(command) => return self.on_name_command(now, ticket, actor, command),
             Command::Merged(command) => {
-                return Ok(Some(CommandOutcome::Merged(self.on_crdt((now, actor), command)?)));
+                return Ok(Some(CommandOutcome::Merged(self.on_crdt(now, actor, command)?)));
             }
             Command::Report { reports, class } => {
-                return self.report(now, (ticket, actor), (reports, class));
+                return self.report(now, ticket, actor, reports, class);
             }
             Command::Deregister { names } => {
-                return self.registry.deregister((now, ticket), names, &mut self.out);
+                return self.registry.deregister(now, ticket, names, &mut self.out);
             }
             Command::Revoke { node } => self.revoke(now, actor, node)?,
-            Command::SetRole { node, role } => self.set_role(now, actor, (node, role))?,
+            Command::SetRole { node, role } => self.set_role(now, actor, node, role)?,
             Command::LeaveCluster => return Ok(self.begin_leaving_cluster(now, ticket)),
             Command::Leave => {
                 self.finish_hand_over();
@@ -211,21 +211,17 @@ impl Node {
                 return Ok(None);
             }
             Command::Cordon { node, on } => {
-                self.run_supervision(actor, (node, on), without_supervision(Migration::cordon))?;
+                Migration::cordon(actor, node, on, tables!(self), &mut self.out)?;
             }
             Command::Drain { node, deadline } => {
-                self.run_supervision(
-                    actor,
-                    (node, deadline),
-                    without_supervision(Migration::drain),
-                )?;
+                Migration::drain(actor, node, deadline, tables!(self), &mut self.out)?;
             }
             Command::Rebalance(request) => {
                 self.run_supervision(actor, request, without_supervision(Migration::rebalance))?;
             }
             Command::Freeze { on } => self.run_supervision(actor, on, Migration::freeze)?,
             Command::Alert { rule, subject, command } => {
-                self.on_alert(actor, (rule, subject), &command)?;
+                self.on_alert(actor, rule, subject, &command)?;
             }
             Command::Rename { name } => self.rename(now, &name)?,
             Command::SetLabels { labels } => self.set_labels(now, labels)?,
@@ -236,12 +232,12 @@ impl Node {
                 return Ok(self.begin_hand_over(ticket, before, limit));
             }
             Command::BeginGeneration { generation, revision } => {
-                self.begin_generation(now, actor, (generation, revision));
+                self.begin_generation(now, actor, generation, revision);
             }
             Command::NoteSettings { facts } => self.record_settings_changes(actor, facts),
             Command::NoteGuard { facts } => self.record_guard_events(now, actor, facts),
             Command::SetSecret { name, value } => {
-                self.run_supervision(actor, (name, value), without_supervision(secrets::set))?;
+                secrets::set(actor, name, value, tables!(self), &mut self.out)?;
             }
             Command::RemoveSecret { name } => {
                 self.run_supervision(actor, name, without_supervision(secrets::remove))?;
@@ -263,13 +259,15 @@ impl Node {
     fn report(
         &mut self,
         now: Now,
-        asked: (Ticket, NodeId),
-        told: (Vec<AppEvent>, EventClass),
+        ticket: Ticket,
+        actor: NodeId,
+        reports: Vec<AppEvent>,
+        class: EventClass,
     ) -> Result<Option<CommandOutcome>, CommandError> {
         if self.events.is_recovering() {
             return Err(CommandError::EventsMissing);
         }
-        let receipt = self.events.report(now, asked, told, &mut self.out)?;
+        let receipt = self.events.report(now, ticket, actor, reports, class, &mut self.out)?;
         Ok(receipt.map(CommandOutcome::Reported))
     }
 
@@ -336,7 +334,8 @@ impl Node {
         &mut self,
         now: Now,
         actor: NodeId,
-        (node, role): (NodeId, Role),
+        node: NodeId,
+        role: Role,
     ) -> Result<(), CommandError> {
         if node == self.me {
             return Err(CommandError::Itself);
@@ -360,7 +359,7 @@ impl Node {
         let seed = self.out.seed();
         let serial = seed.iter().take(8).fold(0, |serial, byte| (serial << 8) | u64::from(*byte));
         let certificate =
-            self.profile.certificate.issue(&self.key, (node, role), (serial, issued, None));
+            self.profile.certificate.issue(&self.key, node, role, serial, issued, None);
         self.rewrite_shared_values(now, node, Some(role));
         self.limit(now, node, Some(role));
         self.gossip.share(now, key, SharedValue::Member(Arc::new(certificate)), &mut self.out);
@@ -384,7 +383,7 @@ impl Node {
     }
 
     /// Switches the cluster to a new generation of the Raft group.
-    fn begin_generation(&mut self, now: Now, actor: NodeId, (generation, revision): (u64, u64)) {
+    fn begin_generation(&mut self, now: Now, actor: NodeId, generation: u64, revision: u64) {
         let fact = EventKind::GroupRecovered { revision };
         self.out.fact_by(actor, fact);
         self.gossip.share(

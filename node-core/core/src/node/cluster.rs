@@ -134,7 +134,8 @@ impl Node {
     }
 
     pub(super) fn publish_summary(&mut self) {
-        let capacity = (self.machine.cpus, self.machine.memory_mib);
+        let cpus = self.machine.cpus;
+        let memory_mib = self.machine.memory_mib;
         let summary = NodeSummary {
             name: self.profile.name.clone(),
             version: self.machine.version.clone(),
@@ -151,7 +152,7 @@ impl Node {
             started: self.started,
             load: self.load,
             disk: self.disk,
-            ask: bidder::ask(self.machine.ask, NodeLoad::of(self.load, capacity)),
+            ask: bidder::ask(self.machine.ask, NodeLoad::of(self.load, cpus, memory_mib)),
             requests: self.published_requests.clone(),
             portable: self.is_portable(),
             away_since: self.profile.whereabouts.away_since,
@@ -215,7 +216,7 @@ impl Node {
         }
         let roster = &self.roster;
         let member = |node: NodeId| roster.role(node).is_some();
-        self.gossip.on_delta(now, (from, delta), &member, &mut self.out);
+        self.gossip.on_delta(now, from, delta, &member, &mut self.out);
     }
 
     fn settle_members(&mut self, now: Now) {
@@ -241,8 +242,7 @@ impl Node {
                 let elsewhere = self.remote_join_requests();
                 match elsewhere.iter().find(|asked| asked.node == node) {
                     Some(asked) if self.pairing.requests().iter().all(|own| own.node != node) => {
-                        let stranger = (node, asked.name.as_str(), role);
-                        self.pairing.admit_forwarded(now, ticket, stranger);
+                        self.pairing.admit_forwarded(now, ticket, node, asked.name.as_str(), role);
                     }
                     Some(_) | None => self.pairing.accept(now, ticket, node, role),
                 }
@@ -285,7 +285,7 @@ impl Node {
                     founded,
                     addresses,
                 } => {
-                    self.join_cluster(now, certificate, (cluster_name, founded));
+                    self.join_cluster(now, certificate, cluster_name, founded);
                     self.reset_homes();
                     self.add_member(now, host_id, host, addresses);
                 }

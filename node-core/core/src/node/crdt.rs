@@ -18,7 +18,8 @@ impl Node {
     /// Applies a change and records it as an event.
     pub(super) fn on_crdt(
         &mut self,
-        (now, actor): (Now, NodeId),
+        now: Now,
+        actor: NodeId,
         command: CrdtCommand,
     ) -> Result<CrdtOutcome, CoordinationError> {
         let concerned = match &command {
@@ -29,9 +30,9 @@ impl Node {
             }
         };
         let (merged, gossip) = (&mut self.crdt, &self.gossip);
-        let done = merged.on_command((now, actor), command, gossip, &mut self.out)?;
-        if let Some(told) = self.changed(concerned, done) {
-            self.record_limited(now, Some(actor), told);
+        let done = merged.on_command(now, actor, command, gossip, &mut self.out)?;
+        if let Some((name, fact)) = self.changed(concerned, done) {
+            self.record_limited(now, Some(actor), name, fact);
         }
         Ok(done)
     }

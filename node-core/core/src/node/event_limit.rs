@@ -19,7 +19,7 @@ impl Node {
         for (name, fact) in facts {
             let asked =
                 matches!(fact, EventKind::BreakerChanged { to: BreakerTransition::Reset, .. });
-            self.record_limited(now, asked.then_some(actor), (name, fact));
+            self.record_limited(now, asked.then_some(actor), name, fact);
         }
     }
 
@@ -28,7 +28,8 @@ impl Node {
         &mut self,
         now: Now,
         actor: Option<NodeId>,
-        (name, fact): (Name, EventKind),
+        name: Name,
+        fact: EventKind,
     ) {
         self.record_omitted(now);
         match self.minute.count(name) {

@@ -68,7 +68,7 @@ impl Node {
         let Some((ticket, _)) = self.departure.take_if(|(_, at)| *at <= now.at) else { return };
         let key = SigningKey::from_bytes(&self.out.seed());
         let name = self.profile.name.clone();
-        self.join_cluster(now, Certificate::found(&key, self.me, now.wall), (name, now.wall));
+        self.join_cluster(now, Certificate::found(&key, self.me, now.wall), name, now.wall);
         self.replies.push((ticket, Ok(CommandOutcome::Done)));
     }
 
@@ -78,7 +78,8 @@ impl Node {
         &mut self,
         now: Now,
         certificate: Certificate,
-        (cluster_name, founded): (String, Wall),
+        cluster_name: String,
+        founded: Wall,
     ) {
         let state = self.exported_state();
         let may_want = certificate.role().is_some_and(|role| role >= Role::Operator);
@@ -112,8 +113,8 @@ impl Node {
     /// existing agents of the same name win.
     fn import_agents(&mut self, now: Now) {
         let first = Stamp { wall: Wall(0), counter: 0, node: self.me };
-        for (key, value) in self.imported.iter().flat_map(shared_of) {
-            self.gossip.adopt(now, (key, first, value), &mut self.out);
+        for (key, value) in self.imported.iter().flat_map(|(name, agent)| shared_of(name, agent)) {
+            self.gossip.adopt(now, key, first, value, &mut self.out);
         }
     }
 
@@ -139,7 +140,7 @@ impl Node {
             }
             (None, _) | (_, None) => {}
         }
-        for (key, value) in shared_of((name, &(Arc::clone(intent), Arc::clone(spec)))) {
+        for (key, value) in shared_of(name, &(Arc::clone(intent), Arc::clone(spec))) {
             self.gossip.share(now, key, value, &mut self.out);
         }
     }
@@ -170,7 +171,8 @@ fn spec_of(gossip: &GossipState, name: &Name) -> Option<Arc<AgentSpec>> {
 }
 
 fn shared_of(
-    (name, (intent, spec)): (&Name, &(Arc<Intent>, Arc<AgentSpec>)),
+    name: &Name,
+    (intent, spec): &(Arc<Intent>, Arc<AgentSpec>),
 ) -> [(SharedKey, SharedValue); 2] {
     [
         (SharedKey::Spec(name.clone()), SharedValue::Spec(Arc::clone(spec))),

@@ -182,7 +182,7 @@ impl Node {
             Input::Found(found) => self.pairing.on_found(now, found),
             Input::LobbyAsked { from, ticket, request } => {
                 let admins = self.other_admins();
-                self.pairing.on_lobby_request(now, from, (ticket, request), admins);
+                self.pairing.on_lobby_request(now, from, ticket, request, admins);
             }
             Input::LobbyAnswered { ticket, result } => {
                 self.pairing.on_answered(now, ticket, result);
@@ -196,7 +196,7 @@ impl Node {
             Input::EventsDropped { firsts, more } => self.events.on_dropped(now, &firsts, more),
             Input::EventsGrown => self.events.on_store_growth(now),
             Input::AgentStarted { name, epoch } => {
-                self.supervision.on_host(now, (&name, epoch), HostReport::Started, &mut self.out);
+                self.supervision.on_host(now, &name, epoch, HostReport::Started, &mut self.out);
                 // An instance that needs no state is ready for its hand-off once it has started.
                 self.migration.on_ready(&name, epoch, &mut self.out);
             }
@@ -204,25 +204,25 @@ impl Node {
                 self.migration.on_ready(&name, epoch, &mut self.out);
             }
             Input::AgentSuspended { name, epoch, result } => {
-                self.migration.on_suspended(now, (&name, epoch), result, &mut self.out);
+                self.migration.on_suspended(now, &name, epoch, result, &mut self.out);
             }
             Input::AgentSnapshot { name, epoch, state } => {
-                self.on_snapshot((&name, epoch), state);
+                self.on_snapshot(&name, epoch, state);
             }
             Input::Data { name, report } => self.data.on_report(now, &name, report, &mut self.out),
             Input::AgentExited { name, epoch, exit } => {
                 let reason = exit.reason.clone();
                 let report = HostReport::Exited(exit);
-                self.supervision.on_host(now, (&name, epoch), report, &mut self.out);
+                self.supervision.on_host(now, &name, epoch, report, &mut self.out);
                 if let ExitReason::CannotRun { error } = reason {
                     self.on_failed_start(&name, &error);
                 }
             }
             Input::Lease { lock, claim, lease_update } => {
-                self.on_lease_update(now, &lock, (claim, lease_update));
+                self.on_lease_update(now, &lock, claim, lease_update);
             }
-            Input::NamesHeld { index, whole, names } => self.on_grants(now, (index, whole), names),
-            Input::NamesAgreed { ticket, result } => self.on_name_response(now, (ticket, result)),
+            Input::NamesHeld { index, whole, names } => self.on_grants(now, index, whole, names),
+            Input::NamesAgreed { ticket, result } => self.on_name_response(now, ticket, result),
             Input::Voters(voters) => self.on_voters(now, voters),
             Input::Uplink(uplink) => self.on_uplink(now, uplink),
             Input::Suspending => self.on_suspending(now),
@@ -253,10 +253,10 @@ impl Node {
         self.finish(now);
     }
 
-    fn on_snapshot(&mut self, (name, epoch): (&Name, Epoch), state: AgentState) {
+    fn on_snapshot(&mut self, name: &Name, epoch: Epoch, state: AgentState) {
         if !self.supervision.is_restart_requested(name, epoch) {
             let tables = tables!(self);
-            self.migration.on_snapshot((name, epoch), state, tables, &mut self.out);
+            self.migration.on_snapshot(name, epoch, state, tables, &mut self.out);
         }
     }
 
@@ -336,7 +336,7 @@ impl Node {
             }
             Message::Move(said) => {
                 let sight = migration_context!(self);
-                self.migration.on_move(now, (from, said), sight, &mut self.out);
+                self.migration.on_move(now, from, said, sight, &mut self.out);
             }
             Message::Repair(SyncMessage::Changes(delta)) => self.on_delta(now, from, delta),
             Message::Events(sync) => self.events.on_event_sync(from, &sync, &mut self.out),
@@ -351,7 +351,7 @@ impl Node {
                     self.events.on_digest(now, from, digest, &mut self.out);
                 }
                 let extents = self.events.extents();
-                self.gossip.on_sync_message(now, (from, repair), extents, &mut self.out);
+                self.gossip.on_sync_message(now, from, repair, extents, &mut self.out);
             }
         }
     }
@@ -388,8 +388,8 @@ impl Node {
     fn on_appended(&mut self, now: Now, ticket: Ticket) {
         self.events.on_appended(now, ticket);
         self.migration.on_appended(ticket, &mut self.out);
-        for entry in self.crdt.on_appended(ticket) {
-            self.gossip.publish_stored(now, entry, &mut self.out);
+        for (key, stamp, value) in self.crdt.on_appended(ticket) {
+            self.gossip.publish_stored(now, key, stamp, value, &mut self.out);
         }
         for (ticket, result) in self.unsynced.remove(&ticket).unwrap_or_default() {
             self.out.effect(Effect::Reply { ticket, result });

@@ -58,11 +58,13 @@ impl Node {
     pub(super) fn on_alert(
         &mut self,
         actor: NodeId,
-        of: (AlertRule, Subject),
+        rule: AlertRule,
+        subject: Subject,
         command: &AlertCommand,
     ) -> Result<(), CommandError> {
         let inputs = tables!(self);
-        let found = AlertMonitor::on_command(actor, of, command, inputs, &mut self.out);
+        let found =
+            AlertMonitor::on_command(actor, (rule, subject), command, inputs, &mut self.out);
         if found { Ok(()) } else { Err(CommandError::NoAlert) }
     }
 

@@ -44,29 +44,27 @@ impl Node {
         match command {
             NameCommand::RegisterFor { holder, names } => {
                 self.refuse_if_draining()?;
-                let asked = (now, ticket);
-                return self.registry.register(asked, Some(&holder), names, &mut self.out);
+                return self.registry.register(now, ticket, Some(&holder), names, &mut self.out);
             }
             NameCommand::DeregisterMatching { query } => {
-                return registry.deregister_matching((now, ticket), &query, out);
+                return registry.deregister_matching(now, ticket, &query, out);
             }
             NameCommand::SetMetadata { name, expected, metadata } => {
-                let request = (name, expected, metadata);
-                return registry.set_metadata((now, ticket), request, out);
+                return registry.set_metadata(now, ticket, name, expected, metadata, out);
             }
             NameCommand::WaitFor { name, timeout } => {
-                return registry.wait_for(now, (ticket, name), timeout);
+                return registry.wait_for(now, ticket, name, timeout);
             }
             NameCommand::Join { group, agent, metadata } => {
                 self.refuse_if_draining()?;
-                self.registry.join(now, (&group, agent.as_ref(), metadata), &mut self.out)?;
+                self.registry.join(now, &group, agent.as_ref(), metadata, &mut self.out)?;
             }
             NameCommand::Quit { group, agent } => registry.quit(group, agent, out)?,
             NameCommand::SetBackend { namespace, backend } => {
-                Registry::set_backend(actor, (namespace, backend), out)?;
+                Registry::set_backend(actor, namespace, backend, out)?;
             }
             NameCommand::CleanUp { namespace } => {
-                for agent in Registry::clean_up(now, (actor, &namespace), &self.gossip, out)? {
+                for agent in Registry::clean_up(now, actor, &namespace, &self.gossip, out)? {
                     self.run_supervision(actor, agent, Supervision::remove_agent)?;
                 }
             }
@@ -75,30 +73,37 @@ impl Node {
     }
 
     /// Handles the update of a lease requested by this node.
-    pub(super) fn on_lease_update(&mut self, now: Now, lock: &LockKey, told: (Epoch, LeaseUpdate)) {
-        let (claim, lease_update) = told;
+    pub(super) fn on_lease_update(
+        &mut self,
+        now: Now,
+        lock: &LockKey,
+        claim: Epoch,
+        lease_update: LeaseUpdate,
+    ) {
         if lock.kind == LockKind::Names {
-            self.registry.on_lease_update(now, told, &self.gossip, &mut self.out);
+            self.registry.on_lease_update(now, claim, lease_update, &self.gossip, &mut self.out);
         } else {
-            self.supervision.on_lease_update(now, (&lock.name, claim), lease_update, &mut self.out);
+            self.supervision.on_lease_update(now, &lock.name, claim, lease_update, &mut self.out);
         }
     }
 
     pub(super) fn on_grants(
         &mut self,
         now: Now,
-        as_of: (u64, bool),
+        index: u64,
+        whole: bool,
         names: Vec<(Name, Option<NameLease>)>,
     ) {
-        self.registry.on_grants(now, as_of, names, (&self.gossip, &mut self.out));
+        self.registry.on_grants(now, index, whole, names, &self.gossip, &mut self.out);
     }
 
     pub(super) fn on_name_response(
         &mut self,
         now: Now,
-        answer: (Ticket, Result<NameLeaseResponse, NameCommandError>),
+        ticket: Ticket,
+        result: Result<NameLeaseResponse, NameCommandError>,
     ) {
-        self.registry.on_name_response(now, answer, &self.gossip, &mut self.out);
+        self.registry.on_name_response(now, ticket, result, &self.gossip, &mut self.out);
     }
 
     pub(super) fn on_voters(&mut self, now: Now, voters: Voters) {

@@ -67,9 +67,11 @@ impl Node {
     pub(super) fn import_secrets(&mut self, now: Now, imported: &[(SecretName, SecretValue)]) {
         let first = Stamp { wall: Wall(0), counter: 0, node: self.me };
         for (name, value) in imported {
-            let (owner, readers) = ((self.me, now.wall), std::iter::once(self.me));
-            for (key, value) in secrets::seal(owner, (name, value), readers, &mut self.out) {
-                self.gossip.adopt(now, (key, first, value), &mut self.out);
+            let readers = std::iter::once(self.me);
+            for (key, value) in
+                secrets::seal(self.me, now.wall, name, value, readers, &mut self.out)
+            {
+                self.gossip.adopt(now, key, first, value, &mut self.out);
             }
         }
     }

@@ -98,6 +98,6 @@ impl Node {
     /// Returns the latest published load of a node; `None` if unknown.
     fn node_load(&self, node: NodeId) -> Option<NodeLoad> {
         let summary = summary_of(&self.gossip, node)?;
-        Some(NodeLoad::of(summary.load, (summary.cpus, summary.memory_mib)))
+        Some(NodeLoad::of(summary.load, summary.cpus, summary.memory_mib))
     }
 }

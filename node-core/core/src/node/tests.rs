@@ -272,15 +272,11 @@ struct Alone {
 
 impl Alone {
     fn start() -> Self {
-        Self::from_disk((1, 0), Vec::new(), 1)
+        Self::from_disk(1, 0, Vec::new(), 1)
     }
 
     /// Restores a node whose new events are numbered from `events_from` on.
-    fn from_disk(
-        (incarnation, at_ms): (u64, u64),
-        disk: Vec<StoreRecord>,
-        events_from: u64,
-    ) -> Self {
+    fn from_disk(incarnation: u64, at_ms: u64, disk: Vec<StoreRecord>, events_from: u64) -> Self {
         let mut shared = BTreeMap::new();
         let (mut snapshots, mut locals, mut writes_since) =
             (BTreeMap::new(), BTreeMap::new(), None);
@@ -349,7 +345,7 @@ impl Alone {
 
     fn restart(mut self) -> Self {
         self.sync();
-        Self::from_disk((self.incarnation + 1, self.at_ms + 1_000), self.disk, 1)
+        Self::from_disk(self.incarnation + 1, self.at_ms + 1_000, self.disk, 1)
     }
 
     fn command(&mut self, command: Command) {

@@ -38,20 +38,20 @@ impl Pairing {
         let Some(hello) = self.hello.clone() else { return LobbyAnswer::Refused(Refusal::Busy) };
         let answer = match request {
             LobbyRequest::Hello(theirs) => {
-                self.record_hello(now, from, (DiscoveryMethod::Inbound, theirs));
+                self.record_hello(now, from, DiscoveryMethod::Inbound, theirs);
                 Ok(LobbyAnswer::Hello(hello))
             }
             LobbyRequest::Ask { hello: theirs, commitment } => self
-                .answer_ask(now, from, (theirs, commitment))
+                .answer_ask(now, from, theirs, commitment)
                 .map(|nonce| LobbyAnswer::Asked { hello, nonce }),
-            LobbyRequest::Reveal { nonce, proof } => self.answer_reveal(now, from, (nonce, proof)),
+            LobbyRequest::Reveal { nonce, proof } => self.answer_reveal(now, from, nonce, proof),
             LobbyRequest::Wait => self.answer_wait(from),
             LobbyRequest::Withdraw => {
                 self.join_requests.close(from);
                 Ok(LobbyAnswer::Done)
             }
             LobbyRequest::Admit { certificate, addresses } => {
-                self.answer_admit(now, from, (certificate, addresses))
+                self.answer_admit(now, from, certificate, addresses)
             }
             LobbyRequest::Offer => self.answer_offer(from),
         };
@@ -62,9 +62,10 @@ impl Pairing {
         &mut self,
         now: Now,
         from: NodeId,
-        (theirs, commitment): (Hello, Commitment),
+        theirs: Hello,
+        commitment: Commitment,
     ) -> Result<Nonce, Refusal> {
-        self.record_hello(now, from, (DiscoveryMethod::Inbound, theirs.clone()));
+        self.record_hello(now, from, DiscoveryMethod::Inbound, theirs.clone());
         self.check_may_admit(now, from)?;
         self.resolve_crossing_requests(now, from, &theirs)?;
         let shares_key = theirs.join_key.is_some() && theirs.join_key == self.join_key_id();
@@ -72,7 +73,7 @@ impl Pairing {
             return Err(Refusal::Busy);
         }
         let nonce = self.nonce();
-        self.join_requests.open(now, from, theirs.sanitized(), (commitment, nonce))?;
+        self.join_requests.open(now, from, theirs.sanitized(), commitment, nonce)?;
         Ok(nonce)
     }
 
@@ -115,7 +116,8 @@ impl Pairing {
         &mut self,
         now: Now,
         from: NodeId,
-        (nonce, proof): (Nonce, Option<Proof>),
+        nonce: Nonce,
+        proof: Option<Proof>,
     ) -> Result<LobbyAnswer, Refusal> {
         let Some(request) = self.join_requests.request(from).cloned() else {
             return self.answer_wait(from);
@@ -138,8 +140,8 @@ impl Pairing {
             host_nonce: request.host_nonce,
         };
         match proof {
-            Some(proof) => self.admit_with_proof(now, from, (&request, &transcript, &proof)),
-            None => Ok(self.show(now, from, (&request, &transcript))),
+            Some(proof) => self.admit_with_proof(now, from, &request, &transcript, &proof),
+            None => Ok(self.show(now, from, &request, &transcript)),
         }
     }
 
@@ -147,7 +149,9 @@ impl Pairing {
         &mut self,
         now: Now,
         from: NodeId,
-        (request, transcript, proof): (&JoinRequest, &Transcript, &Proof),
+        request: &JoinRequest,
+        transcript: &Transcript,
+        proof: &Proof,
     ) -> Result<LobbyAnswer, Refusal> {
         let proven = self
             .secret_of(proof)
@@ -157,7 +161,7 @@ impl Pairing {
             return Err(Refusal::BadProof);
         };
         let counter_proof = proven.secret.prove(ProofSide::Host, transcript);
-        self.issue(now, from, (&request.hello.name, proven.role, Some(counter_proof)))?;
+        self.issue(now, from, &request.hello.name, proven.role, Some(counter_proof))?;
         self.invites.remove(proof.secret);
         self.answer_wait(from)
     }
@@ -174,7 +178,8 @@ impl Pairing {
         &mut self,
         now: Now,
         from: NodeId,
-        (request, transcript): (&JoinRequest, &Transcript),
+        request: &JoinRequest,
+        transcript: &Transcript,
     ) -> LobbyAnswer {
         let code = transcript.code();
         self.push(PairingOutput::Fact(EventKind::JoinRequested {
@@ -205,7 +210,8 @@ impl Pairing {
         &mut self,
         now: Now,
         from: NodeId,
-        (certificate, addresses): (Certificate, Vec<String>),
+        certificate: Certificate,
+        addresses: Vec<String>,
     ) -> Result<LobbyAnswer, Refusal> {
         let standing = self.identity.as_ref().ok_or(Refusal::Busy)?;
         standing.check_member(now.wall, from, &certificate)?;
@@ -213,7 +219,7 @@ impl Pairing {
             certificate: standing.certificate.clone(),
             addresses: standing.addresses.clone(),
         };
-        self.on_member_verified(now, from, (certificate, addresses));
+        self.on_member_verified(now, from, certificate, addresses);
         Ok(answer)
     }
 
@@ -230,13 +236,15 @@ impl Pairing {
         &mut self,
         now: Now,
         node: NodeId,
-        (name, role, proof): (&str, Role, Option<Proof>),
+        name: &str,
+        role: Role,
+        proof: Option<Proof>,
     ) -> Result<(), Refusal> {
         let serial = self.rng.next_u64();
         let standing = self.check_may_admit(now, node)?;
         let certificate =
-            standing.certificate.issue(&standing.key, (node, role), (serial, now.wall, None));
-        self.join_requests.issue(now.at, node, (certificate.clone(), proof));
+            standing.certificate.issue(&standing.key, node, role, serial, now.wall, None);
+        self.join_requests.issue(now.at, node, certificate.clone(), proof);
         self.push(PairingOutput::Admitted { node, name: name.to_owned(), certificate });
         Ok(())
     }
@@ -252,7 +260,7 @@ impl Pairing {
         if self.nearby.get(peer).is_some_and(|known| known.hello.members > 1) {
             return Err(Refusal::Member);
         }
-        self.send(now, peer, (PendingRequestKind::Offer(command), LobbyRequest::Offer));
+        self.send(now, peer, PendingRequestKind::Offer(command), LobbyRequest::Offer);
         Ok(())
     }
 
@@ -279,7 +287,7 @@ impl Pairing {
 
     fn accept_request(&mut self, now: Now, node: NodeId, role: Role) -> Result<(), Refusal> {
         let request = self.displayed_request(node)?.clone();
-        self.issue(now, node, (&request.hello.name, role, None))
+        self.issue(now, node, &request.hello.name, role, None)
     }
 
     /// Admits a node that sent its join request to a remote admin, after a user compared the code.
@@ -287,16 +295,18 @@ impl Pairing {
         &mut self,
         now: Now,
         ticket: Ticket,
-        (node, name, role): (NodeId, &str, Role),
+        node: NodeId,
+        name: &str,
+        role: Role,
     ) {
-        let result = self.issue(now, node, (name, role, None));
+        let result = self.issue(now, node, name, role, None);
         self.reply(ticket, result.map(|()| CommandOutcome::Done).map_err(CommandError::Pairing));
         self.advance(now);
     }
 
     /// Holds a certificate issued by a remote admin for a node that requested to join here.
     pub fn store_remote_certificate(&mut self, now: Now, node: NodeId, certificate: Certificate) {
-        self.join_requests.issue(now.at, node, (certificate, None));
+        self.join_requests.issue(now.at, node, certificate, None);
     }
 
     /// Returns the join requests whose codes are shown to users.
@@ -348,7 +358,7 @@ impl Pairing {
         }
         let mut secret = [0; 16];
         self.rng.fill_bytes(&mut secret);
-        let id = self.invites.add(now, secret, (role, ttl));
+        let id = self.invites.add(now, secret, role, ttl);
         self.push(PairingOutput::Fact(EventKind::InviteCreated { role }));
         Ok(CommandOutcome::Invite { secret, id })
     }

@@ -35,12 +35,7 @@ impl Invites {
     }
 
     /// Adds an invite and returns its identifier for lists.
-    pub(super) fn add(
-        &mut self,
-        now: Now,
-        secret: [u8; 16],
-        (role, ttl): (Role, Duration),
-    ) -> String {
+    pub(super) fn add(&mut self, now: Now, secret: [u8; 16], role: Role, ttl: Duration) -> String {
         let secret = PairingSecret::of_invite(secret);
         let id = secret.id();
         let (expires, expires_wall) = (now.at + ttl, later(now.wall, ttl));

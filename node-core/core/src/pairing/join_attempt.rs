@@ -232,7 +232,7 @@ impl Pairing {
 
     pub(super) fn drop_join_request(&mut self, now: Now) {
         if let Some(ask) = self.attempt.take().filter(JoinAttempt::is_live) {
-            self.send(now, ask.host, (PendingRequestKind::Withdraw, LobbyRequest::Withdraw));
+            self.send(now, ask.host, PendingRequestKind::Withdraw, LobbyRequest::Withdraw);
         }
     }
 
@@ -292,7 +292,7 @@ impl Pairing {
         };
         match (result, ask.step) {
             (Ok(LobbyAnswer::Asked { hello, nonce }), JoinStep::Asking) => {
-                self.on_nonce(now, (hello, nonce));
+                self.on_nonce(now, hello, nonce);
             }
             (Ok(LobbyAnswer::Pending), JoinStep::Revealing(transcript)) => {
                 ask.code = Some(transcript.code());
@@ -334,7 +334,7 @@ impl Pairing {
         }
     }
 
-    fn on_nonce(&mut self, now: Now, (hello, host_nonce): (Hello, Nonce)) {
+    fn on_nonce(&mut self, now: Now, hello: Hello, host_nonce: Nonce) {
         let me = self.me;
         let Some(ask) = &mut self.attempt else { return };
         let hello = hello.sanitized();
@@ -342,7 +342,7 @@ impl Pairing {
             let host = ask.host;
             let reason = Refusal::ClusterChanged;
             self.end_join_request(now, OwnRequestPhase::Refused { reason });
-            self.record_hello(now, host, (DiscoveryMethod::Inbound, hello));
+            self.record_hello(now, host, DiscoveryMethod::Inbound, hello);
             return;
         }
         let transcript = Transcript {
@@ -422,7 +422,7 @@ impl Pairing {
         }
         let host = ask.host;
         let Some(request) = hello.and_then(|hello| ask.request(me, hello)) else { return };
-        let ticket = self.send(now, host, (PendingRequestKind::Join, request));
+        let ticket = self.send(now, host, PendingRequestKind::Join, request);
         if let Some(ask) = &mut self.attempt {
             ask.in_flight = Some(ticket);
         }

@@ -78,7 +78,8 @@ impl JoinRequests {
         now: Now,
         node: NodeId,
         hello: Hello,
-        (seal, host_nonce): (Commitment, Nonce),
+        seal: Commitment,
+        host_nonce: Nonce,
     ) -> Result<(), Refusal> {
         self.check_room(now.at, node)?;
         self.close(node);
@@ -144,7 +145,8 @@ impl JoinRequests {
         &mut self,
         at: Instant,
         node: NodeId,
-        (certificate, proof): (Certificate, Option<Proof>),
+        certificate: Certificate,
+        proof: Option<Proof>,
     ) {
         self.requests.remove(&node);
         self.refusals.remove(&node);

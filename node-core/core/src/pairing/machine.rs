@@ -165,7 +165,8 @@ impl Pairing {
         &mut self,
         now: Now,
         from: NodeId,
-        (ticket, request): (Ticket, LobbyRequest),
+        ticket: Ticket,
+        request: LobbyRequest,
         admins: Vec<Referral>,
     ) {
         self.sweep(now);
@@ -187,7 +188,7 @@ impl Pairing {
         self.sweep(now);
         if let Some(request) = self.pending.remove(&ticket) {
             match request.kind {
-                PendingRequestKind::Greet(by) => self.on_greeted(now, (request.to, by), result),
+                PendingRequestKind::Greet(by) => self.on_greeted(now, request.to, by, result),
                 PendingRequestKind::Prove => self.on_proven(now, request.to, result),
                 PendingRequestKind::Join => self.on_join_answer(now, ticket, result),
                 PendingRequestKind::Withdraw => {}
@@ -269,7 +270,8 @@ impl Pairing {
         &mut self,
         now: Now,
         to: NodeId,
-        (kind, request): (PendingRequestKind, LobbyRequest),
+        kind: PendingRequestKind,
+        request: LobbyRequest,
     ) -> Ticket {
         let ticket = Ticket(1 << 63 | self.tickets);
         self.tickets += 1;
@@ -283,7 +285,8 @@ impl Pairing {
         &mut self,
         now: Now,
         node: NodeId,
-        (by, hello): (DiscoveryMethod, Hello),
+        by: DiscoveryMethod,
+        hello: Hello,
     ) {
         let Some(cluster) = self.cluster() else { return };
         if node == self.me {
@@ -332,17 +335,18 @@ impl Pairing {
         if under_way || self.pending.len() >= Self::PENDING_CAPACITY {
             return;
         }
-        self.send(now, node, (PendingRequestKind::Greet(by), LobbyRequest::Hello(hello)));
+        self.send(now, node, PendingRequestKind::Greet(by), LobbyRequest::Hello(hello));
     }
 
     fn on_greeted(
         &mut self,
         now: Now,
-        (from, by): (NodeId, DiscoveryMethod),
+        from: NodeId,
+        by: DiscoveryMethod,
         result: Result<LobbyAnswer, LobbyFailure>,
     ) {
         if let Ok(LobbyAnswer::Hello(hello)) = result {
-            self.record_hello(now, from, (by, hello));
+            self.record_hello(now, from, by, hello);
         }
     }
 
@@ -357,7 +361,7 @@ impl Pairing {
         known.proven = Some(now.at);
         let certificate = standing.certificate.clone();
         let request = LobbyRequest::Admit { certificate, addresses: standing.addresses.clone() };
-        self.send(now, node, (PendingRequestKind::Prove, request));
+        self.send(now, node, PendingRequestKind::Prove, request);
     }
 
     fn on_proven(&mut self, now: Now, from: NodeId, result: Result<LobbyAnswer, LobbyFailure>) {
@@ -365,7 +369,7 @@ impl Pairing {
         match result {
             Ok(LobbyAnswer::Admitted { certificate, addresses }) => {
                 if standing.check_member(now.wall, from, &certificate).is_ok() {
-                    self.on_member_verified(now, from, (certificate, addresses));
+                    self.on_member_verified(now, from, certificate, addresses);
                 }
             }
             // The node has changed its cluster, or rejects this node: a hello requests its state.
@@ -378,7 +382,8 @@ impl Pairing {
         &mut self,
         now: Now,
         node: NodeId,
-        (certificate, addresses): (Certificate, Vec<String>),
+        certificate: Certificate,
+        addresses: Vec<String>,
     ) {
         if let Some(known) = self.nearby.get_mut(node) {
             known.proven = Some(now.at);

@@ -30,24 +30,26 @@ impl Registry {
     /// Never: every name has a separate result.
     pub fn register(
         &mut self,
-        (now, ticket): (Now, Ticket),
+        now: Now,
+        ticket: Ticket,
         holder: Option<&Name>,
         names: Vec<(Name, Metadata)>,
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
         let mut fresh = BTreeSet::new();
         let step = |(name, metadata): (Name, Metadata)| {
-            let request = (holder, name.clone(), metadata);
-            (name, self.register_one(now, request, &mut fresh, out))
+            (name, self.register_one(now, holder, name.clone(), metadata, &mut fresh, out))
         };
         let steps = names.into_iter().map(step).collect();
-        self.begin(now, (ticket, ReplyForm::Names), steps, out)
+        self.begin(now, ticket, ReplyForm::Names, steps, out)
     }
 
     fn register_one(
         &mut self,
         now: Now,
-        (holder, name, metadata): (Option<&Name>, Name, Metadata),
+        holder: Option<&Name>,
+        name: Name,
+        metadata: Metadata,
         fresh: &mut BTreeSet<Name>,
         out: &mut Outbox,
     ) -> Result<NameStep, CommandError> {
@@ -124,7 +126,8 @@ impl Registry {
     /// Never: every name has a separate result.
     pub fn deregister(
         &mut self,
-        (now, ticket): (Now, Ticket),
+        now: Now,
+        ticket: Ticket,
         names: Vec<Name>,
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
@@ -133,7 +136,7 @@ impl Registry {
             (name, step)
         };
         let steps = names.into_iter().map(step).collect();
-        self.begin(now, (ticket, ReplyForm::Names), steps, out)
+        self.begin(now, ticket, ReplyForm::Names, steps, out)
     }
 
     fn deregister_one(&self, name: &Name, out: &mut Outbox) -> Result<NameStep, CommandError> {
@@ -161,7 +164,8 @@ impl Registry {
     /// See [`QueryError`](crate::outbox::QueryError); also errors of consensus.
     pub fn deregister_matching(
         &mut self,
-        (now, ticket): (Now, Ticket),
+        now: Now,
+        ticket: Ticket,
         query: &NameQuery,
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
@@ -175,7 +179,7 @@ impl Registry {
             (name, step)
         };
         let steps = fitting.into_iter().map(step).collect();
-        self.begin(now, (ticket, ReplyForm::Count), steps, out)
+        self.begin(now, ticket, ReplyForm::Count, steps, out)
     }
 
     /// Replaces the metadata of a name of this node if its revision is `expected`. Returns the
@@ -187,8 +191,11 @@ impl Registry {
     /// [`CommandError::NoQuorum`] or [`CommandError::NotRegistered`].
     pub fn set_metadata(
         &mut self,
-        (now, ticket): (Now, Ticket),
-        (name, expected, metadata): (Name, Option<u64>, Metadata),
+        now: Now,
+        ticket: Ticket,
+        name: Name,
+        expected: Option<u64>,
+        metadata: Metadata,
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
         check(&metadata).map_err(NameError::from)?;
@@ -227,13 +234,14 @@ impl Registry {
     pub fn wait_for(
         &mut self,
         now: Now,
-        (ticket, name): (Ticket, Name),
+        ticket: Ticket,
+        name: Name,
         timeout: Duration,
     ) -> Result<Option<CommandOutcome>, CommandError> {
         if let Some(owner) = self.owner(&name) {
             return Ok(Some(CommandOutcome::Name(NameOutcome::Owner(owner))));
         }
-        self.waiting_commands.add(now, (ticket, name), timeout).map(|()| None)
+        self.waiting_commands.add(now, ticket, name, timeout).map(|()| None)
     }
 
     /// Joins a group, or replaces the metadata of a member.
@@ -244,7 +252,9 @@ impl Registry {
     pub fn join(
         &mut self,
         now: Now,
-        (group, agent, metadata): (&Name, Option<&Name>, Metadata),
+        group: &Name,
+        agent: Option<&Name>,
+        metadata: Metadata,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         check(&metadata).map_err(NameError::from)?;

@@ -62,7 +62,8 @@ impl Groups {
     /// Replaces the membership of `who`; watchers are notified if `counts` is `true`.
     pub(super) fn put(
         &mut self,
-        (group, who): (&Name, GroupMember),
+        group: &Name,
+        who: GroupMember,
         claim: Option<Arc<NameClaimRecord>>,
         counts: bool,
         changes: &mut RecentChanges,

@@ -114,7 +114,8 @@ impl Registry {
     pub fn on_lease_update(
         &mut self,
         now: Now,
-        (claim, lease_update): (Epoch, LeaseUpdate),
+        claim: Epoch,
+        lease_update: LeaseUpdate,
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
@@ -144,9 +145,11 @@ impl Registry {
     pub fn on_grants(
         &mut self,
         now: Now,
-        (index, whole): (u64, bool),
+        index: u64,
+        whole: bool,
         names: Vec<(Name, Option<NameLease>)>,
-        (gossip, out): (&GossipState, &mut Outbox),
+        gossip: &GossipState,
+        out: &mut Outbox,
     ) {
         let mut names: BTreeMap<Name, Option<NameLease>> = names.into_iter().collect();
         if whole {
@@ -171,7 +174,8 @@ impl Registry {
     pub fn on_name_response(
         &mut self,
         now: Now,
-        (ticket, result): (Ticket, Result<NameLeaseResponse, NameCommandError>),
+        ticket: Ticket,
+        result: Result<NameLeaseResponse, NameCommandError>,
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
@@ -221,7 +225,8 @@ impl Registry {
     pub(super) fn begin(
         &mut self,
         now: Now,
-        (ticket, form): (Ticket, ReplyForm),
+        ticket: Ticket,
+        form: ReplyForm,
         steps: Vec<(Name, Result<NameStep, CommandError>)>,
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
@@ -255,7 +260,7 @@ impl Registry {
             return command.outcome().map(Some);
         }
         self.lease_requests.commands.insert(ticket, command);
-        self.submit_all(now, Some(ticket), (claims, releases), out);
+        self.submit_all(now, Some(ticket), claims, releases, out);
         Ok(None)
     }
 
@@ -287,7 +292,8 @@ impl Registry {
         &mut self,
         now: Now,
         ticket: Option<Ticket>,
-        (claims, releases): (Vec<Positioned<NameClaim>>, Vec<Positioned<NameRelease>>),
+        claims: Vec<Positioned<NameClaim>>,
+        releases: Vec<Positioned<NameRelease>>,
         out: &mut Outbox,
     ) {
         let of = |places: Vec<usize>| ticket.map(|ticket| (ticket, places));
@@ -362,7 +368,7 @@ impl Registry {
         let given_up = self.grants.releasing().iter();
         let given_up = given_up.filter(|(name, _)| !self.ungranted.contains(*name));
         let releases = given_up.map(|(name, token)| (0, (name.clone(), *token))).collect();
-        self.submit_all(now, None, (claims, releases), out);
+        self.submit_all(now, None, claims, releases, out);
     }
 
     fn has_background_requests(&self) -> bool {

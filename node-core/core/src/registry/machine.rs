@@ -184,7 +184,7 @@ impl Registry {
                 self.on_record(*origin, key, gossip, out);
             }
             InternalEvent::WriteLocalClaim(name, claim) => {
-                self.put_claim((self.me, name), claim.clone(), gossip, out);
+                self.put_claim(self.me, name, claim.clone(), gossip, out);
             }
             InternalEvent::LivenessChanged(node, liveness) => {
                 self.on_liveness(*node, *liveness, gossip, out);
@@ -208,7 +208,7 @@ impl Registry {
                 self.handed_off.remove(name);
             }
             InternalEvent::AgentGone(name, epoch) => {
-                self.on_agent_gone(name, *epoch, (gossip, out));
+                self.on_agent_gone(name, *epoch, gossip, out);
             }
             InternalEvent::Resumed => self.invalidate_grants(gossip, out),
             _ => {}
@@ -240,7 +240,7 @@ impl Registry {
             // Claims of backend `local` are not in the node's shard.
             NodeRecordKey::Claim(name)
                 if origin == self.me && claim.is_none() && self.is_local_claim(name) => {}
-            NodeRecordKey::Claim(name) => self.put_claim((origin, name), claim, gossip, out),
+            NodeRecordKey::Claim(name) => self.put_claim(origin, name, claim, gossip, out),
             NodeRecordKey::Agent(name) => {
                 match value {
                     Some(NodeRecord::Agent(status)) => {
@@ -261,7 +261,7 @@ impl Registry {
             NodeRecordKey::Joined(place) => {
                 let counts = self.present.contains(&origin);
                 let who = (origin, place.agent.clone());
-                self.groups.put((&place.group, who), claim, counts, &mut self.changes);
+                self.groups.put(&place.group, who, claim, counts, &mut self.changes);
             }
         }
     }
@@ -316,7 +316,8 @@ impl Registry {
         &mut self,
         agent: &Name,
         epoch: Epoch,
-        (gossip, out): (&GossipState, &mut Outbox),
+        gossip: &GossipState,
+        out: &mut Outbox,
     ) {
         if self.claim(agent, self.me).is_none_or(|claim| claim.epoch != epoch) {
             return;
@@ -334,7 +335,8 @@ impl Registry {
 
     fn put_claim(
         &mut self,
-        (origin, name): (NodeId, &Name),
+        origin: NodeId,
+        name: &Name,
         claim: Option<Arc<NameClaimRecord>>,
         gossip: &GossipState,
         out: &mut Outbox,

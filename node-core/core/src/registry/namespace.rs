@@ -47,7 +47,8 @@ impl Registry {
     /// [`CommandError::Invalid`] if `namespace` is not a valid namespace.
     pub fn set_backend(
         actor: NodeId,
-        (namespace, backend): (String, NameBackend),
+        namespace: String,
+        backend: NameBackend,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         check(&namespace)?;
@@ -66,7 +67,8 @@ impl Registry {
     /// [`CommandError::Invalid`] if `namespace` is not a valid namespace.
     pub fn clean_up(
         now: Now,
-        (actor, namespace): (NodeId, &str),
+        actor: NodeId,
+        namespace: &str,
         gossip: &GossipState,
         out: &mut Outbox,
     ) -> Result<Vec<Name>, CommandError> {

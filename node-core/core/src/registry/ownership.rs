@@ -56,7 +56,7 @@ impl Registry {
         }
         let after = row.clone();
         let before = self.index.put(name, row);
-        self.publish_change(name, (before, after), out);
+        self.publish_change(name, before, after, out);
     }
 
     /// Returns the owner of `name`, with its fencing token if consensus granted the name. The agent
@@ -92,7 +92,8 @@ impl Registry {
     fn publish_change(
         &mut self,
         name: &Name,
-        (before, after): (Option<IndexEntry>, Option<IndexEntry>),
+        before: Option<IndexEntry>,
+        after: Option<IndexEntry>,
         out: &mut Outbox,
     ) {
         let live = |row: Option<IndexEntry>| row.filter(|row| row.state.is_live());

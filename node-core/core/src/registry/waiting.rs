@@ -33,7 +33,8 @@ impl WaitingCommands {
     pub(super) fn add(
         &mut self,
         now: Now,
-        (ticket, name): (Ticket, Name),
+        ticket: Ticket,
+        name: Name,
         timeout: Duration,
     ) -> Result<(), CommandError> {
         if timeout > Self::MAX_TIMEOUT {

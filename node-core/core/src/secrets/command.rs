@@ -30,7 +30,8 @@ pub const MAX_SECRETS: usize = 100;
 /// Returns [`CommandError::TooManySecrets`] for another secret beyond [`MAX_SECRETS`].
 pub fn set(
     actor: NodeId,
-    (name, value): (SecretName, SecretValue),
+    name: SecretName,
+    value: SecretValue,
     tables: Tables<'_>,
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
@@ -38,8 +39,7 @@ pub fn set(
     if find(&name, gossip).is_none() && secrets(gossip).count() >= MAX_SECRETS {
         return Err(CommandError::TooManySecrets { max: MAX_SECRETS });
     }
-    for (key, value) in seal((actor, tables.now.wall), (&name, &value), readers(actor, tables), out)
-    {
+    for (key, value) in seal(actor, tables.now.wall, &name, &value, readers(actor, tables), out) {
         out.write_shared(key, value);
     }
     out.fact_by(actor, EventKind::SecretSet { name });
@@ -72,8 +72,10 @@ pub fn remove(
 /// Encrypts a value under a new key, and the key for each of `readers`; `owner` is the node whose
 /// user set the value, with the time.
 pub fn seal(
-    (owner, at): (NodeId, Wall),
-    (name, value): (&SecretName, &SecretValue),
+    owner: NodeId,
+    at: Wall,
+    name: &SecretName,
+    value: &SecretValue,
     readers: impl Iterator<Item = NodeId>,
     out: &mut Outbox,
 ) -> Vec<(SharedKey, SharedValue)> {
@@ -81,13 +83,14 @@ pub fn seal(
     let sealed = cipher::encrypt(key, &cipher::label(name, version), value.reveal().as_bytes());
     let secret = SealedSecret { owner, at, version, sealed };
     let secret = (SharedKey::Secret(name.clone()), SharedValue::Secret(Arc::new(secret)));
-    let wrapped = readers.filter_map(|reader| wrap((name, version), key, reader, out));
+    let wrapped = readers.filter_map(|reader| wrap(name, version, key, reader, out));
     std::iter::once(secret).chain(wrapped).collect()
 }
 
 /// Encrypts the key of a value for `reader`; `None` if the id of the reader permits no encryption.
 pub(super) fn wrap(
-    (name, version): (&SecretName, u64),
+    name: &SecretName,
+    version: u64,
     key: [u8; 32],
     reader: NodeId,
     out: &mut Outbox,

@@ -64,14 +64,15 @@ impl Secrets {
         }
         let members = tables.roster.iter().map(|(node, _)| node);
         self.hosts = members.filter(|node| is_host(*node, tables)).collect();
-        for secret in secrets(tables.gossip) {
-            self.distribute_key(secret, identity, tables, out);
+        for (name, secret) in secrets(tables.gossip) {
+            self.distribute_key(name, secret, identity, tables, out);
         }
     }
 
     fn distribute_key(
         &self,
-        (name, secret): (&SecretName, &SealedSecret),
+        name: &SecretName,
+        secret: &SealedSecret,
         identity: &SigningKey,
         tables: Tables<'_>,
         out: &mut Outbox,
@@ -98,10 +99,10 @@ impl Secrets {
         if lacking.is_empty() {
             return;
         }
-        let content_key = content_key((name, version), identity, tables.gossip);
+        let content_key = content_key(name, version, identity, tables.gossip);
         let Some(content_key) = content_key else { return };
         for reader in lacking {
-            if let Some((key, value)) = wrap((name, version), content_key, reader, out) {
+            if let Some((key, value)) = wrap(name, version, content_key, reader, out) {
                 out.write_shared(key, value);
             }
         }

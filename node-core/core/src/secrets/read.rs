@@ -57,14 +57,15 @@ pub fn views(gossip: &GossipState) -> Vec<SecretView> {
 #[must_use]
 pub fn open(name: &SecretName, identity: &SigningKey, gossip: &GossipState) -> Option<SecretValue> {
     let secret = find(name, gossip)?;
-    let key = content_key((name, secret.version), identity, gossip)?;
+    let key = content_key(name, secret.version, identity, gossip)?;
     let text = cipher::decrypt(key, &cipher::label(name, secret.version), &secret.sealed)?;
     SecretValue::new(String::from_utf8(text).ok()?).ok()
 }
 
 /// Returns the key of a secret's value; `None` if the holder of `identity` has no copy.
 pub(super) fn content_key(
-    (name, version): (&SecretName, u64),
+    name: &SecretName,
+    version: u64,
     identity: &SigningKey,
     gossip: &GossipState,
 ) -> Option<[u8; 32]> {

@@ -89,7 +89,7 @@ impl Supervision {
             data_set = DataSetId(1 + out.random_below(u64::MAX));
         }
         let intent = Intent { run, generation, moves: 0, pin, owner: actor, data_set };
-        self.check_pin((&spec, &name), &intent, tables)?;
+        self.check_pin(&spec, &name, &intent, tables)?;
         if let Some(path) = cycle(&spec, &self.relations, gossip) {
             return Err(SpecError::Cycle { path }.into());
         }
@@ -186,11 +186,12 @@ impl Supervision {
     pub fn move_agent(
         &self,
         actor: NodeId,
-        (name, to): (Name, Option<NodeId>),
+        name: Name,
+        to: Option<NodeId>,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        self.pin((name.clone(), to), tables, out)?;
+        self.pin(name.clone(), to, tables, out)?;
         if let Some(to) = to {
             out.fact_by(actor, EventKind::AgentMoveRequested { name, to });
         }
@@ -205,7 +206,8 @@ impl Supervision {
     /// Same as [`Self::move_agent`].
     pub(crate) fn pin(
         &self,
-        (name, to): (Name, Option<NodeId>),
+        name: Name,
+        to: Option<NodeId>,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
@@ -213,12 +215,12 @@ impl Supervision {
         // The node of the agent moves it by a hand-off, without a restart.
         let holder = self.holder(&name, tables).map(|(node, _)| node);
         let is_handed_off =
-            holder.zip(to).is_some_and(|nodes| moves_by_hand_off(&name, nodes, tables));
+            holder.zip(to).is_some_and(|(from, to)| moves_by_hand_off(&name, from, to, tables));
         let restarts = to.is_some() && !is_handed_off;
         let generation = asked.intent.generation + u64::from(restarts);
         let moves = asked.intent.moves + u64::from(restarts);
         let intent = Intent { pin: to, generation, moves, ..asked.intent };
-        self.check_pin((&asked.spec, &name), &Intent { pin: to, ..asked.effective }, tables)?;
+        self.check_pin(&asked.spec, &name, &Intent { pin: to, ..asked.effective }, tables)?;
         delete_replica_intents(&asked.own_intents, out);
         write_intent(name, intent, out);
         Ok(())
@@ -251,7 +253,8 @@ impl Supervision {
 
     fn check_pin(
         &self,
-        (spec, name): (&AgentSpec, &Name),
+        spec: &AgentSpec,
+        name: &Name,
         intent: &Intent,
         tables: Tables<'_>,
     ) -> Result<(), CommandError> {

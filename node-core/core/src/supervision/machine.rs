@@ -261,10 +261,10 @@ impl Supervision {
                 self.on_claim_lost(now, name, *epoch, out);
             }
             InternalEvent::HandOff(name, epoch, step) => {
-                self.on_hand_off(now, (name, *epoch), *step, out);
+                self.on_hand_off(now, name, *epoch, *step, out);
             }
             InternalEvent::Arrives(name, epoch, generation) => {
-                self.on_incoming_agent(now, (name, *epoch, *generation), tables, out);
+                self.on_incoming_agent(now, name, *epoch, *generation, tables, out);
             }
             InternalEvent::Arrived(name, epoch) => self.on_state_arrived(now, name, *epoch, out),
             InternalEvent::AgentReleased(name) => self.stop(now, name, None, out),
@@ -328,7 +328,7 @@ impl Supervision {
                 own.agents = count(self.hosted.len());
             }
         }
-        self.tcp_ports.update(self.me, (&self.hosted, &self.holders), tables, out);
+        self.tcp_ports.update(self.me, &self.hosted, &self.holders, tables, out);
     }
 
     fn execute(&mut self, now: Now, name: &Name, decision: Decision, out: &mut Outbox) {
@@ -343,7 +343,7 @@ impl Supervision {
                 else {
                     return;
                 };
-                self.end(now, name, (Some(PlacedFor::Relation), grace), out);
+                self.end(now, name, Some(PlacedFor::Relation), grace, out);
             }
             Decision::Renew(fresh) => self.stop(now, name, fresh, out),
             Decision::Finish(intent) => {
@@ -351,7 +351,7 @@ impl Supervision {
                 out.write_shared(SharedKey::Intent(name.clone()), done);
             }
             Decision::Start { spec, generations, reason } => {
-                self.start(now, (spec, generations), reason, out);
+                self.start(now, spec, generations, reason, out);
             }
             Decision::Claim(spec) => {
                 self.waiting.insert(name.clone());

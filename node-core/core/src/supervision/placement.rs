@@ -85,7 +85,8 @@ impl PlacementCandidate<'_> {
 #[must_use]
 pub fn highest<'a>(
     name: &Name,
-    (spec, intent): (&AgentSpec, &Intent),
+    spec: &AgentSpec,
+    intent: &Intent,
     candidates: impl IntoIterator<Item = &'a PlacementCandidate<'a>>,
 ) -> Option<NodeId> {
     let able =

@@ -305,7 +305,6 @@ impl DecisionInputs<'_> {
         if relations {
             return self.assigned_or_picked(wanted, steward);
         }
-        let request = (&**wanted.spec, &wanted.intent);
         let gossip = self.tables.gossip;
         let home = lineage.and_then(|lineage| self.candidate(lineage.home()?));
         if let Some(home) = home.filter(|home| exclusions_of(gossip, wanted, home).is_empty()) {
@@ -313,8 +312,13 @@ impl DecisionInputs<'_> {
         }
         let untried =
             |place: &&PlacementCandidate<'_>| start_failure(gossip, wanted, place.node).is_none();
-        placement::highest(&wanted.name, request, self.candidates.iter().filter(untried))
-            .map_or(TargetChoice::Nowhere(HoldReason::Nowhere), TargetChoice::Node)
+        placement::highest(
+            &wanted.name,
+            &**wanted.spec,
+            &wanted.intent,
+            self.candidates.iter().filter(untried),
+        )
+        .map_or(TargetChoice::Nowhere(HoldReason::Nowhere), TargetChoice::Node)
     }
 
     fn assigned_or_picked(&self, wanted: &DesiredState<'_>, steward: bool) -> TargetChoice {

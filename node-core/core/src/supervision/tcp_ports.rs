@@ -84,7 +84,8 @@ impl TcpPorts {
     pub(super) fn update(
         &mut self,
         me: NodeId,
-        (hosted, holders): (&BTreeMap<Name, HostedAgent>, &ReportingNodes),
+        hosted: &BTreeMap<Name, HostedAgent>,
+        holders: &ReportingNodes,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) {
@@ -162,11 +163,7 @@ fn is_starting_program(hosted: &HostedAgent) -> bool {
 ///
 /// A service without state could not listen at its port numbers on a computer with several nodes:
 /// the first instance does, or another node on its behalf.
-pub(crate) fn moves_by_hand_off(
-    name: &Name,
-    (from, to): (NodeId, NodeId),
-    tables: Tables<'_>,
-) -> bool {
+pub(crate) fn moves_by_hand_off(name: &Name, from: NodeId, to: NodeId, tables: Tables<'_>) -> bool {
     let status = status_of(tables.gossip, from, name);
     let Some((wanted, status)) = desired_state(tables.gossip, name).zip(status) else {
         return false;

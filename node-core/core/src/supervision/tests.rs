@@ -252,7 +252,7 @@ fn candidates(summaries: &[(NodeId, NodeSummary)]) -> Vec<PlacementCandidate<'_>
 }
 
 fn choose(spec: &AgentSpec, places: &[PlacementCandidate<'_>]) -> Option<NodeId> {
-    highest(&spec.name, (spec, &intent()), places)
+    highest(&spec.name, spec, &intent(), places)
 }
 
 fn spec(name: &str) -> AgentSpec {

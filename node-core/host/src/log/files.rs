@@ -55,12 +55,12 @@ impl LogFiles {
     /// # Errors
     ///
     /// I/O errors; the lines are lost.
-    pub(super) fn append(&self, log: (&Name, NodeId), lines: &[u8]) -> io::Result<()> {
+    pub(super) fn append(&self, name: &Name, node: NodeId, lines: &[u8]) -> io::Result<()> {
         folder::create_private(&self.folder)?;
         if volume::room(&self.folder).is_some_and(|(free, _)| free < Self::RESERVE) {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        let [path, full] = SEGMENTS.map(|extension| self.path(log, extension));
+        let [path, full] = SEGMENTS.map(|extension| self.path(name, node, extension));
         let open = || OpenOptions::new().read(true).append(true).create(true).open(&path);
         let mut file = open()?;
         let len = file.metadata()?.len();
@@ -85,18 +85,18 @@ impl LogFiles {
     pub(super) fn read(&self, name: &Name, most: usize, filter: &LogFilter) -> Vec<LogLine> {
         let segments = self.segments().into_iter().filter(|segment| segment.name == *name);
         let nodes: BTreeSet<NodeId> = segments.map(|segment| segment.node).collect();
-        let lines = nodes.into_iter().flat_map(|node| self.read_log((name, node), most, filter));
+        let lines = nodes.into_iter().flat_map(|node| self.read_log(name, node, most, filter));
         filter.newest(lines, most)
     }
 
-    fn read_log(&self, log: (&Name, NodeId), most: usize, filter: &LogFilter) -> Vec<LogLine> {
+    fn read_log(&self, name: &Name, node: NodeId, most: usize, filter: &LogFilter) -> Vec<LogLine> {
         let mut found = Vec::new();
         // In this order, a segment that is renamed meanwhile is read twice instead of never.
         for extension in SEGMENTS {
-            let text = fs::read(self.path(log, extension)).unwrap_or_default();
+            let text = fs::read(self.path(name, node, extension)).unwrap_or_default();
             let lines = text.split(|byte| *byte == b'\n');
             let lines = lines.filter_map(|line| serde_json::from_slice::<LogLine>(line).ok());
-            found.extend(lines.map(|line| LogLine { node: Some(log.1), ..line }));
+            found.extend(lines.map(|line| LogLine { node: Some(node), ..line }));
             found = filter.newest(found, most);
             if found.len() >= most {
                 break;
@@ -141,7 +141,7 @@ impl LogFiles {
     }
 
     /// Returns the path of a segment. Names contain neither `+` nor `@`.
-    fn path(&self, (name, node): (&Name, NodeId), extension: &str) -> PathBuf {
+    fn path(&self, name: &Name, node: NodeId, extension: &str) -> PathBuf {
         let name = name.as_str().replace('/', "+");
         self.folder.join(format!("{name}@{node}.{extension}"))
     }
@@ -186,12 +186,12 @@ mod tests {
     }
 
     /// Writes the line `seq` with a text of this length.
-    fn write(files: &LogFiles, log: (&Name, NodeId), (seq, len): (u64, usize)) {
+    fn write(files: &LogFiles, name: &Name, node: NodeId, seq: u64, len: usize) {
         let (stream, text) = (LogStream::Stdout, "x".repeat(len));
         let line = LogLine { seq, at: Wall(seq), stream, text, times: 1, node: None };
         let mut text = serde_json::to_vec(&line).unwrap();
         text.push(b'\n');
-        files.append(log, &text).unwrap();
+        files.append(name, node, &text).unwrap();
     }
 
     fn numbers(files: &LogFiles, name: &Name, most: usize) -> Vec<(Option<NodeId>, u64)> {
@@ -205,10 +205,10 @@ mod tests {
         let half = usize::try_from(SEGMENT_LEN / 2).unwrap();
         let (web, other) = (name("shop/web.1"), name("shop"));
         for seq in 1..=4 {
-            write(&files, (&web, A), (seq, half));
+            write(&files, &web, A, seq, half);
         }
-        write(&files, (&web, B), (5, 1));
-        write(&files, (&other, A), (6, 1));
+        write(&files, &web, B, 5, 1);
+        write(&files, &other, A, 6, 1);
 
         // Two halves and their JSON exceed a segment.
         assert_eq!(numbers(&files, &web, 9), [(Some(A), 3), (Some(A), 4), (Some(B), 5)]);
@@ -220,10 +220,10 @@ mod tests {
     fn truncated_line_corrupts_no_other_line() {
         let (files, _folder) = files();
         let web = name("web");
-        write(&files, (&web, A), (1, 1));
-        files.append((&web, A), br#"{"seq":2,"at":2,"str"#).unwrap();
+        write(&files, &web, A, 1, 1);
+        files.append(&web, A, br#"{"seq":2,"at":2,"str"#).unwrap();
 
-        write(&files, (&web, A), (3, 1));
+        write(&files, &web, A, 3, 1);
 
         assert_eq!(numbers(&files, &web, 9), [(Some(A), 1), (Some(A), 3)]);
     }
@@ -234,8 +234,8 @@ mod tests {
         let [old, new] = [name("old"), name("new")];
         let day = 24 * 60 * 60 * 1_000;
         for (at, name) in [(1, &old), (2, &new)] {
-            write(&files, (name, A), (at, 1_000));
-            let written = OpenOptions::new().append(true).open(files.path((name, A), "log"));
+            write(&files, name, A, at, 1_000);
+            let written = OpenOptions::new().append(true).open(files.path(name, A, "log"));
             written.unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(at)).unwrap();
         }
 

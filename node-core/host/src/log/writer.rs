@@ -83,7 +83,7 @@ fn write_all(files: &LogFiles, orders: &Receiver<WriterOrder>) {
         }
         for ((name, node), lines) in batch {
             unchecked += space_of(lines.len() as u64);
-            if let Err(error) = files.append((&name, node), &lines) {
+            if let Err(error) = files.append(&name, node, &lines) {
                 // Without the agent, so that equal warnings are counted.
                 tracing::warn!(%error, "log lines of agents stay in memory alone");
             }

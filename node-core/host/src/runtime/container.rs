@@ -62,11 +62,12 @@ pub(crate) struct InstanceContainer {
 /// Runs a container until its end, and calls `started` once its ports accept connections.
 pub(crate) async fn live(
     programs: &Programs,
-    (part, container): (ProgramParts<'_>, &Container),
+    part: ProgramParts<'_>,
+    container: &Container,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     mut started: impl FnMut() + Send,
 ) -> ExitReason {
-    let run = run(programs, (part, container), orders, &mut started);
+    let run = run(programs, part, container, orders, &mut started);
     let reason = run.await.unwrap_or_else(ExitReason::from);
     part.log.write(LogStream::Host, format!("ended: {reason}"));
     reason
@@ -74,7 +75,8 @@ pub(crate) async fn live(
 
 async fn run(
     programs: &Programs,
-    (part, container): (ProgramParts<'_>, &Container),
+    part: ProgramParts<'_>,
+    container: &Container,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     started: &mut (impl FnMut() + Send),
 ) -> Result<ExitReason, ProgramStartError> {
@@ -95,7 +97,7 @@ async fn run(
     let name = format!("covey-{agent}-{}", part.instance.epoch.0);
     let instance = InstanceContainer { engine, name };
     let reason = match instance.start(programs, part, container).await {
-        Ok(ports) => Ok(instance.follow(programs, (part, ports), orders, started).await),
+        Ok(ports) => Ok(instance.follow(programs, part, ports, orders, started).await),
         Err(error) => Err(error),
     };
     instance.remove(programs).await;
@@ -151,7 +153,7 @@ impl InstanceContainer {
                 .send_if_modified(|known| known.replace(bridge) != Some(bridge));
         }
         let ports = ports::publish(&part.spec.ports).await?;
-        let request = request::creation(part, &container, (programs.node, &route), &ports);
+        let request = request::creation(part, &container, programs.node, &route, &ports);
         let socket = Some(self.engine.socket.clone());
         programs.spawner()?.guard_container(self.name.clone(), socket).await;
         self.engine.create(&self.name, &request).await?;
@@ -166,7 +168,8 @@ impl InstanceContainer {
     async fn follow(
         &self,
         programs: &Programs,
-        (part, ports): (ProgramParts<'_>, Vec<AssignedPort>),
+        part: ProgramParts<'_>,
+        ports: Vec<AssignedPort>,
         orders: &mut mpsc::Receiver<TerminateOrder>,
         started: &mut (impl FnMut() + Send),
     ) -> ExitReason {

@@ -90,7 +90,8 @@ const ORDER_CAPACITY: usize = 8;
 impl Instance {
     pub(crate) fn new(
         spec: &AgentSpec,
-        (epoch, token): (Epoch, Option<u64>),
+        epoch: Epoch,
+        token: Option<u64>,
         body: InstanceRuntime,
     ) -> (Arc<Self>, mpsc::Receiver<TerminateOrder>) {
         let (orders, ordered) = mpsc::channel(ORDER_CAPACITY);

@@ -311,7 +311,7 @@ mod tests {
         let program = Program { stdio: Stdio::Mcp, ..Program::default() };
         let spec = AgentSpec::new(Name::new("tools").unwrap(), Runtime::Program(program));
         let body = InstanceRuntime::Process(Mailbox::new(&spec.limits));
-        let (instance, _orders) = Instance::new(&spec, (Epoch(1), None), body);
+        let (instance, _orders) = Instance::new(&spec, Epoch(1), None, body);
         let (mut client, server) = duplex(1 << 10);
         let request = "{\"jsonrpc\":\"2.0\",\"method\":\"tools/call\",\"id\":1}\n";
         client.write_all(request.as_bytes()).await.unwrap();

@@ -313,7 +313,7 @@ pub(crate) fn finish(mut line: Vec<u8>, id: u64) -> Vec<u8> {
     line
 }
 
-pub(crate) fn initialize(name: &str, (epoch, token): (Epoch, Option<u64>), node: &str) -> Vec<u8> {
+pub(crate) fn initialize(name: &str, epoch: Epoch, token: Option<u64>, node: &str) -> Vec<u8> {
     let epoch = epoch.0.to_string();
     let params = match token {
         None => json!({ "name": name, "epoch": epoch, "node": node }),
@@ -379,7 +379,7 @@ mod tests {
             format!("{{\"jsonrpc\":\"2.0\",\"method\":\"a\",{members}}}\n")
         );
         assert_eq!(text(shutdown()), "{\"jsonrpc\":\"2.0\",\"method\":\"shutdown\"}\n");
-        assert!(text(initialize("x", (Epoch(1), None), "y")).ends_with("},\"id\":0}\n"));
+        assert!(text(initialize("x", Epoch(1), None, "y")).ends_with("},\"id\":0}\n"));
     }
 
     #[test]

@@ -155,7 +155,7 @@ impl Programs {
         started: impl FnMut() + Send,
     ) -> (ExitReason, bool) {
         if let Runtime::Container(container) = &part.spec.runtime {
-            return (container::live(self, (part, container), orders, started).await, false);
+            return (container::live(self, part, container, orders, started).await, false);
         }
         run::live(self, part, orders, started).await
     }

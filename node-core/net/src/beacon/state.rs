@@ -184,9 +184,11 @@ impl BeaconState {
     /// `instance`.
     pub(super) fn on_beacon(
         &mut self,
-        (node, instance): (NodeId, u64),
+        node: NodeId,
+        instance: u64,
         link: &MulticastLink,
-        (beacon, from): (&Beacon, IpAddr),
+        beacon: &Beacon,
+        from: IpAddr,
     ) -> BeaconMeaning {
         let now = Instant::now();
         let listens = self.port(link) != 0;
@@ -346,17 +348,20 @@ mod tests {
         let now = Instant::now();
         state.due(now);
 
-        assert_eq!(state.on_beacon(ME, &link(1), (&OTHER, FROM)), BeaconMeaning::Node);
+        assert_eq!(state.on_beacon(ME.0, ME.1, &link(1), &OTHER, FROM), BeaconMeaning::Node);
         assert!(state.due(now + PAUSE).is_empty());
         assert_eq!(
-            state.on_beacon(ME, &link(1), (&Beacon { is_query: true, ..OTHER }, FROM)),
+            state.on_beacon(ME.0, ME.1, &link(1), &Beacon { is_query: true, ..OTHER }, FROM),
             BeaconMeaning::Node
         );
 
         assert_eq!(state.due(now + PAUSE), [(link(1), 4_700, false)], "it knows that one is there");
         assert_eq!(state.nodes_since(now), BTreeMap::from([(OTHER.node, vec![FROM])]));
         let duplicate = Beacon { node: ME.0, ..OTHER };
-        assert_eq!(state.on_beacon(ME, &link(1), (&duplicate, FROM)), BeaconMeaning::Duplicate);
+        assert_eq!(
+            state.on_beacon(ME.0, ME.1, &link(1), &duplicate, FROM),
+            BeaconMeaning::Duplicate
+        );
     }
 
     #[test]
@@ -367,7 +372,7 @@ mod tests {
         state.set_receive_state(&link(1), Some(refused.clone()), begun);
         let own = Beacon { node: ME.0, instance: ME.1, index: 2, ..OTHER };
 
-        assert_eq!(state.on_beacon(ME, &link(2), (&own, FROM)), BeaconMeaning::Nothing);
+        assert_eq!(state.on_beacon(ME.0, ME.1, &link(2), &own, FROM), BeaconMeaning::Nothing);
 
         let checks = state.checks(begun);
         let seen: Vec<_> =

@@ -132,7 +132,7 @@ impl ConnectedMembers {
         let Some(node) = self.owners.get(&id).copied() else { return };
         let Some(member) = self.members.get_mut(&node) else { return };
         if member.streams.is_some() {
-            self.read(node, (id, lane, stream));
+            self.read(node, id, lane, stream);
         } else if member.pending_streams.len() < STREAM_QUEUE {
             member.pending_streams.push((id, lane, stream));
         }
@@ -142,12 +142,12 @@ impl ConnectedMembers {
     pub(super) fn read_early(&mut self, node: NodeId) {
         let early =
             self.members.get_mut(&node).map(|member| std::mem::take(&mut member.pending_streams));
-        for stream in early.unwrap_or_default() {
-            self.read(node, stream);
+        for (id, lane, stream) in early.unwrap_or_default() {
+            self.read(node, id, lane, stream);
         }
     }
 
-    fn read(&mut self, node: NodeId, (id, lane, stream): (ConnectionId, Lane, Stream)) {
+    fn read(&mut self, node: NodeId, id: ConnectionId, lane: Lane, stream: Stream) {
         let Some(member) = self.members.get_mut(&node) else { return };
         let reader = LaneReader::new(stream, lane, member.activity_flag(id));
         let Some(standing) = &mut member.streams else { return };

@@ -232,7 +232,8 @@ impl Lobby {
     /// Asks the known nodes, for a check that started at `begun`.
     pub(super) fn check_peers(
         &mut self,
-        (fabric, begun): (u16, Instant),
+        fabric: u16,
+        begun: Instant,
         reply: oneshot::Sender<Vec<PeerCheck>>,
     ) {
         let mut announced = self.beacons.nodes_since(begun);
@@ -279,7 +280,7 @@ impl Lobby {
         match event {
             Event::Message { peer, connection_id, message } => match message {
                 Message::Request { request, channel, .. } => {
-                    self.on_question((peer, connection_id), &request, channel);
+                    self.on_question(peer, connection_id, &request, channel);
                 }
                 Message::Response { request_id, response } => {
                     if let Some(ip) = self.requests.address_of(connection_id) {
@@ -319,7 +320,8 @@ impl Lobby {
     /// Handles a question; a question beyond the request rates is dropped.
     fn on_question(
         &mut self,
-        (peer, connection): (PeerId, ConnectionId),
+        peer: PeerId,
+        connection: ConnectionId,
         question: &[u8],
         channel: ResponseChannel<Vec<u8>>,
     ) {

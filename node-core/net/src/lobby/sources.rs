@@ -19,7 +19,7 @@ impl Lobby {
         let targets = &self.dials.targets;
         for target in targets.targets.values() {
             if let SearchPlace::Address { text, .. } = &target.place {
-                reports.push(summary((SourceKind::Address, text), &[target]));
+                reports.push(summary(SourceKind::Address, text, &[target]));
             }
         }
         reports.extend(targets.names.keys().map(|name| self.dns_report(name)));
@@ -58,7 +58,7 @@ impl Lobby {
         let here = |target: &&Target| matches!(target.place, SearchPlace::SameMachine { .. });
         let targets: Vec<_> = self.dials.targets.targets.values().filter(here).collect();
         // The folder is polled continuously, and an empty folder is no failure.
-        let report = summary((SourceKind::SameMachine, folder), &targets);
+        let report = summary(SourceKind::SameMachine, folder, &targets);
         let empty = report.state == SourceState::Searching && targets.is_empty();
         let state = if empty { SourceState::NoneFound } else { report.state };
         SourceReport { state, ..report }
@@ -67,7 +67,7 @@ impl Lobby {
     fn address_book_report(&self) -> SourceReport {
         let known = |target: &&Target| matches!(target.place, SearchPlace::Book(_));
         let targets: Vec<_> = self.dials.targets.targets.values().filter(known).collect();
-        let report = summary((SourceKind::AddressBook, ""), &targets);
+        let report = summary(SourceKind::AddressBook, "", &targets);
         let state = if targets.is_empty() { SourceState::NoneFound } else { report.state };
         SourceReport { state, ..report }
     }
@@ -79,7 +79,7 @@ impl Lobby {
         };
         let of = |target: &&Target| matches!(&target.place, SearchPlace::Dns { name: of, .. } if of == name);
         let stands_for: Vec<_> = targets.targets.values().filter(of).collect();
-        let report = summary((SourceKind::Dns, name), &stands_for);
+        let report = summary(SourceKind::Dns, name, &stands_for);
         let tried_ms_ago = ago(Some(*at));
         match outcome {
             Err(error) => SourceReport {
@@ -94,7 +94,7 @@ impl Lobby {
 }
 
 /// Summarises several targets: found if a node is at any of them.
-fn summary((kind, text): (SourceKind, &str), targets: &[&Target]) -> SourceReport {
+fn summary(kind: SourceKind, text: &str, targets: &[&Target]) -> SourceReport {
     let tried = targets.iter().filter_map(|target| target.last_attempt.as_ref());
     let failures = tried.clone().filter_map(|(_, failure)| failure.as_ref());
     let found = count(targets.iter().filter(|target| target.has_found_node()).count());

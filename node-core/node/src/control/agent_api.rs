@@ -36,7 +36,7 @@ impl NodeApi for AgentApi {
         trace: Option<TraceContext>,
     ) -> BoxFuture<'_, NodeApiResult> {
         let method = method.to_owned();
-        Box::pin(async move { self.answer((agent, trace), &method, &params).await })
+        Box::pin(async move { self.answer(agent, trace, &method, &params).await })
     }
 
     fn secrets(&self, names: Vec<SecretName>) -> BoxFuture<'_, Result<AgentSecrets, String>> {
@@ -96,7 +96,8 @@ impl AgentApi {
 
     async fn answer(
         &self,
-        (agent, trace): (AgentIdentity, Option<TraceContext>),
+        agent: AgentIdentity,
+        trace: Option<TraceContext>,
         method: &str,
         params: &[u8],
     ) -> NodeApiResult {

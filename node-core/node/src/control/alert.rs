@@ -208,7 +208,7 @@ fn episodes(events: impl IntoIterator<Item = Arc<EventRecord>>) -> Vec<AlertEpis
             event.fact.known()
         {
             let key = (*rule, subject.clone(), *episode);
-            let fresh = || episode_of((*rule, subject), (*severity, at));
+            let fresh = || episode_of(*rule, subject, *severity, at);
             let held = found.entry(key).or_insert_with(fresh);
             held.value = *value;
             held.sentence = alert_raised(*rule, subject, *value);
@@ -218,7 +218,7 @@ fn episodes(events: impl IntoIterator<Item = Arc<EventRecord>>) -> Vec<AlertEpis
             event.fact.known()
         {
             let key = (*rule, subject.clone(), *episode);
-            let fresh = || episode_of((*rule, subject), (rule.severity(), *raised));
+            let fresh = || episode_of(*rule, subject, rule.severity(), *raised);
             let held = found.entry(key).or_insert_with(fresh);
             held.cleared = Some(held.cleared.map_or(at, |cleared| cleared.min(at)));
             held.times = held.times.max(times);
@@ -230,8 +230,10 @@ fn episodes(events: impl IntoIterator<Item = Arc<EventRecord>>) -> Vec<AlertEpis
 }
 
 fn episode_of(
-    (rule, subject): (AlertRule, &Subject),
-    (severity, raised): (Severity, Wall),
+    rule: AlertRule,
+    subject: &Subject,
+    severity: Severity,
+    raised: Wall,
 ) -> AlertEpisode {
     let sentence = alert_raised(rule, subject, None);
     let (subject, value, cleared, times) = (subject.clone(), None, None, 1);

@@ -150,7 +150,7 @@ impl HttpEndpoint {
             port => vec![port],
         };
         let open = |address| Self::open(control.clone(), address, token);
-        let door = first_available((address, &ports), open).await?;
+        let door = first_available(address, &ports, open).await?;
         let write = |source| HttpEndpointError::Write { source };
         let now = PersistedEndpoint::new(door.address.port(), token);
         let written = if kept.as_ref() == Some(&now) { Ok(()) } else { now.write(data) };
@@ -215,7 +215,8 @@ pub enum HttpEndpointError {
 
 /// Opens at the first of `ports` that this program may use.
 async fn first_available<T, F>(
-    (mut address, ports): (SocketAddr, &[u16]),
+    mut address: SocketAddr,
+    ports: &[u16],
     open: impl Fn(SocketAddr) -> F,
 ) -> Result<T, HttpEndpointError>
 where
@@ -447,8 +448,8 @@ mod tests {
             ready(Err(HttpEndpointError::Listen { address, source: refusal.into() }))
         };
 
-        let found = first_available((address, &[4_702, 4_703, 4_704]), open).await;
-        let none = first_available((address, &[4_703, 4_702]), open).await;
+        let found = first_available(address, &[4_702, 4_703, 4_704], open).await;
+        let none = first_available(address, &[4_703, 4_702], open).await;
 
         assert_eq!(found.unwrap(), 4_704);
         let Err(HttpEndpointError::Listen { address, source }) = none else { panic!("{none:?}") };

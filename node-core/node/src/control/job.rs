@@ -157,7 +157,7 @@ pub(super) async fn output(control: &Control, request: GetJobOutput) -> ApiResul
     let (frames, mut output) = mpsc::channel::<OutputFrame>(FRAMES);
     let jobs = control.node.parts.jobs.clone();
     let reading =
-        Task::spawn(async move { jobs.read((request.job, OutputPart::End), &frames).await });
+        Task::spawn(async move { jobs.read(request.job, OutputPart::End, &frames).await });
     let max_len = usize::try_from(JobSpool::END_LEN).unwrap_or(usize::MAX);
     let (mut text, mut is_cut) = (Vec::new(), false);
     while let Some(frame) = output.recv().await {

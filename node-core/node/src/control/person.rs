@@ -79,7 +79,7 @@ pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<Questi
     let ApplyResponse::Questions(QuestionResponse::Asked { question }) = done else {
         return Err(ProposeError::Unknown.into());
     };
-    wait_for_end(primitives, (group.cluster(), question)).await
+    wait_for_end(primitives, group.cluster(), question).await
 }
 
 pub(super) async fn answer(control: &Control, request: AnswerQuestion) -> ApiResult<()> {
@@ -122,7 +122,8 @@ pub(super) async fn questions(
 /// Waits for the end of a question, on whichever node a person answers.
 async fn wait_for_end(
     primitives: &Primitives,
-    (cluster, id): (ClusterId, u64),
+    cluster: ClusterId,
+    id: u64,
 ) -> ApiResult<QuestionView> {
     loop {
         let group = primitives.open_group().await?;

@@ -105,7 +105,7 @@ impl Subscription {
             | Topic::Pairing
             | Topic::Traffic
             | Topic::Alerts
-            | Topic::Events) => TopicFeed::Table(TableFeed::new(id, table, (node.views(), sight))),
+            | Topic::Events) => TopicFeed::Table(TableFeed::new(id, table, node.views(), sight)),
         };
         Self { node, viewport, feed }
     }

@@ -222,9 +222,11 @@ impl NewTaskRequest {
             check: check.as_ref().map(schema).transpose()?,
             trace: None,
         };
-        let by = (caller.primitives.consensus.node(), agent.map(|agent| &agent.name));
-        let key = key
-            .map(|key| RequestKey::new(key, by, &TaskCommand::Submit(vec![task.clone()]).into()));
+        let node = caller.primitives.consensus.node();
+        let agent = agent.map(|agent| &agent.name);
+        let key = key.map(|key| {
+            RequestKey::new(key, node, agent, &TaskCommand::Submit(vec![task.clone()]).into())
+        });
         Ok(NewTask { key, ..task })
     }
 }

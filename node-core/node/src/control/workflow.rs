@@ -108,7 +108,7 @@ pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<
     let StartWorkflow { name, steps, key: stated, parent } = request;
     let (key, level) = (key(stated)?, caller.workload.job_level(parent)?);
     let names: BTreeSet<String> = steps.keys().cloned().collect();
-    let plan = |(step, value): (String, Value)| match step_plan((caller, level), &names, value) {
+    let plan = |(step, value): (String, Value)| match step_plan(caller, level, &names, value) {
         Ok(plan) => Ok((step, plan)),
         Err(reason) => Err(WorkflowError::Invalid { place: format!("step {step}"), reason }),
     };
@@ -140,14 +140,15 @@ pub(super) async fn cancel(control: &Control, request: CancelWorkflow) -> ApiRes
 
 /// Returns the plan of a step; the error is the reason why the step is invalid.
 fn step_plan(
-    (caller, level): (&Caller, usize),
+    caller: &Caller,
+    level: usize,
     names: &BTreeSet<String>,
     step: Value,
 ) -> Result<StepPlan, String> {
     let step: WorkflowStep = serde_json::from_value(step).map_err(|error| error.to_string())?;
     let WorkflowStep { run, task, needs, condition, each, retries, undo } = step;
     let has_value = |name: &str| names.contains(name) || name == ITEM && each.is_some();
-    let new_task = |work| new_task((caller, level), &has_value, work);
+    let new_task = |work| new_task(caller, level, &has_value, work);
     let parse = |text: String| text.parse::<StepCondition>().map_err(|error| error.to_string());
     Ok(StepPlan {
         task: new_task(StepWork { run, task })?,
@@ -161,7 +162,8 @@ fn step_plan(
 
 /// Returns the task for a step; `level` is that of commands.
 fn new_task(
-    (caller, level): (&Caller, usize),
+    caller: &Caller,
+    level: usize,
     has_value: &impl Fn(&str) -> bool,
     work: StepWork,
 ) -> Result<NewTask, String> {

@@ -218,7 +218,7 @@ impl LeaseTask {
         self.until = asked + lease;
         let LeaseClaim { lock, claim, .. } = &self.claim;
         if lock.kind == LockKind::Names {
-            self.name_lease.extend_lease(*claim, (asked, up), lease);
+            self.name_lease.extend_lease(*claim, asked, up, lease);
         } else {
             let kill_at = (up + lease).saturating_sub(Self::GUARD_MARGIN);
             self.host.extend_lease(&lock.name, kill_at).await;
@@ -269,7 +269,7 @@ async fn propose_name_command(
         let group = consensus.open_group().await.or(Err(NameCommandError::NoLeader))?;
         let number = number.get_or_insert_with(|| group.number());
         let left = deadline.saturating_duration_since(Instant::now());
-        let proposed = group.propose_as(number, (None, act.clone().into()), None, left).await;
+        let proposed = group.propose_as(number, None, act.clone().into(), None, left).await;
         let undone = match proposed {
             Ok(ApplyResponse::Names(done)) => return Ok(done),
             Err(ProposeError::Refused(ApplyError::Names(refused))) => {

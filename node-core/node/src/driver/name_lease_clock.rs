@@ -23,12 +23,7 @@ struct LeaseEnd {
 
 impl NameLeaseClock {
     /// Records a grant or renewal; the lease counts from the time of the request.
-    pub(super) fn extend_lease(
-        &self,
-        claim: Epoch,
-        (asked, up): (Instant, Duration),
-        lease: Duration,
-    ) {
+    pub(super) fn extend_lease(&self, claim: Epoch, asked: Instant, up: Duration, lease: Duration) {
         let believed = lease.saturating_sub(Registry::LEASE_MARGIN);
         *self.lock() = Some(LeaseEnd { claim, at: asked + believed, up: up + believed });
     }
@@ -67,7 +62,7 @@ mod tests {
     async fn lease_counts_from_the_request_and_expires_locally_first() {
         let (name_lease, claim, lease) =
             (NameLeaseClock::default(), Epoch(7), Duration::from_secs(6));
-        name_lease.extend_lease(claim, (Instant::now(), clock::uptime()), lease);
+        name_lease.extend_lease(claim, Instant::now(), clock::uptime(), lease);
 
         let believed = lease - Registry::LEASE_MARGIN;
         tokio::time::advance(believed - Duration::from_millis(1)).await;
@@ -84,7 +79,7 @@ mod tests {
         let (name_lease, lease) = (NameLeaseClock::default(), Duration::from_secs(6));
         let booted = clock::uptime().saturating_sub(Duration::from_secs(10));
 
-        name_lease.extend_lease(Epoch(7), (Instant::now(), booted), lease);
+        name_lease.extend_lease(Epoch(7), Instant::now(), booted, lease);
 
         assert!(!name_lease.is_valid());
     }

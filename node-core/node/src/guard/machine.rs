@@ -142,8 +142,11 @@ impl Guard {
     /// Names the guard that rejected the call, and the reason.
     pub(crate) async fn enter(
         &self,
-        (actor, name, method): (Option<&Name>, &Name, &str),
-        (now, deadline): (tokio::time::Instant, tokio::time::Instant),
+        actor: Option<&Name>,
+        name: &Name,
+        method: &str,
+        now: tokio::time::Instant,
+        deadline: tokio::time::Instant,
     ) -> Result<(Permit, Option<BreakerChange>), GuardError> {
         let (taken, now) = if self.0.rules.load().rates.is_empty() {
             (TakenTokens::default(), self.0.clock.at(now))
@@ -152,7 +155,7 @@ impl Guard {
                 self.take_tokens(actor, &format!("agent.call:{name}:{method}"), deadline).await?;
             (taken, self.now())
         };
-        let result = self.acquire_permit(name, (now, deadline)).await;
+        let result = self.acquire_permit(name, now, deadline).await;
         match result {
             Ok((mut permit, turn)) => {
                 permit.tokens = taken;
@@ -169,7 +172,8 @@ impl Guard {
     async fn acquire_permit(
         &self,
         name: &Name,
-        (now, deadline): (Instant, tokio::time::Instant),
+        now: Instant,
+        deadline: tokio::time::Instant,
     ) -> Result<(Permit, Option<BreakerChange>), GuardError> {
         let (breaker, rule) = {
             let rules = self.0.rules.load();
@@ -195,17 +199,17 @@ impl Guard {
                     gate.rejected_by_bulkhead += 1;
                     // The call was not made, so the next probe starts the trial.
                     gate.breaker.record_result(now, &breaker, (pass, guard::CallResult::Nothing));
-                    return Err(bulkhead_error((name, full), &rule, Duration::ZERO));
+                    return Err(bulkhead_error(name, full, &rule, Duration::ZERO));
                 }
             }
         };
-        let mut permit = Permit::new(self.clone(), shared, (pass, place));
+        let mut permit = Permit::new(self.clone(), shared, pass, place);
         if let Some(waits) = &mut waits {
             let until = deadline.min(tokio::time::Instant::now() + rule.wait);
             let came = timeout_at(until, waits).await.is_ok();
             permit
                 .end_wait(came)
-                .map_err(|full| bulkhead_error((name, full), &rule, self.now().since(now)))?;
+                .map_err(|full| bulkhead_error(name, full, &rule, self.now().since(now)))?;
             permit.recheck().map_err(|opened| broken(name, opened, self.now()))?;
         }
         Ok((permit, turn))
@@ -339,7 +343,8 @@ fn broken(name: &Name, opened: OpenPeriod, now: Instant) -> GuardError {
 }
 
 fn bulkhead_error(
-    (name, full): (&Name, BulkheadFull),
+    name: &Name,
+    full: BulkheadFull,
     rule: &BulkheadRule,
     waited: Duration,
 ) -> GuardError {

@@ -42,7 +42,8 @@ impl Permit {
     pub(super) fn new(
         guard: Guard,
         gate: SharedGate,
-        (pass, place): (CallPass, BulkheadPlace),
+        pass: CallPass,
+        place: BulkheadPlace,
     ) -> Self {
         Self { guard, gate, pass: Some(pass), place, tokens: TakenTokens::default() }
     }

@@ -46,7 +46,7 @@ impl Guard {
         let mut taken = TakenTokens::default();
         for rule in rules.rates.of(operation) {
             let counted = actor.clone().filter(|_| rule.share == RateSharing::Each);
-            match self.take_one((rule, counted.as_ref()), deadline).await {
+            match self.take_one(rule, counted.as_ref(), deadline).await {
                 Ok(()) => taken.0.push((rule.clone(), counted)),
                 Err(RateLimited { retry, shortage }) => {
                     self.return_tokens(&taken);
@@ -64,7 +64,8 @@ impl Guard {
 
     async fn take_one(
         &self,
-        who: (&RateRule, Option<&Name>),
+        rule: &RateRule,
+        actor: Option<&Name>,
         deadline: tokio::time::Instant,
     ) -> Result<(), RateLimited> {
         loop {
@@ -72,11 +73,11 @@ impl Guard {
             // Registers before the check, so that no completed request is missed.
             drawn.as_mut().enable();
             let now = self.now();
-            let take = self.limiter().take(now, who, self.parties());
+            let take = self.limiter().take(now, rule, actor, self.parties());
             match take {
                 TokenDecision::Passed => return Ok(()),
                 TokenDecision::Limited(limited) => return Err(limited),
-                TokenDecision::Draw(draw) => self.request_tokens(now, who, draw),
+                TokenDecision::Draw(draw) => self.request_tokens(now, rule, actor, draw),
                 TokenDecision::Wait => {}
             }
             if timeout_at(deadline, drawn).await.is_err() {
@@ -91,7 +92,8 @@ impl Guard {
     fn request_tokens(
         &self,
         since: Instant,
-        (rule, actor): (&RateRule, Option<&Name>),
+        rule: &RateRule,
+        actor: Option<&Name>,
         draw: TokenDraw,
     ) {
         let (guard, rule, actor) = (self.clone(), rule.clone(), actor.cloned());
@@ -99,8 +101,7 @@ impl Guard {
             let (key, quota) = (rate_key(&rule.operation, actor.as_ref()), rule.quota);
             let portion = QuotaRequest { key, quota, want: draw.want, clock: 0 };
             let drawn = guard.0.tokens.request_tokens(portion, Limiter::TOKEN_GRANT_TTL).await;
-            let moments = (guard.now(), since);
-            guard.limiter().on_grant(moments, (&rule, actor.as_ref()), drawn);
+            guard.limiter().on_grant(guard.now(), since, &rule, actor.as_ref(), drawn);
             guard.0.quota_answered.notify_waiters();
         });
     }
@@ -133,7 +134,7 @@ impl Guard {
         let now = self.now();
         let mut limiter = self.limiter();
         for (rule, actor) in &taken.0 {
-            limiter.return_tokens(now, (rule, actor.as_ref()));
+            limiter.return_tokens(now, rule, actor.as_ref());
         }
     }
 

@@ -253,7 +253,7 @@ fn narrow(queue: u32) -> Guard {
 async fn enter(guard: &Guard, agent: &str) -> Result<Permit, GuardError> {
     let now = Instant::now();
     guard
-        .enter((None, &name(agent), "work"), (now, now + Duration::from_secs(10)))
+        .enter(None, &name(agent), "work", now, now + Duration::from_secs(10))
         .await
         .map(|(permit, _)| permit)
 }

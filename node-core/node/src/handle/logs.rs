@@ -33,7 +33,7 @@ impl NodeHandle {
             Some(route) => route.node,
             None => self.holder(name).await?,
         };
-        self.parts.rpc.logs((node, name), (lines, None), Self::LOGS_TIMEOUT).await
+        self.parts.rpc.logs(node, name, lines, None, Self::LOGS_TIMEOUT).await
     }
 
     /// Returns the newest selected log lines of an agent, oldest first, from all nodes that have
@@ -50,7 +50,7 @@ impl NodeHandle {
     ) -> Result<(Vec<LogLine>, Vec<NodeId>), AgentCallError> {
         let nodes = self.live_nodes();
         let read = |node: &NodeId| {
-            self.parts.rpc.logs((*node, name), (lines, Some(filter)), Self::COLLECT_TIMEOUT)
+            self.parts.rpc.logs(*node, name, lines, Some(filter), Self::COLLECT_TIMEOUT)
         };
         let answers = join_all(nodes.iter().map(read)).await;
         let silent = nodes.iter().zip(&answers).filter(|(_, answer)| answer.is_err());

@@ -104,7 +104,8 @@ impl ReplayOutcome {
 impl Replayed {
     fn note(
         &mut self,
-        (kind, name): (ArchivedKind, &Name),
+        kind: ArchivedKind,
+        name: &Name,
         archived: Option<&str>,
         fate: ReplayOutcome,
     ) {
@@ -142,18 +143,15 @@ impl NodeHandle {
         let counters = group.counters.iter().chain(&archive.state.counters);
         for (number, counter) in counters.enumerate() {
             let fate = replay.counter(number, counter).await?;
-            let at = (ArchivedKind::Counter, &counter.name);
-            replayed.note(at, Some(&counter.value), fate);
+            replayed.note(ArchivedKind::Counter, &counter.name, Some(&counter.value), fate);
         }
         for variable in group.variables.iter().chain(&archive.state.variables) {
             let fate = replay.variable(variable).await?;
-            let at = (ArchivedKind::Variable, &variable.name);
-            replayed.note(at, variable.value.as_deref(), fate);
+            replayed.note(ArchivedKind::Variable, &variable.name, variable.value.as_deref(), fate);
         }
         for decision in &group.decisions {
             let fate = replay.decision(decision).await?;
-            let at = (ArchivedKind::Decision, &decision.question);
-            replayed.note(at, Some(&decision.value), fate);
+            replayed.note(ArchivedKind::Decision, &decision.question, Some(&decision.value), fate);
         }
         Ok(replayed)
     }
@@ -173,11 +171,11 @@ impl NodeHandle {
         let mut wanted = Vec::new();
         for change in archived.iter().filter(|change| mine(change.target)) {
             let value = change.value.as_deref().unwrap_or_default();
-            let at = (ArchivedKind::Setting, &change.key);
             match there.value(change.target, &change.key) {
                 Some(held) => {
                     replayed.note(
-                        at,
+                        ArchivedKind::Setting,
+                        &change.key,
                         Some(value),
                         ReplayOutcome::compare(value, Some(held.value.clone())),
                     );
@@ -196,8 +194,12 @@ impl NodeHandle {
                 expected = version;
             }
             for change in changes {
-                let at = (ArchivedKind::Setting, &change.key);
-                replayed.note(at, change.value.as_deref(), ReplayOutcome::Made);
+                replayed.note(
+                    ArchivedKind::Setting,
+                    &change.key,
+                    change.value.as_deref(),
+                    ReplayOutcome::Made,
+                );
             }
         }
         Ok(())
@@ -221,7 +223,7 @@ impl Replay {
             let reason = "it is greater than one change can make it".to_owned();
             return Ok(ReplayOutcome::Conflict { there: None, reason });
         };
-        if let Some(fate) = self.find_scope_conflict((Named::Counter, name), *scope).await? {
+        if let Some(fate) = self.find_scope_conflict(Named::Counter, name, *scope).await? {
             return Ok(fate);
         }
         if *scope == ReplicationScope::Global {
@@ -256,12 +258,12 @@ impl Replay {
             let reason = "several writes stood beside each other".to_owned();
             return Ok(ReplayOutcome::Conflict { there: None, reason });
         };
-        if let Some(fate) = self.find_scope_conflict((Named::Variable, name), *scope).await? {
+        if let Some(fate) = self.find_scope_conflict(Named::Variable, name, *scope).await? {
             return Ok(fate);
         }
         if *scope == ReplicationScope::Global {
             let strategy = strategy.unwrap_or_default();
-            return self.merged((name, value), MergeTerms { terms: terms.clone(), strategy }).await;
+            return self.merged(name, value, MergeTerms { terms: terms.clone(), strategy }).await;
         }
         let (variable, text) = (name.clone(), value.clone());
         let act = if *terms == VariableTerms::default() {
@@ -284,7 +286,8 @@ impl Replay {
 
     async fn merged(
         &self,
-        (name, value): (&Name, String),
+        name: &Name,
+        value: String,
         merge: MergeTerms,
     ) -> Result<ReplayOutcome, ReplayError> {
         let (variable, reach) = (name.clone(), CrdtScope::Global);
@@ -313,7 +316,8 @@ impl Replay {
     /// Returns a conflict if the name exists in another scope.
     async fn find_scope_conflict(
         &self,
-        (named, name): (Named, &Name),
+        named: Named,
+        name: &Name,
         scope: ReplicationScope,
     ) -> Result<Option<ReplayOutcome>, ReplayError> {
         let scopes = self.primitives.scopes(named, name.clone()).await?;

@@ -177,7 +177,7 @@ impl Workload {
         self.read_tasks(|tasks, clock| {
             let by = |kind: Option<StrategyKind>| {
                 let kind = kind.unwrap_or_else(|| tasks.strategy(&queue));
-                tasks.preview((clock, &able), kind, limits, burst)
+                tasks.preview(clock, &able, kind, limits, burst)
             };
             strategies.into_iter().map(by).collect()
         })

@@ -35,7 +35,7 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc, settings: NodeSettings) -> Trace
     queries::register(rpc, &traces);
     let exported = traces.clone();
     base.supervise("trace export", move |base| {
-        collector::export(exported.clone(), settings.changes(), (base.requests, base.inputs))
+        collector::export(exported.clone(), settings.changes(), base.requests, base.inputs)
     });
     traces
 }

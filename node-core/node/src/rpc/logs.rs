@@ -29,8 +29,10 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     /// with a filter the selected lines of all that the node has stored.
     pub(crate) async fn logs(
         &self,
-        (node, name): (NodeId, &Name),
-        (lines, stored): (u32, Option<&LogFilter>),
+        node: NodeId,
+        name: &Name,
+        lines: u32,
+        stored: Option<&LogFilter>,
         timeout: Duration,
     ) -> Result<Vec<LogLine>, AgentCallError> {
         if node == self.shared.id {
@@ -38,7 +40,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         }
         let deadline = Instant::now() + timeout;
         let head = |id| FrameHead::Logs { id, name: name.as_str(), lines, stored: stored.cloned() };
-        match self.request((node, name), head, &[], deadline).await {
+        match self.request(node, name, head, &[], deadline).await {
             Ok(PeerAnswerFrame::Lines(lines)) => {
                 let from = |line: LogLine| LogLine { node: line.node.or(Some(node)), ..line };
                 Ok(lines.into_iter().map(from).collect())
@@ -71,9 +73,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
     pub(super) fn serve_logs(
         &self,
-        (from, id): (NodeId, u64),
+        from: NodeId,
+        id: u64,
         name: Name,
-        (lines, stored): (u32, Option<LogFilter>),
+        lines: u32,
+        stored: Option<LogFilter>,
     ) {
         let link = self.link(from);
         let Some(admitted) = link.admit(0) else { return self.refuse(from, id, RpcFault::Busy) };

@@ -135,9 +135,12 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         if !self.shared.may_call.load(Ordering::Relaxed) {
             return Err(AgentCallError::Refused);
         }
-        let asked = (call.actor.as_ref(), &call.name, &*call.method);
-        let (permit, turn) =
-            self.shared.guard.enter(asked, (started, deadline)).await.map_err(Box::new)?;
+        let (permit, turn) = self
+            .shared
+            .guard
+            .enter(call.actor.as_ref(), &call.name, &*call.method, started, deadline)
+            .await
+            .map_err(Box::new)?;
         self.publish_breaker_change(&call.name, turn);
         let result = self.execute(&call, deadline).await;
         let ended = Instant::now();
@@ -257,14 +260,12 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let name = &call.name;
         let within = CallLimits { until: deadline, handling: call.handling };
         let result = if node == self.shared.id {
-            self.deliver_message((name, epoch), call.into(), within)
-                .await
-                .map(|value| (value, None))
+            self.deliver_message(name, epoch, call.into(), within).await.map(|value| (value, None))
         } else {
-            let head = |id| head(call, (id, epoch), left_ms(deadline));
+            let head = |id| head(call, id, epoch, left_ms(deadline));
             // The agent's node reports in time if the agent did not begin or complete the call.
             let answered = call.handling.map_or(deadline, |handling| deadline + handling + SLACK);
-            match self.request((node, name), head, &call.params, answered).await? {
+            match self.request(node, name, head, &call.params, answered).await? {
                 PeerAnswerFrame::Value(value, seal) => Ok((value, seal)),
                 PeerAnswerFrame::Fault(fault) => Err(fault),
                 PeerAnswerFrame::Lines(_) => {
@@ -281,7 +282,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     /// Sends a request to a peer and waits for the answer.
     pub(super) async fn request<'a>(
         &self,
-        (node, name): (NodeId, &Name),
+        node: NodeId,
+        name: &Name,
         head: impl FnOnce(u64) -> FrameHead<'a>,
         body: &[u8],
         deadline: Instant,
@@ -416,7 +418,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 }
 
-fn head(call: &RpcCall, (id, epoch): (u64, Epoch), left_ms: u32) -> FrameHead<'_> {
+fn head(call: &RpcCall, id: u64, epoch: Epoch, left_ms: u32) -> FrameHead<'_> {
     let (name, method) = (call.name.as_str(), &*call.method);
     let is_plain = call.key.is_none() && call.trace.is_none() && call.answered;
     if is_plain && call.priority == TaskPriority::default() {

@@ -20,7 +20,21 @@ use super::{
     window::{KeyAdmission, KeyedExecution, KeyedProgress},
 };
 
-/// Call of a peer to an agent here.
+/// Call of a peer as decoded from its frame, before admission.
+struct IncomingCall {
+    from: NodeId,
+    id: u64,
+    to: (Name, Epoch),
+    message: AgentMessage,
+    /// The caller asks for a signed response.
+    signed: bool,
+    /// Time until the caller's deadline.
+    left_ms: u32,
+    /// Limit on the agent's handling time.
+    handling_ms: Option<u32>,
+}
+
+/// Admitted call of a peer to an agent here.
 struct ServedCall {
     from: NodeId,
     id: u64,
@@ -70,10 +84,18 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ) -> Result<(), Box<dyn std::error::Error>> {
         match frame::decode(frame)? {
             (FrameHead::Call { id, name, epoch, method, left_ms }, params) => {
-                let how = (true, TaskPriority::default());
-                let message = message((method, None), &params, how, None);
+                let message = message(method, None, &params, true, TaskPriority::default(), None);
                 let to = (name.parse()?, epoch);
-                self.serve_call((from, id, link), to, (message, false), (left_ms, None));
+                let call = IncomingCall {
+                    from,
+                    id,
+                    to,
+                    message,
+                    signed: false,
+                    left_ms,
+                    handling_ms: None,
+                };
+                self.serve_call(link, call);
             }
             (
                 FrameHead::Keyed {
@@ -91,21 +113,17 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 },
                 params,
             ) => {
-                let message = message((method, key), &params, (answered, priority), trace);
-                let within = (left_ms, handling_ms);
-                self.serve_call(
-                    (from, id, link),
-                    (name.parse()?, epoch),
-                    (message, signed),
-                    within,
-                );
+                let message = message(method, key, &params, answered, priority, trace);
+                let to = (name.parse()?, epoch);
+                let call = IncomingCall { from, id, to, message, signed, left_ms, handling_ms };
+                self.serve_call(link, call);
             }
             (FrameHead::Value { id, seal }, value) => {
                 link.answer(id, PeerAnswerFrame::Value(value, seal));
             }
             (FrameHead::Fault { id, fault }, _) => link.answer(id, PeerAnswerFrame::Fault(fault)),
             (FrameHead::Logs { id, name, lines, stored }, _) => {
-                self.serve_logs((from, id), name.parse()?, (lines, stored));
+                self.serve_logs(from, id, name.parse()?, lines, stored);
             }
             (FrameHead::LogCopies { name }, body) => {
                 // Copies are no messages of agents.
@@ -116,7 +134,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                     self.shared.agents.store_log_copies(from, &name.parse()?, lines);
                 }
             }
-            (FrameHead::Ask { id }, asked) => self.serve_query((from, id), &asked),
+            (FrameHead::Ask { id }, asked) => self.serve_query(from, id, &asked),
             (FrameHead::Turn { name, turn }, _) => {
                 // A node without the right to call cannot judge agents.
                 if link.may_call.load(Ordering::Relaxed) {
@@ -132,13 +150,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         Ok(())
     }
 
-    fn serve_call(
-        &self,
-        (from, id, link): (NodeId, u64, &Arc<PeerLink>),
-        to: (Name, Epoch),
-        (message, signed): (AgentMessage, bool),
-        (left_ms, handling_ms): (u32, Option<u32>),
-    ) {
+    fn serve_call(&self, link: &Arc<PeerLink>, call: IncomingCall) {
+        let IncomingCall { from, id, to, message, signed, left_ms, handling_ms } = call;
         let fault = if !link.may_call.load(Ordering::Relaxed) {
             RpcFault::Refused
         } else if let Some(_admitted) = link.admit(message.params.len()) {
@@ -166,7 +179,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     async fn serve(self, served: ServedCall) {
         let ServedCall { from, id, to: (name, epoch), message, within, signed, _admitted } = served;
         let key = message.key.clone().filter(|_| signed);
-        let result = self.deliver_message((&name, epoch), message, within).await;
+        let result = self.deliver_message(&name, epoch, message, within).await;
         let result = result.and_then(|value| {
             if value.len() > MAX_BODY_LEN { Err(RpcFault::TooBig) } else { Ok(value) }
         });
@@ -188,19 +201,20 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     /// delivered only once.
     pub(super) async fn deliver_message(
         &self,
-        to: (&Name, Epoch),
+        name: &Name,
+        epoch: Epoch,
         message: AgentMessage,
         within: CallLimits,
     ) -> Result<Bytes, RpcFault> {
         let Some(key) = message.key.clone() else {
-            let answer = self.shared.agents.call(to, message, within.until);
+            let answer = self.shared.agents.call((name, epoch), message, within.until);
             return timeout_at(within.until, answer).await.unwrap_or(Err(RpcFault::TimedOut));
         };
-        let ending = match self.shared.window.enter(to.0, &key, &message) {
+        let ending = match self.shared.window.enter(name, &key, &message) {
             KeyAdmission::Reused => return Err(RpcFault::KeyReused),
             KeyAdmission::Again(ending) => ending,
             KeyAdmission::First(turn, ending) => {
-                self.begin(self.clone().execute_keyed(turn, (to.0.clone(), to.1), message, within));
+                self.begin(self.clone().execute_keyed(turn, name.clone(), epoch, message, within));
                 ending
             }
         };
@@ -211,7 +225,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     async fn execute_keyed(
         self,
         turn: KeyedExecution,
-        to: (Name, Epoch),
+        name: Name,
+        epoch: Epoch,
         message: AgentMessage,
         within: CallLimits,
     ) {
@@ -220,7 +235,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             None => within.until.max(Instant::now() + KEYED_TIMEOUT),
         };
         let message = AgentMessage { begun: Some(turn.begun.clone()), ..message };
-        turn.finish(self.shared.agents.call((&to.0, to.1), message, until).await);
+        turn.finish(self.shared.agents.call((&name, epoch), message, until).await);
     }
 
     /// Rejects a request. On a full link the rejection may be lost; the peer's deadline then ends
@@ -232,7 +247,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         }
     }
 
-    fn serve_query(&self, (from, id): (NodeId, u64), asked: &Bytes) {
+    fn serve_query(&self, from: NodeId, id: u64, asked: &Bytes) {
         let link = self.link(from);
         let Some(admitted) = link.admit(asked.len()) else {
             return self.refuse(from, id, RpcFault::Busy);
@@ -272,9 +287,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 }
 
 fn message(
-    (method, key): (&str, Option<&str>),
+    method: &str,
+    key: Option<&str>,
     params: &[u8],
-    (answered, priority): (bool, TaskPriority),
+    answered: bool,
+    priority: TaskPriority,
     trace: Option<TraceContext>,
 ) -> AgentMessage {
     AgentMessage {

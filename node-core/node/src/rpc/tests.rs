@@ -240,7 +240,7 @@ async fn logs_come_from_the_node_that_has_them() {
     pair.b.agents.run("echo", 1);
 
     let within = Duration::from_secs(60);
-    let lines = pair.a.comms.logs((B, &name("echo")), (2, None), within).await.unwrap();
+    let lines = pair.a.comms.logs(B, &name("echo"), 2, None, within).await.unwrap();
 
     let lines: Vec<_> = lines.iter().map(|line| (line.text.as_str(), line.node)).collect();
     assert_eq!(lines, [("one", Some(B)), ("two", Some(B))]);

@@ -81,7 +81,8 @@ impl McpServers {
     pub(crate) async fn request(
         &self,
         agent: &Name,
-        (method, params): (&str, &Members),
+        method: &str,
+        params: &Members,
         to: &mpsc::Sender<String>,
     ) -> McpResult {
         let request = object([

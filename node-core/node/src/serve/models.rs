@@ -256,7 +256,7 @@ impl ModelRequest {
     }
 
     /// Counts the tokens of an answer that took so long.
-    fn count(&self, (input, output): (u64, u64), took: Duration) {
+    fn count(&self, input: u64, output: u64, took: Duration) {
         let output_ms = if output == 0 { 0 } else { took.as_millis() };
         let answered = ModelUsage {
             in_flight: 0,
@@ -338,7 +338,7 @@ mod tests {
         let (models, agent) = (Models::default(), Name::new("ollama").unwrap());
         let member = Models::default();
         for models in [&models, &member] {
-            models.begin(&agent, "llama", "curl").count((20, 30), Duration::ZERO);
+            models.begin(&agent, "llama", "curl").count(20, 30, Duration::ZERO);
         }
         models.set_budgets(BTreeMap::from([(agent.clone(), 100)]));
 
@@ -352,7 +352,7 @@ mod tests {
         let (models, agent) = (Models::default(), Name::new("ollama").unwrap());
         for program in 0..=MAX_USERS {
             let request = models.begin(&agent, "llama", &program.to_string());
-            request.count((3, 10), Duration::from_secs(2));
+            request.count(3, 10, Duration::from_secs(2));
         }
 
         let uses = models.report().uses;

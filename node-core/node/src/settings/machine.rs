@@ -165,7 +165,7 @@ impl NodeSettings {
         changes: Vec<(Name, Option<String>)>,
     ) -> Result<(), SettingsError> {
         let checked: Result<Vec<_>, SettingsError> =
-            changes.into_iter().map(checked_here).collect();
+            changes.into_iter().map(|(key, value)| checked_here(key, value)).collect();
         let me = self.0.me;
         let mut state = self.0.state.lock();
         for (key, value) in checked? {
@@ -390,9 +390,7 @@ fn fact(edit: &SettingEdit, version: u64) -> EventKind {
     EventKind::SettingChanged { key, layer, node, old, new, version: Some(version) }
 }
 
-fn checked_here(
-    (key, value): (Name, Option<String>),
-) -> Result<(Name, Option<String>), SettingsError> {
+fn checked_here(key: Name, value: Option<String>) -> Result<(Name, Option<String>), SettingsError> {
     let Some(setting) = setting(key.as_str()) else { return Err(SettingsError::Unknown { key }) };
     if setting.scope == SettingScope::Cluster {
         return Err(SettingsError::ClusterOnly { key });

@@ -39,11 +39,8 @@ use crate::{base::Base, content::Content};
 /// The folder is unusable; nothing was started.
 pub(crate) fn start(base: &Base, content: Content, folder: PathBuf, cpus: u16) -> io::Result<Jobs> {
     let jobs = Jobs::new(base, content);
-    let execution = JobExecution::open(
-        folder,
-        (jobs.clone(), base.host.clone()),
-        (base.requests.clone(), cpus),
-    )?;
+    let execution =
+        JobExecution::open(folder, jobs.clone(), base.host.clone(), base.requests.clone(), cpus)?;
     let served = jobs.clone();
     base.tunnels.register(move |_, request, tunnel| served.clone().serve(request, tunnel));
     base.supervise_with("job inputs", jobs.clone(), |base, jobs| {
@@ -51,7 +48,7 @@ pub(crate) fn start(base: &Base, content: Content, folder: PathBuf, cpus: u16) -
     });
     let stewardship = base.stewardship(StatePart::Tasks);
     let runner =
-        JobRunner::new(Name::of_node(base.id), execution, (stewardship, base.consensus.clone()));
+        JobRunner::new(Name::of_node(base.id), execution, stewardship, base.consensus.clone());
     // A new runner would not know which programs have begun (J3).
     base.supervisor.spawn(base.supervisor.critical("job runner", runner.run()));
     Ok(jobs)

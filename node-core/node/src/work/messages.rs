@@ -119,7 +119,7 @@ impl Messages {
             let known = || self.rpc.routes().get(&agent).map_or(self.me, |route| route.node);
             let node = result.as_ref().map_or_else(|_| known(), |reply| reply.node);
             let error = result.as_ref().err().map(ToString::to_string);
-            self.traces.end(span, name, (agent, node), error);
+            self.traces.end(span, name, agent, node, error);
         }
         result
     }

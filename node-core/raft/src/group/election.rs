@@ -112,8 +112,13 @@ impl RaftGroup {
         }
         let last = self.log.last();
         let ask = |id: RaftId| {
-            let to = (members.get_node(&id)?.node(), Some(id));
-            let asked = self.calls.request(to, RaftRequest::PreVote { last }, Self::VOTE_TIMEOUT);
+            let node = members.get_node(&id)?.node();
+            let asked = self.calls.request(
+                node,
+                Some(id),
+                RaftRequest::PreVote { last },
+                Self::VOTE_TIMEOUT,
+            );
             Some(async move { (id, asked.await) })
         };
         let mut answers: FuturesUnordered<_> =

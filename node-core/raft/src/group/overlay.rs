@@ -196,7 +196,7 @@ impl RaftGroup {
         let is_able = |peer: &NodeId| membership.members.get(peer) != Some(&Role::Observer);
         let peer = membership.only_peer(self.me).filter(is_able);
         let Some(peer) = peer.filter(|peer| runs_alone_on(*peer) && !is_alone) else { return true };
-        let response = self.calls.request((peer, None), RaftRequest::HasOverlay, PROPOSE_TIMEOUT);
+        let response = self.calls.request(peer, None, RaftRequest::HasOverlay, PROPOSE_TIMEOUT);
         matches!(response.await, Ok(RaftResponse::HasOverlay(false)))
     }
 

@@ -26,7 +26,8 @@ impl StewardHistory {
     /// sees it.
     fn admit(
         &self,
-        (me, around): (NodeId, &MembershipSnapshot),
+        me: NodeId,
+        around: &MembershipSnapshot,
         node: NodeId,
         keys: &BTreeSet<String>,
     ) -> bool {
@@ -46,7 +47,7 @@ impl RaftGroup {
     pub(crate) async fn check_reporter(&self, entry: &ProposalEntry) -> Result<(), ProposeError> {
         let keys = self.state.read(|agreed| entry.proposal.steward_keys(entry.actor, agreed));
         let is_steward = keys.is_empty()
-            || self.stewards.admit((self.me, &self.membership.borrow()), entry.actor, &keys);
+            || self.stewards.admit(self.me, &self.membership.borrow(), entry.actor, &keys);
         if !is_steward {
             return Err(ProposeError::Forbidden);
         }

@@ -240,7 +240,7 @@ impl VoterReconciler {
         let voters = members.voter_ids().filter_map(|id| Some((id, members.get_node(&id)?.node())));
         let alive = group.membership.borrow().alive.clone();
         let asked = voters.filter(|(_, node)| alive.contains(node)).map(|(id, node)| {
-            group.calls.request((node, Some(id)), RaftRequest::Who, Self::ASK_TIMEOUT)
+            group.calls.request(node, Some(id), RaftRequest::Who, Self::ASK_TIMEOUT)
         });
         // `Calls` records the responses.
         drop(futures::future::join_all(asked).await);
@@ -272,7 +272,7 @@ impl VoterReconciler {
             return;
         }
         for node in others {
-            match group.calls.request((node, None), RaftRequest::Who, Self::ASK_TIMEOUT).await {
+            match group.calls.request(node, None, RaftRequest::Who, Self::ASK_TIMEOUT).await {
                 Ok(RaftResponse::Who { founded: false, .. }) => {}
                 Ok(_) | Err(_) => return,
             }
@@ -415,8 +415,7 @@ impl VoterReconciler {
         let known: BTreeSet<NodeId> = nodes.values().copied().collect();
         let alive = group.membership.borrow().alive.clone();
         for node in alive.into_iter().filter(|node| all || !known.contains(node)) {
-            let answer =
-                group.calls.request((node, None), RaftRequest::Who, Self::ASK_TIMEOUT).await;
+            let answer = group.calls.request(node, None, RaftRequest::Who, Self::ASK_TIMEOUT).await;
             let Ok(RaftResponse::Who { id, .. }) = answer else { continue };
             self.reported_ids.insert(node, id);
             if !nodes.contains_key(&id) {

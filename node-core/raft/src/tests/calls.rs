@@ -23,7 +23,7 @@ async fn response_to_an_earlier_process_is_dropped() {
     let transport = || Arc::clone(&line) as Arc<dyn RaftTransport>;
     let processes = [(); 2].map(|()| RaftCalls::new(transport(), CLUSTER).unwrap());
     let timeout = Duration::from_secs(1);
-    let early = processes[0].request((id(1), None), RaftRequest::Index, timeout).await;
+    let early = processes[0].request(id(1), None, RaftRequest::Index, timeout).await;
     assert!(matches!(early, Err(RaftCallError::TimedOut)), "{early:?}");
 
     let late = async {
@@ -32,7 +32,7 @@ async fn response_to_an_earlier_process_is_dropped() {
         processes[1].answered(asked, RaftResponse::Index(Ok(7)));
     };
     let (answer, ()) =
-        tokio::join!(processes[1].request((id(1), None), RaftRequest::Index, timeout), late);
+        tokio::join!(processes[1].request(id(1), None, RaftRequest::Index, timeout), late);
 
     assert!(matches!(answer, Err(RaftCallError::TimedOut)), "{answer:?}");
 }

@@ -55,7 +55,7 @@ async fn damaged_store_of_a_lone_node_is_quarantined_on_request() {
 
     // Its founder is gone.
     let node = start(&folder);
-    update_membership(&node, CLUSTER, (1, false));
+    update_membership(&node, CLUSTER, 1, false);
 
     let mut fault = node.fault();
     let damaged =
@@ -65,14 +65,14 @@ async fn damaged_store_of_a_lone_node_is_quarantined_on_request() {
     let begun = node.quarantine_store().await.unwrap();
     assert!(begun.quarantined.join("keyspaces").exists(), "{begun:?}");
     let next = RaftGroupId { number: begun.generation, ..CLUSTER };
-    update_membership(&node, next, (1, false));
+    update_membership(&node, next, 1, false);
     fault.wait_for(Option::is_none).await.unwrap();
     assert_eq!(add(&node).await, 1);
     assert_eq!(node.group().unwrap().of(), next);
     assert!(matches!(node.quarantine_store().await, Err(QuarantineError::Whole)));
     node.close().await;
     let node = start(&folder);
-    update_membership(&node, next, (1, false));
+    update_membership(&node, next, 1, false);
     until_open(&node).await;
     let counted = || node.group().unwrap().read_local(|agreed| hits(agreed.coordination())).0;
     while counted() != 1 {
@@ -162,7 +162,7 @@ async fn store_of_a_later_format_is_not_quarantined() {
 async fn requests_wait_while_the_group_is_being_opened() {
     let folder = tempfile::tempdir().unwrap();
     let node = start(&folder);
-    let open = async { update_membership(&node, CLUSTER, (1, true)) };
+    let open = async { update_membership(&node, CLUSTER, 1, true) };
 
     let (group, ()) = tokio::join!(node.open_group(), open);
 
@@ -182,7 +182,7 @@ impl RaftTransport for Nobody {
 
 fn open(folder: &TempDir, members: usize) -> ConsensusHandle {
     let node = start(folder);
-    update_membership(&node, CLUSTER, (members, true));
+    update_membership(&node, CLUSTER, members, true);
     node
 }
 
@@ -190,7 +190,7 @@ fn start(folder: &TempDir) -> ConsensusHandle {
     ConsensusHandle::start(folder.path().to_owned(), id(0), Arc::new(Nobody))
 }
 
-fn update_membership(node: &ConsensusHandle, of: RaftGroupId, (members, founder): (usize, bool)) {
+fn update_membership(node: &ConsensusHandle, of: RaftGroupId, members: usize, founder: bool) {
     let members = (0..members).map(|node| (id(node), Role::Admin)).collect();
     let generation = of.number;
     node.update_membership(

@@ -254,22 +254,23 @@ impl Tasks {
             AttemptEnd::Done { value, took_us } if (1..=task.attempt).contains(&attempt) => {
                 if value.size() > Self::MAX_TEXT {
                     return current
-                        .then(|| self.fail(id, TaskFailure::ResultTooLong, (agent, clock), bills));
+                        .then(|| self.fail(id, TaskFailure::ResultTooLong, agent, clock, bills));
                 }
                 self.record_success(&agent, since, clock, took_us);
                 self.pay(id, attempt, bills);
-                self.end(id, TaskEnd::Done { value: Some(value) }, (Some(agent), clock), bills);
+                self.end(id, TaskEnd::Done { value: Some(value) }, Some(agent), clock, bills);
             }
             AttemptEnd::Failed { reason } if current => {
                 self.fail(
                     id,
                     TaskFailure::Rejected { reason: shorten(reason) },
-                    (agent, clock),
+                    agent,
+                    clock,
                     bills,
                 );
             }
             AttemptEnd::TooLong if current => {
-                self.fail(id, TaskFailure::ResultTooLong, (agent, clock), bills);
+                self.fail(id, TaskFailure::ResultTooLong, agent, clock, bills);
             }
             AttemptEnd::Lost { reason }
             | AttemptEnd::Late { reason }
@@ -284,7 +285,7 @@ impl Tasks {
                     let prefers = if late { Preference::Same } else { Preference::Other };
                     task.prefers = Some(prefers(agent.clone()));
                 }
-                self.retry_or_fail(id, reason, (agent, clock), bills);
+                self.retry_or_fail(id, reason, agent, clock, bills);
             }
             AttemptEnd::Untaken { reason } | AttemptEnd::Unable { reason } if current => {
                 let not_before = clock.saturating_add(Self::BACK_OFF);
@@ -336,11 +337,12 @@ impl Tasks {
         &mut self,
         id: u64,
         failure: TaskFailure,
-        (agent, clock): (Name, u64),
+        agent: Name,
+        clock: u64,
         bills: &mut Vec<TaskBill>,
     ) {
         self.failed(id, &agent, clock);
-        self.end(id, TaskEnd::Failed(failure), (Some(agent), clock), bills);
+        self.end(id, TaskEnd::Failed(failure), Some(agent), clock, bills);
     }
 
     /// Records a failed attempt.
@@ -360,7 +362,8 @@ impl Tasks {
         &mut self,
         id: u64,
         reason: String,
-        (agent, clock): (Name, u64),
+        agent: Name,
+        clock: u64,
         bills: &mut Vec<TaskBill>,
     ) {
         let Some(task) = self.tasks.get_mut(&id) else { return };
@@ -369,7 +372,7 @@ impl Tasks {
         let (failures, most) = (task.failures, task.wanted.attempts);
         if failures >= most {
             let failure = TaskFailure::OutOfAttempts { failures, last: shorten(reason) };
-            self.fail(id, failure, (agent, clock), bills);
+            self.fail(id, failure, agent, clock, bills);
             return;
         }
         self.failed(id, &agent, clock);
@@ -396,7 +399,7 @@ impl Tasks {
         let open: Vec<u64> = ids.into_iter().filter(open).collect();
         for id in &open {
             let agent = self.agent_of(*id);
-            self.end(*id, TaskEnd::Cancelled, (agent, clock), bills);
+            self.end(*id, TaskEnd::Cancelled, agent, clock, bills);
         }
         Ok(TaskResponse::Cancelled(open))
     }
@@ -407,7 +410,7 @@ impl Tasks {
         let due = open.and_then(|task| task.expires).is_some_and(|expires| expires <= clock);
         if due {
             let agent = self.agent_of(id);
-            self.end(id, TaskEnd::Expired, (agent, clock), bills);
+            self.end(id, TaskEnd::Expired, agent, clock, bills);
         }
         due
     }

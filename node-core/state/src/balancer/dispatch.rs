@@ -107,8 +107,8 @@ impl Dispatcher {
         for (queue, agents) in able {
             let there = agents.iter().map(|able| (&able.agent, able)).collect();
             self.start_assigned(tasks, queue, &mut round);
-            self.refresh(tasks, clock, (queue, &there), limits);
-            self.choose(tasks, clock, (queue, &there), &mut round);
+            self.refresh(tasks, clock, queue, &there, limits);
+            self.choose(tasks, clock, queue, &there, &mut round);
         }
         round
     }
@@ -148,7 +148,7 @@ impl Dispatcher {
                 continue;
             }
             self.carried.insert(id, task.attempt);
-            round.calls.extend(task_call((id, task), agent));
+            round.calls.extend(task_call(id, task, agent));
         }
     }
 
@@ -156,7 +156,8 @@ impl Dispatcher {
         &mut self,
         tasks: &Tasks,
         clock: u64,
-        (queue, there): (&Queue, &BTreeMap<&Name, &TaskCandidate>),
+        queue: &Queue,
+        there: &BTreeMap<&Name, &TaskCandidate>,
         limits: LoadLimits,
     ) {
         let (kind, limits) = (tasks.strategy(queue), limits.of(queue));
@@ -174,7 +175,8 @@ impl Dispatcher {
         &mut self,
         tasks: &Tasks,
         clock: u64,
-        (queue, there): (&Queue, &BTreeMap<&Name, &TaskCandidate>),
+        queue: &Queue,
+        there: &BTreeMap<&Name, &TaskCandidate>,
         round: &mut DispatchRound,
     ) {
         let Some(line) = tasks.line(queue) else { return };
@@ -231,7 +233,7 @@ pub(super) fn choice(
         Some(Preference::Other(agent)) => Some(agent),
         None => None,
     };
-    pool.without((&task.unable, last), |pool| any(pool, chance, task))
+    pool.without(&task.unable, last, |pool| any(pool, chance, task))
 }
 
 fn any(
@@ -265,7 +267,7 @@ pub fn worker(tasks: &Tasks, clock: u64, able: &TaskCandidate) -> AgentWorker {
 }
 
 /// Returns the request for the current attempt; `None` for a job.
-fn task_call((id, task): (u64, &Task), agent: &Name) -> Option<TaskCall> {
+fn task_call(id: u64, task: &Task, agent: &Name) -> Option<TaskCall> {
     let TaskPayload::Call { method, params } = &task.wanted.payload else { return None };
     Some(TaskCall {
         task: id,

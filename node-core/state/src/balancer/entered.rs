@@ -65,7 +65,7 @@ impl Tasks {
     /// Cancels an unpaid task that has had no result yet.
     pub(crate) fn discard(&mut self, id: u64, clock: u64) {
         if self.get(id).is_some_and(|task| !task.is_over() && task.wanted.pay.is_none()) {
-            self.end(id, TaskEnd::Cancelled, (None, clock), &mut Vec::new());
+            self.end(id, TaskEnd::Cancelled, None, clock, &mut Vec::new());
         }
     }
 
@@ -114,7 +114,7 @@ impl Tasks {
         task.attempt = task.attempt.max(entered.attempt);
         if let TaskState::Over { ending, agent, at } = entered.state {
             let at = task.accepted.saturating_add(at.saturating_sub(entered.accepted));
-            self.end(id, ending, (agent, at), &mut Vec::new());
+            self.end(id, ending, agent, at, &mut Vec::new());
         } else if is_taken_over {
             task.held_until = 0;
             let agent = Name::of_node(mark.by);

@@ -157,7 +157,8 @@ impl Pool {
     /// Same as `choose`.
     pub fn without<T>(
         &mut self,
-        (unable, last): (&BTreeSet<Name>, Option<&Name>),
+        unable: &BTreeSet<Name>,
+        last: Option<&Name>,
         choose: impl FnOnce(&mut Self) -> Result<T, NoCandidate>,
     ) -> Result<T, NoCandidate> {
         let is_any_able = self.names.keys().any(|name| !unable.contains(name));

@@ -46,7 +46,8 @@ impl Tasks {
     #[must_use]
     pub fn preview(
         &self,
-        (clock, able): (u64, &[TaskCandidate]),
+        clock: u64,
+        able: &[TaskCandidate],
         strategy: StrategyKind,
         limits: LoadLimits,
         burst: u32,

@@ -209,7 +209,8 @@ impl Tasks {
         &mut self,
         id: u64,
         ending: TaskEnd,
-        (agent, at): (Option<Name>, u64),
+        agent: Option<Name>,
+        at: u64,
         bills: &mut Vec<TaskBill>,
     ) {
         self.remove_from_queue(id, at);

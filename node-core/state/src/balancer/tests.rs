@@ -44,10 +44,10 @@ fn apply(
 
 /// Returns `true` if the first attempt of a task starts.
 fn assign(tasks: &mut Tasks, clock: u64, id: u64, number: usize) -> bool {
-    assign_attempt(tasks, clock, (id, 1), number)
+    assign_attempt(tasks, clock, id, 1, number)
 }
 
-fn assign_attempt(tasks: &mut Tasks, clock: u64, (id, attempt): (u64, u32), number: usize) -> bool {
+fn assign_attempt(tasks: &mut Tasks, clock: u64, id: u64, attempt: u32, number: usize) -> bool {
     let act = TaskCommand::Assign { choices: vec![choice(id, attempt, number)], most: 10 };
     apply(tasks, mark(clock), act) == Ok(TaskResponse::Moved(1))
 }
@@ -59,10 +59,10 @@ fn choice(task: u64, attempt: u32, number: usize) -> TaskAssignment {
 /// Reports a task as done by the first agent, and returns the number of tasks that end.
 fn done(tasks: &mut Tasks, clock: u64, task: u64, attempt: u32) -> u32 {
     let end = AttemptEnd::Done { value: TaskValue::Response("42".to_owned()), took_us: 1_000 };
-    settle(tasks, clock, (task, attempt), end)
+    settle(tasks, clock, task, attempt, end)
 }
 
-fn settle(tasks: &mut Tasks, clock: u64, (task, attempt): (u64, u32), end: AttemptEnd) -> u32 {
+fn settle(tasks: &mut Tasks, clock: u64, task: u64, attempt: u32, end: AttemptEnd) -> u32 {
     let settlement = Settlement { task, attempt, agent: agent(1), end };
     match apply(tasks, mark(clock), TaskCommand::Settle(vec![settlement])) {
         Ok(TaskResponse::Moved(count)) => count,

@@ -65,7 +65,7 @@ impl AgentWorker {
 impl NodeLoad {
     /// Converts a load to percentages of a machine with these processors and this memory in MiB.
     #[must_use]
-    pub fn of(load: MachineLoad, (cpus, memory_mib): (u16, u32)) -> Self {
+    pub fn of(load: MachineLoad, cpus: u16, memory_mib: u32) -> Self {
         let used = u64::from(load.used_mib) * 100 / u64::from(memory_mib.max(1));
         Self {
             cpu_percent: (load.cpu_percent / u32::from(cpus.max(1))).min(100),

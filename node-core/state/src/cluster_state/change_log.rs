@@ -80,7 +80,7 @@ impl ChangeLog {
     }
 
     /// Records changes, up to the rate limit.
-    pub(super) fn note(&mut self, (actor, at): (NodeId, Wall), facts: Vec<EventKind>) {
+    pub(super) fn note(&mut self, actor: NodeId, at: Wall, facts: Vec<EventKind>) {
         for fact in facts {
             let Some(name) = fact.changed_object() else { continue };
             match self.minute.count(name) {

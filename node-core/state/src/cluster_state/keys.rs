@@ -61,7 +61,8 @@ impl RequestKey {
     #[must_use]
     pub fn new(
         key: IdempotencyKey,
-        (node, agent): (NodeId, Option<&Name>),
+        node: NodeId,
+        agent: Option<&Name>,
         proposal: &Proposal,
     ) -> Self {
         let mut proposal = proposal.clone();
@@ -126,7 +127,8 @@ impl KeyedResponses {
     /// Drops expired keys; a key whose response `is_needed` is retained for another period.
     pub(super) fn advance(
         &mut self,
-        (revision, clock): (u64, u64),
+        revision: u64,
+        clock: u64,
         is_needed: impl Fn(&ApplyResponse) -> bool,
     ) {
         while let Some((_, since, _)) = self.order.front()
@@ -175,7 +177,8 @@ impl KeyedResponses {
     /// Stores the response to a request at `clock`, and replaces an earlier response.
     pub(super) fn insert(
         &mut self,
-        (revision, clock): (u64, u64),
+        revision: u64,
+        clock: u64,
         asked: RequestKey,
         granted: ApplyResponse,
     ) {

@@ -58,7 +58,7 @@ impl ClusterState {
             granted.task().is_some_and(is_open)
                 || granted.question().is_some_and(|id| questions.get(id).is_some())
         };
-        self.keys.advance((self.revision, self.clock), is_needed);
+        self.keys.advance(self.revision, self.clock, is_needed);
         let Some(id) = entry.id else { return self.apply_keyed(entry) };
         if let Some(outcome) = self.proposals.find(id, self.clock) {
             return outcome;
@@ -93,7 +93,7 @@ impl ClusterState {
                 self.execute(entry)?
             }
         };
-        self.keys.insert((self.revision, self.clock), key, granted.clone());
+        self.keys.insert(self.revision, self.clock, key, granted.clone());
         Ok(granted)
     }
 
@@ -187,8 +187,12 @@ impl ClusterState {
                 let before = PreviousState::of(&self.coordination, &act);
                 let lock = act.lock_key().cloned();
                 let names = lock.as_ref().and_then(LockKey::named_node);
-                let caller = (entry.actor, entry.agent.as_ref());
-                let done = self.coordination.apply(self.revision, caller, act)?;
+                let done = self.coordination.apply(
+                    self.revision,
+                    entry.actor,
+                    entry.agent.as_ref(),
+                    act,
+                )?;
                 let seats = lock.and_then(|lock| self.coordination.lock_state(&lock));
                 // The token of a lease is the revision of the grant.
                 if let Some(hold) = seats.and_then(|seats| seats.lease(self.revision)) {
@@ -198,7 +202,7 @@ impl ClusterState {
                     self.holdings.end_leases(self.revision, node, &self.coordination);
                 }
                 let changes = before.changes(self.revision, &self.coordination);
-                self.change_log.note((entry.actor, entry.at), changes);
+                self.change_log.note(entry.actor, entry.at, changes);
                 Ok(ApplyResponse::Coordination(done))
             }
             Proposal::Settings(act) => {
@@ -207,8 +211,8 @@ impl ClusterState {
             }
             Proposal::Portion(portion) => Ok(ApplyResponse::Drawn(self.quotas.grant(&portion)?)),
             Proposal::Names(act) => {
-                let asked = (entry.actor, act);
-                let done = self.holdings.apply(self.revision, asked, &self.coordination)?;
+                let done =
+                    self.holdings.apply(self.revision, entry.actor, act, &self.coordination)?;
                 Ok(ApplyResponse::Names(done))
             }
             Proposal::Economics(act) => {
@@ -216,7 +220,7 @@ impl ClusterState {
                 let wished = ProposalOrigin { number, by: entry.actor, at: entry.at, clock };
                 let mut facts = Vec::new();
                 let done = self.economics.apply(&wished, act, &mut facts)?;
-                self.change_log.note((entry.actor, entry.at), facts);
+                self.change_log.note(entry.actor, entry.at, facts);
                 Ok(ApplyResponse::Economics(done))
             }
             Proposal::ResetRate(reset) => Ok(ApplyResponse::RateReset(self.quotas.reset(reset)?)),
@@ -230,7 +234,7 @@ impl ClusterState {
                 };
                 let mut facts = Vec::new();
                 let done = self.sessions.apply(mark, act, &mut facts)?;
-                self.change_log.note((actor, at), facts);
+                self.change_log.note(actor, at, facts);
                 Ok(ApplyResponse::Sessions(done))
             }
             Proposal::Tasks(act) => {
@@ -249,7 +253,7 @@ impl ClusterState {
     fn apply_question_command(&mut self, mark: ApplyContext, act: QuestionCommand) -> ApplyResult {
         let mut facts = Vec::new();
         let done = self.questions.apply(mark, act, &mut facts)?;
-        self.change_log.note((mark.by, mark.at), facts);
+        self.change_log.note(mark.by, mark.at, facts);
         Ok(ApplyResponse::Questions(done))
     }
 }

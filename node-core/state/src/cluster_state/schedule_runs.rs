@@ -15,7 +15,7 @@ impl ClusterState {
     ) -> ApplyResult {
         let mut facts = Vec::new();
         let done = self.schedules.apply(mark, act, &mut self.tasks, &mut facts)?;
-        self.change_log.note((mark.by, mark.at), facts);
+        self.change_log.note(mark.by, mark.at, facts);
         Ok(ApplyResponse::Schedules(done))
     }
 
@@ -23,6 +23,6 @@ impl ClusterState {
     pub(super) fn settle_scheduled_runs(&mut self, mark: ApplyContext) {
         let mut facts = Vec::new();
         self.schedules.settle(mark, &mut self.tasks, &mut facts);
-        self.change_log.note((mark.by, mark.at), facts);
+        self.change_log.note(mark.by, mark.at, facts);
     }
 }

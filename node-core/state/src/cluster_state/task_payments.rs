@@ -33,7 +33,7 @@ impl ClusterState {
             if there.is_none() {
                 if let Some(key) = key {
                     let granted = ApplyResponse::Tasks(TaskResponse::submitted(&[next]));
-                    keys.insert((wished.number, wished.clock), key, granted);
+                    keys.insert(wished.number, wished.clock, key, granted);
                 }
                 new.push(task);
                 next += 1;
@@ -59,10 +59,10 @@ impl ClusterState {
         for bill in bills {
             match bill {
                 TaskBill::Hold { task, pay } => {
-                    ledger.hold_price(wished, task, (&payer(&pay), pay.max));
+                    ledger.hold_price(wished, task, &payer(&pay), pay.max);
                 }
                 TaskBill::Pay { task, price } => {
-                    ledger.pay_task(wished, task, (Account::Owner(price.to), price.amount));
+                    ledger.pay_task(wished, task, Account::Owner(price.to), price.amount);
                 }
                 TaskBill::Return { task } => ledger.release_task_hold(wished, task),
             }

@@ -161,7 +161,8 @@ fn key_belongs_to_an_agent_wherever_it_runs_and_credits_to_their_owner() {
         let act = ledger::LedgerCommand::Transfer { from: party, to, amount };
         RequestKey::new(
             IdempotencyKey::new("k").unwrap(),
-            (node, None),
+            node,
+            None,
             &Proposal::Economics(act.into()),
         )
     };
@@ -234,7 +235,8 @@ fn add(by: i64) -> ProposalEntry {
 fn entry(key: &str, caller: (NodeId, Option<&Name>), act: CoordinationCommand) -> ProposalEntry {
     let entry =
         ProposalEntry { agent: caller.1.cloned(), ..ProposalEntry::new(caller.0, Wall(7), act) };
-    let key = RequestKey::new(IdempotencyKey::new(key).unwrap(), caller, &entry.proposal);
+    let key =
+        RequestKey::new(IdempotencyKey::new(key).unwrap(), caller.0, caller.1, &entry.proposal);
     ProposalEntry { key: Some(key), ..entry }
 }
 

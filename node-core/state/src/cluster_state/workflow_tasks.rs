@@ -39,7 +39,7 @@ impl ClusterState {
     ) -> ApplyResult {
         let mut facts = Vec::new();
         self.workflows.apply(mark, act, &mut self.tasks, &mut facts)?;
-        self.change_log.note((mark.by, mark.at), facts);
+        self.change_log.note(mark.by, mark.at, facts);
         Ok(ApplyResponse::Workflows)
     }
 
@@ -47,6 +47,6 @@ impl ClusterState {
     pub(super) fn settle_workflows(&mut self, mark: ApplyContext, ending: &[u64]) {
         let mut facts = Vec::new();
         self.workflows.settle(mark, ending, &mut self.tasks, &mut facts);
-        self.change_log.note((mark.by, mark.at), facts);
+        self.change_log.note(mark.by, mark.at, facts);
     }
 }

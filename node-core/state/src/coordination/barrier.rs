@@ -44,7 +44,8 @@ impl Barriers {
 
     pub(super) fn arrive(
         &mut self,
-        (index, barrier): (u64, Name),
+        index: u64,
+        barrier: Name,
         party: LeaseHolder,
         parties: u32,
     ) -> CoordinationResult {
@@ -56,12 +57,13 @@ impl Barriers {
             self.ensure_capacity()?;
         }
         let there = self.0.entry(barrier.clone()).or_default();
-        there.arrive((index, &barrier), party, parties)
+        there.arrive(index, &barrier, party, parties)
     }
 
     pub(super) fn leave(
         &mut self,
-        (barrier, generation): (&Name, u64),
+        barrier: &Name,
+        generation: u64,
         by: LeaseHolder,
         cause: BarrierBreak,
     ) {
@@ -73,7 +75,8 @@ impl Barriers {
     /// Breaks the current generation for a caller that need not wait at the barrier.
     pub(super) fn interrupt(
         &mut self,
-        (barrier, generation): (&Name, u64),
+        barrier: &Name,
+        generation: u64,
         by: LeaseHolder,
     ) -> CoordinationResult {
         let gathers = |there: &&mut Barrier| there.generation == generation && generation > 0;
@@ -113,7 +116,8 @@ impl Barrier {
     /// Adds a party; a repeated arrival counts once.
     fn arrive(
         &mut self,
-        (index, barrier): (u64, &Name),
+        index: u64,
+        barrier: &Name,
         party: LeaseHolder,
         parties: u32,
     ) -> CoordinationResult {

@@ -69,7 +69,7 @@ impl PreviousState {
             CoordinationCommand::Fenced { act, .. } => Self::of(state, act),
             CoordinationCommand::StepBack { lock, holder, asked, .. } => {
                 let mut holds = state.lock_state(lock).into_iter().flat_map(|seats| &seats.leases);
-                match holds.find(|hold| hold.was_granted_for((holder, *asked))) {
+                match holds.find(|hold| hold.was_granted_for(holder, *asked)) {
                     Some(hold) => ends(lock, hold.token, ReleaseReason::Released),
                     None => Self::Nothing,
                 }

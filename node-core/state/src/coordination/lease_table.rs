@@ -45,8 +45,10 @@ impl LeaseTable {
 
     pub(super) fn acquire(
         &mut self,
-        (index, lock): (u64, LockKey),
-        (holder, lease): (LeaseHolder, Duration),
+        index: u64,
+        lock: LockKey,
+        holder: LeaseHolder,
+        lease: Duration,
         permits: u32,
         wait: bool,
     ) -> CoordinationResult {
@@ -63,11 +65,11 @@ impl LeaseTable {
             if seats.permits != permits {
                 return Err(CoordinationError::Permits { permits: seats.permits, lock });
             }
-            return seats.acquire((index, &lock), (holder, lease), wait);
+            return seats.acquire(index, &lock, holder, lease, wait);
         }
         room(self.0.len())?;
         let seats = self.0.entry(lock.clone()).or_insert_with(|| LockState::new(permits));
-        seats.acquire((index, &lock), (holder, lease), wait)
+        seats.acquire(index, &lock, holder, lease, wait)
     }
 
     pub(super) fn renew(&mut self, index: u64, lock: &LockKey, token: u64) -> CoordinationResult {
@@ -89,7 +91,8 @@ impl LeaseTable {
     pub(super) fn expire(
         &mut self,
         index: u64,
-        (lock, token): (&LockKey, u64),
+        lock: &LockKey,
+        token: u64,
         renewed: u64,
     ) -> CoordinationResult {
         if self.lease(lock, token)?.renewed == renewed {
@@ -104,7 +107,8 @@ impl LeaseTable {
         &mut self,
         index: u64,
         lock: &LockKey,
-        (who, asked): (&LeaseHolder, u64),
+        who: &LeaseHolder,
+        asked: u64,
         gone: bool,
     ) -> CoordinationResponse {
         let Some(seats) = self.0.get_mut(lock) else { return CoordinationResponse::Free };
@@ -116,7 +120,7 @@ impl LeaseTable {
         if !gone {
             return CoordinationResponse::Held { token };
         }
-        if hold.was_granted_for((who, asked)) {
+        if hold.was_granted_for(who, asked) {
             hold.waited.retain(|waited| *waited != asked);
             if hold.waited.is_empty() {
                 self.end_lease(index, lock, token);
@@ -133,12 +137,13 @@ impl LeaseTable {
     /// Returns an error if `caller` is not the holder: every member can read the tokens.
     pub(super) fn is_holder(
         &self,
-        caller: (NodeId, Option<&Name>),
+        node: NodeId,
+        agent: Option<&Name>,
         lock: &LockKey,
         token: u64,
     ) -> Result<(), CoordinationError> {
         let holder = &self.lease(lock, token)?.holder;
-        if holder.is(caller) {
+        if holder.is(node, agent) {
             return Ok(());
         }
         Err(CoordinationError::NotHolder { lock: lock.clone(), holder: holder.clone() })

@@ -48,7 +48,7 @@ pub struct Waiter {
 
 impl Lease {
     /// Returns `true` if the queued request `asked` of `holder` obtained this lease.
-    pub(super) fn was_granted_for(&self, (holder, asked): (&LeaseHolder, u64)) -> bool {
+    pub(super) fn was_granted_for(&self, holder: &LeaseHolder, asked: u64) -> bool {
         self.holder == *holder && self.waited.contains(&asked)
     }
 }
@@ -70,8 +70,10 @@ impl LockState {
     /// renewed.
     pub(super) fn acquire(
         &mut self,
-        (index, lock): (u64, &LockKey),
-        (holder, lease): (LeaseHolder, Duration),
+        index: u64,
+        lock: &LockKey,
+        holder: LeaseHolder,
+        lease: Duration,
         wait: bool,
     ) -> CoordinationResult {
         if let Some(hold) = self.leases.iter_mut().find(|hold| hold.holder == holder) {

@@ -31,8 +31,7 @@ impl Coordination {
     pub const MAX_BYTES: usize = 64 * 1024 * 1024;
 
     /// Applies a command at the revision `index`, which is greater than that of every earlier
-    /// command. `caller` is the proposing node, with the name of the agent if an agent sent the
-    /// command.
+    /// command. `actor` is the proposing node, and `agent` the agent that sent the command, if any.
     ///
     /// # Errors
     ///
@@ -40,28 +39,29 @@ impl Coordination {
     pub fn apply(
         &mut self,
         index: u64,
-        caller @ (actor, _): (NodeId, Option<&Name>),
+        actor: NodeId,
+        agent: Option<&Name>,
         act: CoordinationCommand,
     ) -> CoordinationResult {
         let written = |value| VariableWrite { value, version: index, by: actor };
         match act {
             CoordinationCommand::Acquire { lock, holder, permits, lease, wait } => {
-                self.places.acquire((index, lock), (holder, lease), permits, wait)
+                self.places.acquire(index, lock, holder, lease, permits, wait)
             }
             CoordinationCommand::Renew { lock, token } => {
-                self.places.is_holder(caller, &lock, token)?;
+                self.places.is_holder(actor, agent, &lock, token)?;
                 self.places.renew(index, &lock, token)
             }
             CoordinationCommand::Release { lock, token } => {
-                self.places.is_holder(caller, &lock, token)?;
+                self.places.is_holder(actor, agent, &lock, token)?;
                 self.places.release(index, &lock, token)
             }
             CoordinationCommand::Revoke { lock, token } => self.places.release(index, &lock, token),
             CoordinationCommand::StepBack { lock, holder, asked, gone } => {
-                Ok(self.places.withdraw_request(index, &lock, (&holder, asked), gone))
+                Ok(self.places.withdraw_request(index, &lock, &holder, asked, gone))
             }
             CoordinationCommand::Expire { lock, token, renewed } => {
-                self.places.expire(index, (&lock, token), renewed)
+                self.places.expire(index, &lock, token, renewed)
             }
             CoordinationCommand::Depart { node, before } => {
                 self.places.remove_node(node, before);
@@ -69,14 +69,14 @@ impl Coordination {
                 Ok(CoordinationResponse::Free)
             }
             CoordinationCommand::Arrive { barrier, party, parties } => {
-                self.barriers.arrive((index, barrier), party, parties)
+                self.barriers.arrive(index, barrier, party, parties)
             }
             CoordinationCommand::Leave { barrier, generation, party, cause } => {
-                self.barriers.leave((&barrier, generation), party, cause);
+                self.barriers.leave(&barrier, generation, party, cause);
                 Ok(CoordinationResponse::Free)
             }
             CoordinationCommand::Break { barrier, generation, by } => {
-                self.barriers.interrupt((&barrier, generation), by)
+                self.barriers.interrupt(&barrier, generation, by)
             }
             CoordinationCommand::Add { counter, by } => self.add(index, counter, by),
             CoordinationCommand::Discard { counter } => {
@@ -101,7 +101,7 @@ impl Coordination {
                 if matches!(*act, CoordinationCommand::Fenced { .. }) {
                     return Err(CoordinationError::NestedFence);
                 }
-                self.apply(index, caller, *act)
+                self.apply(index, actor, agent, *act)
             }
         }
     }

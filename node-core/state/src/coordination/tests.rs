@@ -30,17 +30,17 @@ struct Log {
 impl Log {
     fn act(&mut self, act: CoordinationCommand) -> CoordinationResult {
         self.index += 1;
-        self.state.apply(self.index, (NODE, None), act)
+        self.state.apply(self.index, NODE, None, act)
     }
 
     fn as_node(&mut self, node: NodeId, act: CoordinationCommand) -> CoordinationResult {
         self.index += 1;
-        self.state.apply(self.index, (node, None), act)
+        self.state.apply(self.index, node, None, act)
     }
 
     fn as_agent(&mut self, agent: &str, act: CoordinationCommand) -> CoordinationResult {
         self.index += 1;
-        self.state.apply(self.index, (NODE, Some(&name(agent))), act)
+        self.state.apply(self.index, NODE, Some(&name(agent)), act)
     }
 
     fn hold(&self) -> &Lease {

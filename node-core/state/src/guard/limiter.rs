@@ -95,7 +95,8 @@ impl Limiter {
     pub fn take(
         &mut self,
         now: Instant,
-        (rule, actor): (&RateRule, Option<&Name>),
+        rule: &RateRule,
+        actor: Option<&Name>,
         parties: u32,
     ) -> TokenDecision {
         if !self.has_room(now, rule, actor) {
@@ -105,7 +106,7 @@ impl Limiter {
         let count = self.counts.entry(key(rule, actor)).or_default();
         let take = match rule.scope {
             RateScope::Node => count.take_local(now, &rule.quota),
-            RateScope::Cluster(without) => count.take_granted(now, &rule.quota, (without, parties)),
+            RateScope::Cluster(without) => count.take_granted(now, &rule.quota, without, parties),
         };
         match take {
             TokenDecision::Passed => count.passed += 1,
@@ -118,8 +119,10 @@ impl Limiter {
     /// Records the result of a request that began at `since`; `None` reports a missing majority.
     pub fn on_grant(
         &mut self,
-        (now, since): (Instant, Instant),
-        (rule, actor): (&RateRule, Option<&Name>),
+        now: Instant,
+        since: Instant,
+        rule: &RateRule,
+        actor: Option<&Name>,
         drawn: Option<TokenGrant>,
     ) {
         let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
@@ -141,7 +144,7 @@ impl Limiter {
     }
 
     /// Returns an unused token.
-    pub fn return_tokens(&mut self, now: Instant, (rule, actor): (&RateRule, Option<&Name>)) {
+    pub fn return_tokens(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) {
         let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
         count.passed = count.passed.saturating_sub(1);
         let portion = &mut count.portion;
@@ -211,7 +214,8 @@ impl RateCount {
         &mut self,
         now: Instant,
         quota: &Quota,
-        (without, parties): (NoMajorityPolicy, u32),
+        without: NoMajorityPolicy,
+        parties: u32,
     ) -> TokenDecision {
         let held = &mut self.portion;
         if held.count > 0 && now < held.expires {

@@ -63,7 +63,8 @@ impl NameLeases {
     pub fn apply(
         &mut self,
         index: u64,
-        (actor, act): (NodeId, NameLeaseCommand),
+        actor: NodeId,
+        act: NameLeaseCommand,
         seats: &Coordination,
     ) -> NameLeaseResult {
         if act.count() > NameLeaseCommand::MOST {
@@ -79,7 +80,7 @@ impl NameLeases {
                 }
                 let mut refused = Vec::new();
                 for (place, wanted) in (0..).zip(names) {
-                    if let Err(why) = self.claim(index, (actor, lease), wanted) {
+                    if let Err(why) = self.claim(index, actor, lease, wanted) {
                         refused.push((place, why));
                     }
                 }
@@ -96,8 +97,10 @@ impl NameLeases {
             NameLeaseCommand::Tell { name, token, expected, revision, metadata } => {
                 let revision = self.update_metadata(
                     index,
-                    (actor, &name, token),
-                    (expected, revision.max(self.revision + 1)),
+                    self.holds(actor, &name, token)?.clone(),
+                    &name,
+                    expected,
+                    revision.max(self.revision + 1),
                     metadata,
                 )?;
                 Ok(NameLeaseResponse::Told { index: self.changed(), revision })
@@ -145,7 +148,8 @@ impl NameLeases {
     fn claim(
         &mut self,
         index: u64,
-        (node, lease): (NodeId, u64),
+        node: NodeId,
+        lease: u64,
         wanted: NameClaim,
     ) -> Result<(), NameLeaseError> {
         let NameClaim { name, holder, over, since, revision, metadata } = wanted;
@@ -162,8 +166,8 @@ impl NameLeases {
             if held.claim.holder != holder {
                 return Err(NameLeaseError::HeldFor { holder: held.claim.holder.clone() });
             }
-            let token = held.token;
-            self.update_metadata(index, (node, &name, token), (None, revision), metadata)?;
+            let held = self.holds(node, &name, held.token)?.clone();
+            self.update_metadata(index, held, &name, None, revision, metadata)?;
             return Ok(());
         }
         if self.names.len() >= Self::CAPACITY {
@@ -179,15 +183,16 @@ impl NameLeases {
         Ok(())
     }
 
-    /// Replaces the metadata and returns its revision.
+    /// Replaces the metadata of the lease `held` and returns its revision.
     fn update_metadata(
         &mut self,
         index: u64,
-        (node, name, token): (NodeId, &Name, u64),
-        (expected, revision): (Option<u64>, u64),
+        held: NameLease,
+        name: &Name,
+        expected: Option<u64>,
+        revision: u64,
         metadata: Metadata,
     ) -> Result<u64, NameLeaseError> {
-        let held = self.holds(node, name, token)?.clone();
         let before = &held.claim;
         if expected.is_some_and(|expected| expected != before.revision) {
             return Err(NameLeaseError::Conflict { revision: before.revision });

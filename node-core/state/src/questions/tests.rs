@@ -184,7 +184,7 @@ impl Log {
         let act = QuestionCommand::Ask(Box::new(plan()));
         let entry = ProposalEntry::new(ASKER, Wall(7), act);
         let key = IdempotencyKey::new("deploy").unwrap();
-        let key = RequestKey::new(key, (ASKER, None), &entry.proposal);
+        let key = RequestKey::new(key, ASKER, None, &entry.proposal);
         id(self.value.apply(ProposalEntry { clock: self.clock, key: Some(key), ..entry }))
     }
 

@@ -72,9 +72,9 @@ impl Schedules {
                 done = ScheduleResponse::Started { task };
             }
             ScheduleCommand::Run { name, after, planned } => {
-                let schedule = self.decide(&name, (after, planned))?;
+                let schedule = self.decide(&name, after, planned)?;
                 if schedule.open_task().is_none() {
-                    self.begin((name, planned), mark, tasks, facts);
+                    self.begin(name, planned, mark, tasks, facts);
                 } else {
                     let is_free = schedule.runs.iter().all(|run| run.state != RunState::Waiting);
                     let waits = is_free && schedule.plan.overlap == OverlapRule::Wait;
@@ -84,7 +84,7 @@ impl Schedules {
             }
             ScheduleCommand::Miss { name, after, planned, count } => {
                 let run = ScheduledRun::new(planned, RunState::Missed);
-                self.decide(&name, (after, planned))?.record(ScheduledRun { count, ..run });
+                self.decide(&name, after, planned)?.record(ScheduledRun { count, ..run });
                 facts.push(EventKind::ScheduleMissed { schedule: name, planned, count });
             }
             ScheduleCommand::Enter { name, added, last, runs } => {
@@ -138,7 +138,7 @@ impl Schedules {
             if schedule.open_task().is_none()
                 && let Some(planned) = schedule.take_waiting()
             {
-                self.begin((name, planned), mark, tasks, facts);
+                self.begin(name, planned, mark, tasks, facts);
             }
         }
     }
@@ -215,7 +215,8 @@ impl Schedules {
     fn decide(
         &mut self,
         name: &Name,
-        (after, planned): (Wall, Wall),
+        after: Wall,
+        planned: Wall,
     ) -> Result<&mut Schedule, ScheduleError> {
         let schedule = self.find(name)?;
         if after != schedule.last || planned <= after {
@@ -228,7 +229,8 @@ impl Schedules {
     /// Submits the task of a planned run; a rejection is recorded as a failed run.
     fn begin(
         &mut self,
-        (name, planned): (Name, Wall),
+        name: Name,
+        planned: Wall,
         mark: ApplyContext,
         tasks: &mut Tasks,
         facts: &mut Vec<EventKind>,

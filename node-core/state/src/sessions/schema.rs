@@ -121,16 +121,16 @@ impl ProtocolOptionKind {
                 let choices = choices.iter().map(|&choice| choice.to_owned()).collect();
                 Err(InvalidOption::InvalidChoice { choices })
             }
-            Self::Whole { min, max, .. } => check_range(parse_number(text)?, (min, max)),
+            Self::Whole { min, max, .. } => check_range(parse_number(text)?, min, max),
             Self::Texts { min, max } => {
                 let texts: Vec<_> = split_list(text).collect();
-                check_parts(&texts, (min, max))
+                check_parts(&texts, min, max)
             }
             Self::Amounts { min, max, greatest } => {
                 let amounts = split_list(text).map(amount).collect::<Result<Vec<_>, _>>()?;
                 let names: Vec<_> = amounts.iter().map(|(name, _)| *name).collect();
-                check_parts(&names, (min, max))?;
-                amounts.iter().try_for_each(|(_, amount)| check_range(*amount, (1, greatest)))
+                check_parts(&names, min, max)?;
+                amounts.iter().try_for_each(|(_, amount)| check_range(*amount, 1, greatest))
             }
         }
     }
@@ -144,7 +144,7 @@ fn parse_number(text: &str) -> Result<u64, InvalidOption> {
     text.parse().map_err(|_not: std::num::ParseIntError| InvalidOption::NotInteger)
 }
 
-fn check_range(number: u64, (min, max): (u64, u64)) -> Result<(), InvalidOption> {
+fn check_range(number: u64, min: u64, max: u64) -> Result<(), InvalidOption> {
     if (min..=max).contains(&number) { Ok(()) } else { Err(InvalidOption::OutOfRange { min, max }) }
 }
 
@@ -160,7 +160,7 @@ fn amount(part: &str) -> Result<(&str, u64), InvalidOption> {
 /// Maximum length of a list item in bytes.
 const MAX_PART: usize = 64;
 
-fn check_parts(parts: &[&str], (min, max): (usize, usize)) -> Result<(), InvalidOption> {
+fn check_parts(parts: &[&str], min: usize, max: usize) -> Result<(), InvalidOption> {
     if !(min..=max).contains(&parts.len()) {
         return Err(InvalidOption::ItemCount { min, max });
     }

@@ -56,7 +56,7 @@ impl Workflows {
                 let steps = plan.check(tasks)?;
                 let workflow = Workflow::new(name.clone(), mark, *plan, steps);
                 self.workflows.insert(name.clone(), workflow);
-                self.change(&name, (mark, tasks), facts, |_, _| {});
+                self.change(&name, mark, tasks, facts, |_, _| {});
             }
             WorkflowCommand::Withdraw { name }
                 if self.get(&name).is_some_and(|workflow| workflow.owner != mark.by) =>
@@ -74,7 +74,7 @@ impl Workflows {
                 let stop = |workflow: &mut Workflow, tasks: &mut TaskWriter<'_>| {
                     workflow.stop("cancelled", true, tasks);
                 };
-                self.change(&name, (mark, tasks), facts, stop);
+                self.change(&name, mark, tasks, facts, stop);
             }
         }
         Ok(())
@@ -103,7 +103,7 @@ impl Workflows {
             let end = |workflow: &mut Workflow, tasks: &mut TaskWriter<'_>| {
                 ended.iter().for_each(|id| workflow.end_task(*id, tasks));
             };
-            self.change(&name, (mark, tasks), facts, end);
+            self.change(&name, mark, tasks, facts, end);
         }
     }
 
@@ -122,7 +122,8 @@ impl Workflows {
     fn change(
         &mut self,
         name: &Name,
-        (mark, tasks): (ApplyContext, &mut Tasks),
+        mark: ApplyContext,
+        tasks: &mut Tasks,
         facts: &mut Vec<EventKind>,
         change: impl FnOnce(&mut Workflow, &mut TaskWriter<'_>),
     ) {

@@ -79,7 +79,7 @@ impl WorkflowPlan {
         }
         let mut needs = BTreeMap::new();
         for (name, step) in &self.steps {
-            let checked = self.check_step((name.as_str(), step), tasks);
+            let checked = self.check_step(name.as_str(), step, tasks);
             needs.insert(name.as_str(), checked.map_err(|reason| invalid_step(name, reason))?);
         }
         let layers = layers(&needs);
@@ -98,7 +98,8 @@ impl WorkflowPlan {
     /// Checks a step, and returns all steps that end before it begins.
     fn check_step(
         &self,
-        (name, step): (&str, &StepPlan),
+        name: &str,
+        step: &StepPlan,
         tasks: &Tasks,
     ) -> Result<BTreeSet<String>, String> {
         let is_name = (1..=Self::MAX_NAME).contains(&name.len()) && name.chars().all(is_name_char);

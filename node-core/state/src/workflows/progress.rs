@@ -135,7 +135,7 @@ impl Workflow {
                 return true;
             }
             for (name, place) in ready {
-                if !self.submit((&name, place), tasks) {
+                if !self.submit(&name, place, tasks) {
                     return false;
                 }
             }
@@ -152,7 +152,7 @@ impl Workflow {
         let evicted =
             || PartEnd { has_effect: true, ..PartEnd::rejected("the result is no longer stored") };
         let end = tasks.tasks.get(id).map_or_else(evicted, PartEnd::of);
-        self.end_part((&name, place), end, tasks);
+        self.end_part(&name, place, end, tasks);
     }
 
     /// Begins no further steps, so that effects are undone next. Ends the running tasks if
@@ -212,7 +212,7 @@ impl Workflow {
                 step.parts = parts;
             }
             match rejected {
-                Some(end) => self.end_part((&name, 0), end, tasks),
+                Some(end) => self.end_part(&name, 0, end, tasks),
                 // A list without elements.
                 None => self.end_steps(),
             }
@@ -278,7 +278,7 @@ impl Workflow {
     }
 
     /// Submits the next task of a part; returns `false` if there is no room for the task.
-    fn submit(&mut self, (name, place): (&str, usize), tasks: &mut TaskWriter<'_>) -> bool {
+    fn submit(&mut self, name: &str, place: usize, tasks: &mut TaskWriter<'_>) -> bool {
         let part = self.steps.get(name).and_then(|step| step.parts.get(place));
         // The failure of an earlier part may have stopped this one.
         let Some(part) = part.filter(|part| part.phase == PartPhase::Ready) else { return true };
@@ -301,13 +301,13 @@ impl Workflow {
             Ok(Err(error)) => error.to_string(),
             Err(reason) => reason,
         };
-        self.end_part((name, place), PartEnd::rejected(&reason), tasks);
+        self.end_part(name, place, PartEnd::rejected(&reason), tasks);
         true
     }
 
     /// Records the end of a part or of its undo: a failure is followed by a retry, or by the end of
     /// the workflow if no step handles it.
-    fn end_part(&mut self, (name, place): (&str, usize), end: PartEnd, tasks: &mut TaskWriter<'_>) {
+    fn end_part(&mut self, name: &str, place: usize, end: PartEnd, tasks: &mut TaskWriter<'_>) {
         let retries = self.plan.steps.get(name).map_or(0, |step| step.retries);
         let Some(step) = self.steps.get_mut(name) else { return };
         let Some(part) = step.parts.get_mut(place) else { return };

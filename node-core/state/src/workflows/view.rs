@@ -75,7 +75,8 @@ impl Workflow {
     /// Returns the workflow with its steps, at `clock`.
     #[must_use]
     pub fn view(&self, clock: u64) -> WorkflowView {
-        let mut steps: Vec<StepView> = self.steps.iter().map(step_view).collect();
+        let mut steps: Vec<StepView> =
+            self.steps.iter().map(|(name, step)| step_view(name, step)).collect();
         // The sort is stable, so steps of one layer stay in the order of their names.
         steps.sort_by_key(|step| step.layer);
         WorkflowView { workflow: self.row(clock), steps }
@@ -88,10 +89,10 @@ impl Workflow {
     }
 }
 
-fn step_view((name, step): (&String, &StepRun)) -> StepView {
+fn step_view(name: &str, step: &StepRun) -> StepView {
     let has_ended = |phase: PartPhase| matches!(phase, PartPhase::Done | PartPhase::Failed);
     StepView {
-        name: name.clone(),
+        name: name.to_owned(),
         state: step.state,
         layer: step.layer,
         needs: step.needs.iter().cloned().collect(),

@@ -16,7 +16,7 @@ async fn failed_write_is_retried_when_the_disk_recovers() {
     let folder = Folder::new();
     let options = writing(&folder.database()).busy_timeout(Duration::from_millis(10));
     let (events, said) = mpsc::channel(16);
-    let (store, _) = Store::open_with((&folder.database(), A), events, options).await.unwrap();
+    let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
     let mut store = Told { store, said };
     let mut other = writing(&folder.database()).connect().await.unwrap();
     sql::raw_sql("BEGIN IMMEDIATE").execute(&mut other).await.unwrap();
@@ -46,7 +46,7 @@ async fn pending_writes_are_bounded() {
     let folder = Folder::new();
     let options = writing(&folder.database()).busy_timeout(Duration::from_millis(10));
     let (events, said) = mpsc::channel(16);
-    let (store, _) = Store::open_with((&folder.database(), A), events, options).await.unwrap();
+    let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
     let mut store = Told { store, said };
     let mut other = writing(&folder.database()).connect().await.unwrap();
     sql::raw_sql("BEGIN IMMEDIATE").execute(&mut other).await.unwrap();

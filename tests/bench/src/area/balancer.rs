@@ -68,7 +68,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let node = embed(site.data("steward", Company::Keyed)?).await?;
     for number in 0..WORKERS {
         let takes = if number == 0 { SLOW } else { FAST };
-        start(&node, name("worker", number)?, (&site, takes)).await?;
+        start(&node, name("worker", number)?, &site, takes).await?;
     }
     let (mut even, mut better, mut ratios) = (Vec::new(), Vec::new(), Vec::new());
     for run in 0..=RUNS {
@@ -134,11 +134,7 @@ fn pool(kind: StrategyKind, agents: usize) -> Pool {
 }
 
 /// Starts a worker agent and waits for its route.
-async fn start(
-    node: &NodeHandle,
-    name: Name,
-    (site, takes): (&Site, f64),
-) -> Result<(), BenchError> {
+async fn start(node: &NodeHandle, name: Name, site: &Site, takes: f64) -> Result<(), BenchError> {
     let spec = worker(name.as_str(), &site.path().join("effects"), takes);
     let spec: AgentSpec =
         serde_json::from_value(spec).map_err(|error| refused("agent.start", &error))?;

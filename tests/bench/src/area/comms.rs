@@ -66,7 +66,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     report.median("remote_p50_1", "µs", &medians);
     let local = self::rates(&node, &near, LOCAL_CALLERS).await?;
     report.median("local_rate", "1/s", &local);
-    report.median("beside_slow", "ratio", &isolation::ratios(&node, (&near, &slow)).await?);
+    report.median("beside_slow", "ratio", &isolation::ratios(&node, &near, &slow).await?);
     let mut third = Node::new(&site, "third", Company::Keyed, Place::Here)?;
     third.start().await?;
     together(&node, 3).await?;

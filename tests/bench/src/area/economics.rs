@@ -51,7 +51,7 @@ const NONCE: [u8; 32] = [7; 32];
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     for (kind, _, name) in KINDS {
-        alone(report, (kind, name))?;
+        alone(report, kind, name)?;
     }
     let site = Site::new()?;
     let node = embed(site.data("leads", Company::Keyed)?).await?;
@@ -68,9 +68,9 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         agree(&market, issue).await?;
     }
     for (kind, name, _) in KINDS {
-        durable(report, &market, (kind, name), auction::AuctionCommand::MOST).await?;
+        durable(report, &market, kind, name, auction::AuctionCommand::MOST).await?;
     }
-    durable(report, &market, ("english", "auction_100_english_each"), 1).await?;
+    durable(report, &market, "english", "auction_100_english_each", 1).await?;
     drop(workers);
     node.kill().await;
     Ok(())
@@ -80,7 +80,8 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
 async fn durable(
     report: &mut Report,
     market: &Market,
-    (kind, name): (&'static str, &'static str),
+    kind: &'static str,
+    name: &'static str,
     together: usize,
 ) -> Result<(), BenchError> {
     let mut rates = Vec::new();
@@ -143,10 +144,7 @@ async fn agree(
 }
 
 /// Measures the rules and the ledger alone; commitments are computed before.
-fn alone(
-    report: &mut Report,
-    (kind, name): (&'static str, &'static str),
-) -> Result<(), BenchError> {
+fn alone(report: &mut Report, kind: &'static str, name: &'static str) -> Result<(), BenchError> {
     let mut rates = Vec::new();
     for run in 0..=RUNS {
         let mut table = Table::new()?;

@@ -50,14 +50,14 @@ pub(super) async fn measure(report: &mut Figures) -> Result<(), BenchError> {
     together(&node, 3).await?;
     let mut rates = Vec::new();
     for run in 0..=RUNS {
-        let rate = tell(&node, work(0, CALLERS, (EACH, 1))?).await?;
+        let rate = tell(&node, work(0, CALLERS, EACH, 1)?).await?;
         rates.extend((run > 0).then_some(rate));
         together(&node, 3).await?;
     }
     report.median("append_1", "1/s", &rates);
     rates.clear();
     for run in 0..=RUNS {
-        let rate = tell(&node, work(0, BATCH_CALLERS, (BATCHES, BATCH))?).await?;
+        let rate = tell(&node, work(0, BATCH_CALLERS, BATCHES, BATCH)?).await?;
         rates.extend((run > 0).then_some(rate));
         // The events of this run are replicated before the next.
         together(&node, 3).await?;
@@ -94,7 +94,8 @@ async fn tell(node: &NodeHandle, work: Vec<Vec<Vec<AppEvent>>>) -> Result<f64, B
 fn work(
     first: usize,
     callers: usize,
-    (batches, size): (usize, usize),
+    batches: usize,
+    size: usize,
 ) -> Result<Vec<Vec<Vec<AppEvent>>>, BenchError> {
     let batch = |number: usize| events(first + number * size, size);
     let of = |caller| (caller * batches..(caller + 1) * batches).map(batch).collect();
@@ -107,7 +108,7 @@ async fn search(report: &mut Figures) -> Result<(), BenchError> {
     let node = embed(site.data("searched", Company::Alone)?).await?;
     let size = AppEvent::MAX_BATCH;
     for first in (0..MANY).step_by(FILLERS * FILLING * size) {
-        tell(&node, work(first, FILLERS, (FILLING, size))?).await?;
+        tell(&node, work(first, FILLERS, FILLING, size)?).await?;
     }
     let mut times = Vec::new();
     for search in 0..WARM_UP + SEARCHES {
@@ -122,7 +123,7 @@ async fn search(report: &mut Figures) -> Result<(), BenchError> {
         }
         times.extend((search >= WARM_UP).then_some(took));
     }
-    report.quantile(("query_type_1m_p99", "ms"), &times, 99);
+    report.quantile("query_type_1m_p99", "ms", &times, 99);
     node.kill().await;
     Ok(())
 }

@@ -52,8 +52,8 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
     }
     together(&nodes).await?;
     let [gate, other] = &nodes;
-    let near = run(gate, gate, ("near", 1, Some(NEAR_PORT))).await?;
-    let far = run(gate, other, ("far", 1, Some(FAR_PORT))).await?;
+    let near = run(gate, gate, "near", 1, Some(NEAR_PORT)).await?;
+    let far = run(gate, other, "far", 1, Some(FAR_PORT)).await?;
     let nginx = if peers { nginx::start(&site, NGINX_PORT, NEAR_PORT)? } else { None };
     let mut targets = vec![near.clone(), far.clone()];
     if nginx.is_some() {
@@ -87,7 +87,9 @@ fn node(site: &Site, name: &str) -> Result<Node, BenchError> {
 async fn run(
     gate: &Node,
     home: &Node,
-    (name, copies, port): (&str, u32, Option<u16>),
+    name: &str,
+    copies: u32,
+    port: Option<u16>,
 ) -> Result<Target, BenchError> {
     let program = env::current_exe().map_err(BenchError::io("find this program"))?;
     let spec = json!({

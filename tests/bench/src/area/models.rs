@@ -72,7 +72,7 @@ pub(super) async fn measure(report: &mut Report, peers: Option<&Path>) -> Result
     let mut servers =
         vec![ChatServer::find(at(SERVER_PORT)).await?, ChatServer::find(node.address()?).await?];
     let litellm = match peers {
-        Some(folder) => litellm::start(&site, folder, (LITELLM_PORT, SERVER_PORT))?,
+        Some(folder) => litellm::start(&site, folder, LITELLM_PORT, SERVER_PORT)?,
         None => None,
     };
     if litellm.is_some() {

@@ -93,7 +93,7 @@ async fn visible(
         samples.extend((run >= WARM_UP).then(|| ms(found.saturating_sub(accepted))));
     }
     report.median("visible_p50", "ms", &samples);
-    report.quantile(("visible_p99", "ms"), &samples, 99);
+    report.quantile("visible_p99", "ms", &samples, 99);
     Ok(())
 }
 

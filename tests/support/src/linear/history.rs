@@ -58,14 +58,14 @@ impl History {
     /// Records the start of a call.
     pub fn begin(&mut self, at: u64, object: &str, asked: &Asked) -> Place {
         match asked {
-            Asked::Lock(op) => begin(&mut self.locks, (object, at), op),
-            Asked::Counter(op) => begin(&mut self.counters, (object, at), op),
-            Asked::Variable(op) => begin(&mut self.variables, (object, at), op),
+            Asked::Lock(op) => begin(&mut self.locks, object, at, op),
+            Asked::Counter(op) => begin(&mut self.counters, object, at, op),
+            Asked::Variable(op) => begin(&mut self.variables, object, at, op),
         }
     }
 
     /// Records the result of a call. A call with an unknown outcome stays pending.
-    pub fn end(&mut self, at: u64, place: &Place, (asked, said): (&Asked, Said)) {
+    pub fn end(&mut self, at: u64, place: &Place, asked: &Asked, said: Said) {
         let count = if said == Said::Undone { &mut self.undone } else { &mut self.answered };
         *count += 1;
         match (asked, said) {
@@ -102,17 +102,17 @@ impl History {
     /// Description of the first history that is not linearizable.
     pub fn check(&self, early: bool) -> Result<(), String> {
         for (object, calls) in &self.counters {
-            explain::<Counter>(("counter", object), &done(calls))?;
+            explain::<Counter>("counter", object, &done(calls))?;
         }
         for (object, calls) in &self.variables {
-            explain::<Variable>(("variable", object), &done(calls))?;
+            explain::<Variable>("variable", object, &done(calls))?;
         }
         for (object, calls) in &self.locks {
             let calls = done(calls);
             if !early {
                 exclusive(&calls).map_err(|why| format!("lock {object}: {why}"))?;
             }
-            explain::<Lock>(("lock", object), &with_ends(calls, early))?;
+            explain::<Lock>("lock", object, &with_ends(calls, early))?;
         }
         Ok(())
     }
@@ -123,7 +123,7 @@ impl History {
     }
 }
 
-fn begin<O: Clone, R>(calls: &mut Calls<O, R>, (object, at): (&str, u64), op: &O) -> Place {
+fn begin<O: Clone, R>(calls: &mut Calls<O, R>, object: &str, at: u64, op: &O) -> Place {
     let calls = calls.entry(object.to_owned()).or_default();
     calls.push(Some(Call::begun(op.clone(), at)));
     Place { object: object.to_owned(), place: calls.len() - 1 }
@@ -143,7 +143,8 @@ fn done<O: Clone, R: Clone>(calls: &[Option<Call<O, R>>]) -> Vec<Call<O, R>> {
 }
 
 fn explain<M: Model>(
-    (kind, object): (&str, &str),
+    kind: &str,
+    object: &str,
     calls: &[Call<M::Op, M::Ret>],
 ) -> Result<(), String> {
     check::<M>(calls).map_err(|why| format!("{kind} {object}, {} calls: {why}", calls.len()))

@@ -163,7 +163,9 @@ impl LockState {
 
     fn acquire(
         &self,
-        (by, holder, permits): (usize, u64, usize),
+        by: usize,
+        holder: u64,
+        permits: usize,
         ret: Option<&LockRet>,
     ) -> Option<Self> {
         let own = self.holds.iter().find(|hold| hold.holder == holder);
@@ -247,11 +249,11 @@ impl LockState {
     }
 
     /// Returns the states after a call, whatever came before it.
-    fn after(&self, (call, op): (usize, &LockOp), ret: Option<&LockRet>) -> Vec<Self> {
+    fn after(&self, call: usize, op: &LockOp, ret: Option<&LockRet>) -> Vec<Self> {
         let state = self;
         match op {
             LockOp::Acquire { holder, permits, .. } => {
-                state.acquire((call, *holder, *permits), ret).into_iter().collect()
+                state.acquire(call, *holder, *permits, ret).into_iter().collect()
             }
             LockOp::Renew { token, .. } => state
                 .show(*token, ret, |hold| (Some(Hold { by: call, ..hold }), LockRet::Held(*token))),
@@ -297,7 +299,7 @@ impl Model for Lock {
             return Vec::new();
         }
         let owed = if ret.is_some() { None } else { state.owed_after(op) };
-        let after = state.after((call, op), ret).into_iter();
+        let after = state.after(call, op, ret).into_iter();
         let valid = after.filter(|after| state.pays(op, ret, after));
         valid.map(|after| LockState { owed, ..after }).collect()
     }

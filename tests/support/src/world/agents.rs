@@ -43,7 +43,7 @@ impl World {
     }
 
     /// Completes the start of an agent.
-    pub(super) fn begun(&mut self, (machine, life): (usize, u64), name: Name, epoch: Epoch) {
+    pub(super) fn begun(&mut self, machine: usize, life: u64, name: Name, epoch: Epoch) {
         let host = self.process_mut(machine, life).map(|process| &mut process.host);
         match host.map_or(Begun::Not, |host| host.started(&name, epoch)) {
             Begun::Not => {}
@@ -55,19 +55,21 @@ impl World {
     pub(super) fn restore_agent(
         &mut self,
         machine: usize,
-        (name, epoch): (Name, Epoch),
+        name: Name,
+        epoch: Epoch,
         state: Option<AgentState>,
     ) {
         match state.as_ref().and_then(DataStart::of) {
             Some(start) => self.schedule_data_step(machine, name, DataStep::Open(epoch, start)),
-            None => self.give_state(machine, (name, epoch), state),
+            None => self.give_state(machine, name, epoch, state),
         }
     }
 
     pub(super) fn give_state(
         &mut self,
         machine: usize,
-        (name, epoch): (Name, Epoch),
+        name: Name,
+        epoch: Epoch,
         state: Option<AgentState>,
     ) {
         let life = self.machine(machine).life;
@@ -88,7 +90,7 @@ impl World {
     pub(super) fn suspend_agent(&mut self, machine: usize, name: Name, epoch: Epoch) {
         if self.has_data(machine, &name, epoch) {
             self.move_data(machine, &name);
-            return self.stop_agent(machine, (name, epoch), Duration::from_secs(1));
+            return self.stop_agent(machine, name, epoch, Duration::from_secs(1));
         }
         let life = self.machine(machine).life;
         let Some(process) = &mut self.machine_mut(machine).process else { return };
@@ -100,8 +102,10 @@ impl World {
 
     pub(super) fn suspended(
         &mut self,
-        (machine, life): (usize, u64),
-        (name, epoch): (Name, Epoch),
+        machine: usize,
+        life: u64,
+        name: Name,
+        epoch: Epoch,
         nth: u64,
     ) {
         let Some(process) = self.process_mut(machine, life) else { return };
@@ -111,7 +115,7 @@ impl World {
         self.deliver(machine, life, Input::AgentSuspended { name, epoch, result });
     }
 
-    pub(super) fn checkpoint(&mut self, (machine, life): (usize, u64), name: Name, epoch: Epoch) {
+    pub(super) fn checkpoint(&mut self, machine: usize, life: u64, name: Name, epoch: Epoch) {
         let Some(process) = self.process_mut(machine, life) else { return };
         if !process.host.lives().any(|(other, at, _)| *other == name && at == epoch) {
             return;
@@ -127,12 +131,7 @@ impl World {
         self.after(delay, Happening::Checkpoint { machine, life, name, epoch });
     }
 
-    pub(super) fn stop_agent(
-        &mut self,
-        machine: usize,
-        (name, epoch): (Name, Epoch),
-        grace: Duration,
-    ) {
+    pub(super) fn stop_agent(&mut self, machine: usize, name: Name, epoch: Epoch, grace: Duration) {
         let life = self.machine(machine).life;
         let slow = if self.dice.chance(50) { micros(grace) } else { 50_000 };
         let delay = self.dice.log_micros(500, slow.max(1_000));

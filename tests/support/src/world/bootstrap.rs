@@ -51,7 +51,7 @@ impl World {
             let role = if machine.index % 2 == 0 { Role::Admin } else { Role::Operator };
             let certificate = match machine.index {
                 0 => founder.clone(),
-                _ => founder.issue(&key, (machine.id, role), (serial, issued, None)),
+                _ => founder.issue(&key, machine.id, role, serial, issued, None),
             };
             let stamp = Stamp { wall: issued, counter: 0, node: machine.id };
             let value = SharedValue::Member(Arc::new(certificate.clone()));

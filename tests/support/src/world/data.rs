@@ -183,7 +183,7 @@ impl World {
         let outcome = if was_open { DataOutcome::Done } else { DataOutcome::Verified };
         self.report(machine, name.clone(), outcome);
         let count = self.files(machine, &name).size;
-        self.give_state(machine, (name, epoch), Some(state_of(count)));
+        self.give_state(machine, name, epoch, Some(state_of(count)));
     }
 
     fn operate(&mut self, machine: usize, name: &Name, operation: DataOperation) -> DataOutcome {

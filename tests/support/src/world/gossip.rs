@@ -45,7 +45,7 @@ impl World {
         let mut arrivals = BTreeMap::new();
         let mut heap = BinaryHeap::new();
         for to in self.network.meshes.connected(source) {
-            self.pass_on((source, to), (self.now, size), &mut heap);
+            self.pass_on(source, to, self.now, size, &mut heap);
         }
         while let Some(Reverse((at, to, from))) = heap.pop() {
             if arrivals.contains_key(&to) {
@@ -57,7 +57,7 @@ impl World {
             }
             for next in self.network.meshes.of(to) {
                 if next != from && next != source {
-                    self.pass_on((to, next), (at, size), &mut heap);
+                    self.pass_on(to, next, at, size, &mut heap);
                 }
             }
             self.announce_message(to, at, size);
@@ -67,8 +67,10 @@ impl World {
 
     fn pass_on(
         &mut self,
-        (from, to): (usize, usize),
-        (at, size): (u64, u64),
+        from: usize,
+        to: usize,
+        at: u64,
+        size: u64,
         heap: &mut BinaryHeap<Reverse<(u64, usize, usize)>>,
     ) {
         if self.machine(to).process.is_none() || !self.passes(from, to) {

@@ -99,19 +99,14 @@ impl World {
         match turn {
             Turn::Voters => self.look_at_voters(),
             Turn::Ask(key) => self.send_lease_requests(key),
-            Turn::Arrive(key, asked) => self.arrives_at_group(key, asked),
+            Turn::Arrive(key, (asked, sent)) => self.arrives_at_group(key, asked, sent),
             Turn::Guard(key) => self.check_guard(key),
             Turn::Wish(machine, life, ticket) => self.deliver_name_request((machine, life, ticket)),
             Turn::Follow(machine) => self.follow_names(machine),
         }
     }
 
-    pub(super) fn claim(
-        &mut self,
-        (machine, claim): (usize, Epoch),
-        lock: LockKey,
-        lease: Duration,
-    ) {
+    pub(super) fn claim(&mut self, machine: usize, claim: Epoch, lock: LockKey, lease: Duration) {
         let key = (machine, self.machine(machine).life, claim);
         let claim = Claim { lock, lease, token: None, until: 0, given_back: false };
         self.group.claims.insert(key, claim);
@@ -160,7 +155,7 @@ impl World {
         self.after(delay, Happening::Group(turn));
     }
 
-    fn arrives_at_group(&mut self, key @ (machine, life, id): Key, (asked, sent): (Instant, u64)) {
+    fn arrives_at_group(&mut self, key @ (machine, life, id): Key, asked: Instant, sent: u64) {
         let Some(claim) = self.group.claims.get(&key).cloned() else { return };
         if !self.reaches_group(machine) {
             return self.not_agreed(key);

@@ -63,7 +63,8 @@ impl World {
 
     pub(super) fn lobby_arrives(
         &mut self,
-        (from, life): (usize, u64),
+        from: usize,
+        life: u64,
         ticket: Ticket,
         to: usize,
         request: LobbyRequest,
@@ -102,19 +103,21 @@ impl World {
 
     pub(super) fn lobby_returns(
         &mut self,
-        (to, life): (usize, u64),
+        to: usize,
+        life: u64,
         ticket: Ticket,
         from: usize,
         answer: LobbyAnswer,
     ) {
         if self.passes(from, to) {
-            self.lobby_ends((to, life), ticket, Ok(answer));
+            self.lobby_ends(to, life, ticket, Ok(answer));
         }
     }
 
     pub(super) fn lobby_ends(
         &mut self,
-        (machine, life): (usize, u64),
+        machine: usize,
+        life: u64,
         ticket: Ticket,
         result: Result<LobbyAnswer, LobbyFailure>,
     ) {

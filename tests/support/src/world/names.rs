@@ -88,7 +88,7 @@ impl World {
         if runs && self.reaches_group(machine) {
             self.end_leases();
             self.end_previous_lease(machine);
-            if let Some(input) = self.news((machine, life)) {
+            if let Some(input) = self.news(machine, life) {
                 self.after(delay, Happening::Deliver { machine, life, input });
             }
         }
@@ -96,8 +96,8 @@ impl World {
         self.after(delay + 1, Happening::Group(Turn::Follow(machine)));
     }
 
-    fn news(&mut self, who: (usize, u64)) -> Option<Input> {
-        let told = self.group.names.told.get(&who).copied();
+    fn news(&mut self, machine: usize, life: u64) -> Option<Input> {
+        let told = self.group.names.told.get(&(machine, life)).copied();
         let holdings = self.group.agreed.name_leases();
         let index = holdings.changed();
         let known = told.and_then(|told| holdings.changed_after(told));
@@ -113,7 +113,7 @@ impl World {
                 (true, all.collect())
             }
         };
-        self.group.names.told.insert(who, index);
+        self.group.names.told.insert((machine, life), index);
         Some(Input::NamesHeld { index, whole, names })
     }
 

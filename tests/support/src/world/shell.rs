@@ -92,13 +92,13 @@ impl World {
             Happening::Wake { machine, life } => self.wake(machine, life),
             Happening::Synced { machine, life } => self.synced(machine, life),
             Happening::Started { machine, life, name, epoch } => {
-                self.begun((machine, life), name, epoch);
+                self.begun(machine, life, name, epoch);
             }
             Happening::Suspended { machine, life, name, epoch, nth } => {
-                self.suspended((machine, life), (name, epoch), nth);
+                self.suspended(machine, life, name, epoch, nth);
             }
             Happening::Checkpoint { machine, life, name, epoch } => {
-                self.checkpoint((machine, life), name, epoch);
+                self.checkpoint(machine, life, name, epoch);
             }
             Happening::Ended { machine, life, name, epoch, reason } => {
                 let host = self.process_mut(machine, life).map(|process| &mut process.host);
@@ -118,13 +118,13 @@ impl World {
                 self.deliver(machine, life, Input::Published { from, publication });
             }
             Happening::LobbyArrives { from, life, ticket, to, request } => {
-                self.lobby_arrives((from, life), ticket, to, request);
+                self.lobby_arrives(from, life, ticket, to, request);
             }
             Happening::LobbyReturns { to, life, ticket, from, answer } => {
-                self.lobby_returns((to, life), ticket, from, answer);
+                self.lobby_returns(to, life, ticket, from, answer);
             }
             Happening::LobbyFails { machine, life, ticket, failure } => {
-                self.lobby_ends((machine, life), ticket, Err(failure));
+                self.lobby_ends(machine, life, ticket, Err(failure));
             }
             Happening::Group(turn) => self.group_turns(turn),
             Happening::Discover => self.discover(),
@@ -296,11 +296,11 @@ impl World {
                 "E2: others hold events of machine {machine:?} up to {last}, and its disk does not"
             ),
             Effect::Agree { ticket, act } => self.wish(machine, ticket, act),
-            Effect::Claim { lock, claim, lease } => self.claim((machine, claim), lock, lease),
+            Effect::Claim { lock, claim, lease } => self.claim(machine, claim, lock, lease),
             Effect::Release { claim, .. } => self.give_back((machine, life, claim)),
             Effect::StartAgent { spec, epoch, .. } => self.start_agent(machine, &spec, epoch),
             Effect::RestoreAgent { name, epoch, state } => {
-                self.restore_agent(machine, (name, epoch), state);
+                self.restore_agent(machine, name, epoch, state);
             }
             Effect::SuspendAgent { name, epoch } => self.suspend_agent(machine, name, epoch),
             Effect::ResumeAgent { name, epoch } => {
@@ -316,7 +316,7 @@ impl World {
                 self.schedule_data_step(machine, name, DataStep::Operate(operation));
             }
             Effect::StopAgent { name, epoch, grace } => {
-                self.stop_agent(machine, (name, epoch), grace);
+                self.stop_agent(machine, name, epoch, grace);
             }
             Effect::Route { name, route } => {
                 let Some(process) = &mut self.machine_mut(machine).process else { return };
@@ -327,7 +327,7 @@ impl World {
             }
             Effect::Reply { ticket, result } => {
                 let wall = Wall(Self::EPOCH_MS + self.now / 1_000);
-                self.oracle.replied(ticket, &result, (&self.machines, wall));
+                self.oracle.replied(ticket, &result, &self.machines, wall);
                 let again = self.replies.insert(ticket, result);
                 assert!(again.is_none(), "shell: n{machine} answers {ticket:?} twice");
             }
@@ -338,7 +338,7 @@ impl World {
         let now = self.now;
         let life = self.machine(machine).life;
         let delay = self.dice.log_micros(100, self.machine(machine).disk.sync_micros);
-        let at = self.machine_mut(machine).disk.append((now, delay), ticket, records);
+        let at = self.machine_mut(machine).disk.append(now, delay, ticket, records);
         self.at(at, Happening::Synced { machine, life });
         if self.setup.planted == Some(Planted::EarlyAcknowledgement) {
             self.after(0, Happening::Deliver { machine, life, input: Input::Appended { ticket } });

@@ -47,7 +47,7 @@ impl Site {
         let entries =
             disk.shared.iter().map(|(key, (stamp, value))| (key.clone(), *stamp, value.clone()));
         let now = Now { at: Instant(0), wall: Wall(wall) };
-        let gossip = GossipState::new(now, (me, Incarnation(1)), entries.collect());
+        let gossip = GossipState::new(now, me, Incarnation(1), entries.collect());
         let locals = disk.locals.clone().into_iter().collect();
         let mut merged = CrdtState::new(me, disk.since, locals);
         merged.rebuild_index(&gossip);
@@ -63,7 +63,7 @@ impl Site {
 
     pub(super) fn ask(&mut self, command: CrdtCommand) -> Result<CrdtOutcome, CoordinationError> {
         let now = self.now();
-        let result = self.merged.on_command((now, self.me), command, &self.gossip, &mut self.out);
+        let result = self.merged.on_command(now, self.me, command, &self.gossip, &mut self.out);
         self.finish();
         result
     }
@@ -112,8 +112,8 @@ impl Site {
         let (ticket, records) = self.appends.remove(0);
         records.iter().for_each(|record| self.disk.write(record));
         let now = self.now();
-        for entry in self.merged.on_appended(ticket) {
-            self.gossip.publish_stored(now, entry, &mut self.out);
+        for (key, stamp, value) in self.merged.on_appended(ticket) {
+            self.gossip.publish_stored(now, key, stamp, value, &mut self.out);
         }
         self.finish();
         true
@@ -131,8 +131,8 @@ impl Site {
 
     pub(super) fn hear(&mut self, entries: Vec<(SharedKey, Stamp, SharedValue)>) {
         let (now, from) = (self.now(), NodeId([9; 32]));
-        let delta = (from, GossipDelta::Shared(entries));
-        self.gossip.on_delta(now, delta, &|_| true, &mut self.out);
+        let delta = GossipDelta::Shared(entries);
+        self.gossip.on_delta(now, from, delta, &|_| true, &mut self.out);
         self.finish();
     }
 

@@ -121,8 +121,7 @@ fn new_node_starts_at_a_loss_without_earlier_events() {
 
 fn store(from: u64) -> Store {
     let mut store = Store::new();
-    let kept = (BTreeMap::new(), Vec::new());
-    let events = EventStore::new(store.now, ME, kept, Retention::default());
+    let events = EventStore::new(store.now, ME, BTreeMap::new(), Vec::new(), Retention::default());
     store.events = events.with_next_number(store.now, from);
     store
 }

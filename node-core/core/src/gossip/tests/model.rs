@@ -73,8 +73,7 @@ fn run(seed: u64, mut deliver: impl FnMut(Dice<'_>, &mut [Copy; 3], NodeId, Goss
                 SharedValue::Deleted
             };
             let stamp = Stamp { wall: Wall(dice(50)), counter: 0, node: copy.me };
-            let entry = (key.clone(), stamp, value.clone());
-            copy.gossip.adopt(copy.now, entry, &mut copy.out);
+            copy.gossip.adopt(copy.now, key.clone(), stamp, value.clone(), &mut copy.out);
             let held = shared.entry(key).or_insert((stamp, value.clone()));
             if held.0 < stamp {
                 *held = (stamp, value);

@@ -37,7 +37,7 @@ impl Copy {
 
     pub(super) fn with_life(me: NodeId, life: u64) -> Self {
         let out = Outbox::new(Clock::new(me, Wall(0)), [1; 32]);
-        let gossip = GossipState::new(NOW, (me, Incarnation(life)), Vec::new());
+        let gossip = GossipState::new(NOW, me, Incarnation(life), Vec::new());
         Self { gossip, out, me, now: NOW }
     }
 
@@ -59,7 +59,7 @@ impl Copy {
     }
 
     pub(super) fn take(&mut self, from: NodeId, delta: GossipDelta) {
-        self.gossip.on_delta(self.now, (from, delta), &|_| true, &mut self.out);
+        self.gossip.on_delta(self.now, from, delta, &|_| true, &mut self.out);
     }
 
     /// Returns the name changes of this node after `version`, as a repair sends them.
@@ -122,7 +122,7 @@ impl Copy {
             self.take(from, delta);
         } else {
             let events = BTreeMap::new();
-            self.gossip.on_sync_message(self.now, (from, repair), &events, &mut self.out);
+            self.gossip.on_sync_message(self.now, from, repair, &events, &mut self.out);
         }
     }
 

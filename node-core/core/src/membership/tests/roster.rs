@@ -39,8 +39,8 @@ fn roster_of(peers: u8) -> Roster {
         Certificate::found(&key, covey_types::NodeId(admin.verifying_key().to_bytes()), Wall(1));
     let mut shared = SharedValues::default();
     for number in 1..=peers {
-        let holder = (peer(number), Role::Worker);
-        let certificate = founder_of_others.issue(&admin, holder, (1, Wall(1), None));
+        let certificate =
+            founder_of_others.issue(&admin, peer(number), Role::Worker, 1, Wall(1), None);
         let value = SharedValue::Member(std::sync::Arc::new(certificate));
         let stamp = Stamp { wall: Wall(2), counter: 0, node: ME };
         shared.merge(SharedKey::Member(peer(number)), stamp, value);

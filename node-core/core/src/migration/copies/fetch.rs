@@ -27,13 +27,15 @@ impl SnapshotCopies {
         out: &mut Outbox,
     ) {
         self.fetching.remove(name);
-        self.find_snapshot((name, epoch), (BTreeSet::new(), 0), tables, out);
+        self.find_snapshot(name, epoch, BTreeSet::new(), 0, tables, out);
     }
 
     pub(super) fn find_snapshot(
         &mut self,
-        (name, epoch): (&Name, Epoch),
-        (failed, timeouts): (BTreeSet<NodeId>, u32),
+        name: &Name,
+        epoch: Epoch,
+        failed: BTreeSet<NodeId>,
+        timeouts: u32,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) {
@@ -49,7 +51,7 @@ impl SnapshotCopies {
         if let Some(own) = own
             && best.is_none_or(|(kept, _)| kept <= own.kept)
         {
-            return restore((name, epoch), (self.me, own.state.clone()), out);
+            return restore(name, epoch, self.me, own.state.clone(), out);
         }
         let Some((_, from)) = best else {
             let keeper = known.iter().max().map(|(_, keeper)| keeper).or(failed.first());
@@ -73,8 +75,10 @@ impl SnapshotCopies {
 }
 
 pub(super) fn restore(
-    (name, epoch): (&Name, Epoch),
-    (keeper, state): (NodeId, AgentState),
+    name: &Name,
+    epoch: Epoch,
+    keeper: NodeId,
+    state: AgentState,
     out: &mut Outbox,
 ) {
     out.fact(EventKind::StateRestored { name: name.clone(), keeper });

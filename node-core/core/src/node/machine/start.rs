@@ -45,11 +45,12 @@ impl Node {
                 Certificate::found(&SigningKey::from_bytes(&out.seed()), me, now.wall);
             Profile::founded(restore.default_name, certificate, now.wall)
         });
-        let gossip = GossipState::new(now, (me, stored.incarnation), stored.shared);
+        let gossip = GossipState::new(now, me, stored.incarnation, stored.shared);
         let roster = Roster::new(&profile.certificate, gossip.shared(), now.wall);
         let alone = roster.iter().all(|(node, _)| node == me);
         let seed = out.seed();
-        let events = (stored.event_extents, stored.events);
+        let extents = stored.event_extents;
+        let events = stored.events;
         let mut node = Self {
             me,
             key: restore.key,
@@ -76,7 +77,7 @@ impl Node {
             crdt: CrdtState::new(me, stored.writes_since, stored.locals),
             monitor: AlertMonitor::new(me),
             secrets: Secrets::new(me),
-            events: EventStore::new(now, me, events, restore.retention)
+            events: EventStore::new(now, me, extents, events, restore.retention)
                 .with_next_number(now, stored.events_from),
             out,
             now,

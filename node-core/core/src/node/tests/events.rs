@@ -45,8 +45,7 @@ impl Alone {
     fn admit(&mut self, member: NodeId) {
         let now = now(self.at_ms);
         let Node { profile, key, gossip, out, .. } = &mut self.node;
-        let holder = (member, Role::Worker);
-        let certificate = profile.certificate.issue(key, holder, (2, now.wall, None));
+        let certificate = profile.certificate.issue(key, member, Role::Worker, 2, now.wall, None);
         let value = SharedValue::Member(Arc::new(certificate));
         gossip.share(now, SharedKey::Member(member), value, out);
         self.input(Input::Measured(Vec::new()));
@@ -57,7 +56,7 @@ impl Alone {
     fn restart_without_events(mut self) -> Self {
         self.sync();
         self.disk.retain(|record| !matches!(record, StoreRecord::Event(_)));
-        Self::from_disk((self.incarnation + 1, self.at_ms + 1_000), self.disk, UNUSED)
+        Self::from_disk(self.incarnation + 1, self.at_ms + 1_000, self.disk, UNUSED)
     }
 }
 

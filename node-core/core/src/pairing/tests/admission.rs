@@ -84,8 +84,8 @@ fn certificate_of_another_cluster_is_refused() {
 #[test]
 fn revoked_member_and_the_nodes_it_admitted_are_refused() {
     let mut world = pair(5);
-    let issued = (9, Wall(1), None);
-    let vouched = world.nodes[1].standing.certificate.issue(&key(1), (id(7), Role::Worker), issued);
+    let vouched =
+        world.nodes[1].standing.certificate.issue(&key(1), id(7), Role::Worker, 9, Wall(1), None);
     world.nodes[0].standing.revoked.insert(id(1), Arc::default());
     world.update_identity(0);
 
@@ -126,9 +126,9 @@ fn only_an_admin_below_the_chain_limit_admits() {
     let founder = world.nodes[0].standing.certificate.clone();
     let mut chain = founder.clone();
     while chain.links.len() < Certificate::MAX_LINKS {
-        chain = chain.issue(&key(0), (id(0), Role::Admin), (3, Wall(1), None));
+        chain = chain.issue(&key(0), id(0), Role::Admin, 3, Wall(1), None);
     }
-    let worker = founder.issue(&key(0), (id(0), Role::Worker), (3, Wall(1), None));
+    let worker = founder.issue(&key(0), id(0), Role::Worker, 3, Wall(1), None);
 
     for certificate in [chain, worker] {
         world.nodes[0].standing.certificate = certificate;
@@ -148,7 +148,7 @@ fn only_an_admin_below_the_chain_limit_admits() {
 fn pair(seed: u64) -> World {
     let mut world = World::new(seed, 2, &PairingSettings::default());
     let host = world.nodes[0].standing.clone();
-    let certificate = host.certificate.issue(&host.key, (id(1), Role::Admin), (2, Wall(1), None));
+    let certificate = host.certificate.issue(&host.key, id(1), Role::Admin, 2, Wall(1), None);
     world.nodes[1].standing.certificate = certificate;
     for node in 0..2 {
         world.nodes[node].standing.members = [id(0), id(1)].into();

@@ -161,7 +161,7 @@ impl World {
         let ticket = self.ticket();
         let admins = self.admins_beside(to);
         let node = &mut self.nodes[to];
-        node.pairing.on_lobby_request(self.now, from, (ticket, request), admins);
+        node.pairing.on_lobby_request(self.now, from, ticket, request, admins);
         let mut answers = Vec::new();
         let mut others = Vec::new();
         while let Some(output) = node.pairing.take_output() {
@@ -412,12 +412,15 @@ impl Liar {
                 LobbyAnswer::Pending
             }
             LobbyRequest::Reveal { proof, .. } => {
-                let issue = (7, Wall(2), None);
+                let issued = Wall(2);
                 LobbyAnswer::Accepted {
                     certificate: standing.certificate.issue(
                         &standing.key,
-                        (from, Role::Worker),
-                        issue,
+                        from,
+                        Role::Worker,
+                        7,
+                        issued,
+                        None,
                     ),
                     host: standing.certificate,
                     cluster_name: standing.cluster_name,

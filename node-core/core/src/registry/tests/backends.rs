@@ -183,8 +183,7 @@ fn cleanup_removes_only_existing_names() {
             world.register_name(None, &named(text), metadata(&[])).unwrap();
         }
 
-        let request = (ME, "test");
-        Registry::clean_up(world.now, request, &world.gossip, &mut world.out).unwrap();
+        Registry::clean_up(world.now, ME, "test", &world.gossip, &mut world.out).unwrap();
         world.settle();
         world.register_name(None, &named("test/c"), metadata(&[])).unwrap();
 

@@ -20,7 +20,7 @@ fn thousand_instances_use_the_memory_of_one() {
                 metadata: metadata(&[("life", &life.to_string())]),
                 ..NameClaimRecord::without_metadata((Wall(5), 0))
             };
-            world.others_say((LARGE, life), key, Some(claim));
+            world.others_say(LARGE, life, key, Some(claim));
         }
     }
 

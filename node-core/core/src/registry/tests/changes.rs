@@ -60,7 +60,7 @@ fn winning_incumbent_is_not_reported_as_new() {
     world.claim(SMALL, 1, (0, 100));
 
     world.claim(LARGE, 1, (0, 200));
-    world.others_say((LARGE, 1), key(), None);
+    world.others_say(LARGE, 1, key(), None);
 
     assert_eq!(told(&world, 0), ["registered SMALL", "conflict SMALL beats LARGE"]);
 }

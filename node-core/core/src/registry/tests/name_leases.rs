@@ -235,8 +235,10 @@ fn name_is_not_held_once_its_release_is_proposed() {
     let token = world.owner().unwrap().token;
     world.group.slow = true;
 
-    let asked = (world.now, covey_types::Ticket(1));
-    world.registry.deregister(asked, vec![name()], &mut world.out).unwrap();
+    world
+        .registry
+        .deregister(world.now, covey_types::Ticket(1), vec![name()], &mut world.out)
+        .unwrap();
     world.settle();
     let meanwhile = world.owner();
     let Some(Effect::Agree { ticket, .. }) = world.group.held_back.pop() else { panic!("asked") };
@@ -254,8 +256,10 @@ fn name_granted_to_an_exited_agent_is_released() {
     world.runs(&agent, 7);
     world.group.slow = true;
     let names = vec![(name(), Metadata::new())];
-    let asked = (world.now, covey_types::Ticket(1));
-    world.registry.register(asked, Some(&agent), names, &mut world.out).unwrap();
+    world
+        .registry
+        .register(world.now, covey_types::Ticket(1), Some(&agent), names, &mut world.out)
+        .unwrap();
     world.settle();
 
     world.gone(&agent, 7);

@@ -101,7 +101,7 @@ fn release_by_pattern_affects_only_local_names() {
         world.register_name(None, &named(text), metadata(&[])).unwrap();
     }
     let key = NodeRecordKey::Claim(named("queue-3"));
-    world.others_say((SMALL, 1), key, Some(NameClaimRecord::without_metadata((Wall(5), 0))));
+    world.others_say(SMALL, 1, key, Some(NameClaimRecord::without_metadata((Wall(5), 0))));
     world.runs(&named("queue-4"), 7);
     let query = NameQuery::all(vec![NameTerm::Prefix { prefix: "queue-".to_owned() }]);
 
@@ -141,9 +141,9 @@ fn change(world: &mut World, dice: &mut ChaCha8Rng) {
             let since = (Wall(900 + u64::try_from(below(dice, 200)).unwrap()), 0);
             let claim =
                 NameClaimRecord { metadata: told, ..NameClaimRecord::without_metadata(since) };
-            world.others_say((other, 1), NodeRecordKey::Claim(name), Some(claim));
+            world.others_say(other, 1, NodeRecordKey::Claim(name), Some(claim));
         }
-        5 => world.others_say((other, 1), NodeRecordKey::Claim(name), None),
+        5 => world.others_say(other, 1, NodeRecordKey::Claim(name), None),
         6 => {
             let liveness = [Liveness::Present, Liveness::Absent][below(dice, 2)];
             world.peer(other, liveness);

@@ -47,7 +47,7 @@ impl World {
     pub(super) fn new() -> Self {
         let mut world = Self {
             registry: Registry::new(ME),
-            gossip: GossipState::new(NOW, (ME, Incarnation(1)), Vec::new()),
+            gossip: GossipState::new(NOW, ME, Incarnation(1), Vec::new()),
             out: Outbox::new(Clock::new(ME, Wall(0)), [1; 32]),
             told: Vec::new(),
             facts: Vec::new(),
@@ -82,13 +82,14 @@ impl World {
             ..NameClaimRecord::without_metadata(since)
         };
         assert_eq!(version, self.versions.get(&(node, 1)).copied().unwrap_or(0) + 1);
-        self.others_say((node, 1), key(), Some(claim));
+        self.others_say(node, 1, key(), Some(claim));
     }
 
     /// Delivers a record from one incarnation of another node.
     pub(super) fn others_say(
         &mut self,
-        (node, life): (NodeId, u64),
+        node: NodeId,
+        life: u64,
         key: NodeRecordKey,
         claim: Option<NameClaimRecord>,
     ) {
@@ -104,7 +105,7 @@ impl World {
             whole: false,
             changes: vec![(*version, key, value)],
         });
-        self.gossip.on_delta(self.now, (node, delta), &|_| true, &mut self.out);
+        self.gossip.on_delta(self.now, node, delta, &|_| true, &mut self.out);
         self.settle();
     }
 
@@ -144,9 +145,9 @@ impl World {
         holder: Option<&Name>,
         names: Vec<(Name, Metadata)>,
     ) -> Vec<Result<(), CommandError>> {
-        let asked = self.ask();
-        let outcome = self.registry.register(asked, holder, names, &mut self.out);
-        match self.outcome(asked.1, outcome) {
+        let (now, ticket) = self.ask();
+        let outcome = self.registry.register(now, ticket, holder, names, &mut self.out);
+        match self.outcome(ticket, outcome) {
             Ok(CommandOutcome::Names(outcomes)) => outcomes,
             other => panic!("{other:?}"),
         }
@@ -157,9 +158,9 @@ impl World {
     }
 
     pub(super) fn deregister_name(&mut self, name: &Name) -> Result<(), CommandError> {
-        let asked = self.ask();
-        let outcome = self.registry.deregister(asked, vec![name.clone()], &mut self.out);
-        match self.outcome(asked.1, outcome) {
+        let (now, ticket) = self.ask();
+        let outcome = self.registry.deregister(now, ticket, vec![name.clone()], &mut self.out);
+        match self.outcome(ticket, outcome) {
             Ok(CommandOutcome::Names(mut outcomes)) => outcomes.pop().unwrap(),
             other => panic!("{other:?}"),
         }
@@ -167,9 +168,9 @@ impl World {
 
     /// Returns the number of released names.
     pub(super) fn deregister_matching(&mut self, query: &NameQuery) -> Result<u32, CommandError> {
-        let asked = self.ask();
-        let outcome = self.registry.deregister_matching(asked, query, &mut self.out);
-        self.outcome(asked.1, outcome).map(|outcome| {
+        let (now, ticket) = self.ask();
+        let outcome = self.registry.deregister_matching(now, ticket, query, &mut self.out);
+        self.outcome(ticket, outcome).map(|outcome| {
             let CommandOutcome::Name(NameOutcome::Count(count)) = outcome else {
                 panic!("{outcome:?}")
             };
@@ -182,9 +183,16 @@ impl World {
         expected: Option<u64>,
         fields: &[(&str, &str)],
     ) -> Result<u64, CommandError> {
-        let (asked, request) = (self.ask(), (name(), expected, metadata(fields)));
-        let outcome = self.registry.set_metadata(asked, request, &mut self.out);
-        self.outcome(asked.1, outcome).map(|outcome| {
+        let (now, ticket) = self.ask();
+        let outcome = self.registry.set_metadata(
+            now,
+            ticket,
+            name(),
+            expected,
+            metadata(fields),
+            &mut self.out,
+        );
+        self.outcome(ticket, outcome).map(|outcome| {
             let CommandOutcome::Name(NameOutcome::Revision(revision)) = outcome else {
                 panic!("{outcome:?}")
             };
@@ -249,8 +257,7 @@ impl World {
         ticket: u64,
         timeout: Duration,
     ) -> Option<CommandOutcome> {
-        let asked = (Ticket(ticket), name.clone());
-        self.registry.wait_for(self.now, asked, timeout).unwrap()
+        self.registry.wait_for(self.now, Ticket(ticket), name.clone(), timeout).unwrap()
     }
 
     pub(super) fn settle(&mut self) {
@@ -272,13 +279,13 @@ impl World {
         #[expect(clippy::wildcard_enum_match_arm, reason = "the group tells of nothing else")]
         match input {
             Input::Lease { claim, lease_update, .. } => {
-                registry.on_lease_update(now, (claim, lease_update), gossip, out);
+                registry.on_lease_update(now, claim, lease_update, gossip, out);
             }
             Input::NamesHeld { index, whole, names } => {
-                registry.on_grants(now, (index, whole), names, (gossip, out));
+                registry.on_grants(now, index, whole, names, gossip, out);
             }
             Input::NamesAgreed { ticket, result } => {
-                registry.on_name_response(now, (ticket, result), gossip, out);
+                registry.on_name_response(now, ticket, result, gossip, out);
             }
             Input::Voters(voters) => registry.on_voters(now, voters, out),
             other => panic!("{other:?}"),

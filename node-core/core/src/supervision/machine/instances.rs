@@ -34,7 +34,8 @@ impl Supervision {
     pub fn on_host(
         &mut self,
         now: Now,
-        (name, epoch): (&Name, Epoch),
+        name: &Name,
+        epoch: Epoch,
         report: HostReport,
         out: &mut Outbox,
     ) {
@@ -187,7 +188,8 @@ impl Supervision {
     pub(super) fn start(
         &mut self,
         now: Now,
-        (spec, generations): (Arc<AgentSpec>, RangeInclusive<u64>),
+        spec: Arc<AgentSpec>,
+        generations: RangeInclusive<u64>,
         reason: PlacedFor,
         out: &mut Outbox,
     ) {
@@ -264,7 +266,7 @@ impl Supervision {
             hosted.status.restarts = 0;
             hosted.status.ends.clear();
         }
-        self.end(now, name, (again, grace), out);
+        self.end(now, name, again, grace, out);
     }
 
     /// Ends the instance of an agent on this node; `again` is the reason for a new instance to
@@ -273,7 +275,8 @@ impl Supervision {
         &mut self,
         now: Now,
         name: &Name,
-        (again, grace): (Option<PlacedFor>, Duration),
+        again: Option<PlacedFor>,
+        grace: Duration,
         out: &mut Outbox,
     ) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
@@ -305,7 +308,8 @@ impl Supervision {
     pub(crate) fn on_lease_update(
         &mut self,
         now: Now,
-        (name, claim): (&Name, Epoch),
+        name: &Name,
+        claim: Epoch,
         lease_update: LeaseUpdate,
         out: &mut Outbox,
     ) {
@@ -373,7 +377,8 @@ impl Supervision {
     pub(super) fn on_hand_off(
         &mut self,
         now: Now,
-        (name, epoch): (&Name, Epoch),
+        name: &Name,
+        epoch: Epoch,
         step: HandOffStep,
         out: &mut Outbox,
     ) {
@@ -399,7 +404,9 @@ impl Supervision {
     pub(super) fn on_incoming_agent(
         &mut self,
         now: Now,
-        (name, epoch, generation): (&Name, Epoch, u64),
+        name: &Name,
+        epoch: Epoch,
+        generation: u64,
         tables: Tables<'_>,
         out: &mut Outbox,
     ) {
@@ -436,7 +443,7 @@ impl Supervision {
         set_phase(now, hosted, AgentPhase::Starting, out);
         // An instance without a state to restore has started already.
         if !hosted.spec.hands_over_state() {
-            self.on_host(now, (name, epoch), HostReport::Started, out);
+            self.on_host(now, name, epoch, HostReport::Started, out);
         }
     }
 

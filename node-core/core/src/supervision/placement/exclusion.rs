@@ -114,7 +114,7 @@ pub fn exclusions(
     if spec.placement.strategy == PlacementStrategy::Auction && summary.ask.is_none() {
         found.push(Exclusion::NoAsk);
     }
-    if !is_permitted(spec, intent, (candidate.node, summary)) {
+    if !is_permitted(spec, intent, candidate.node, summary) {
         found.push(Exclusion::Programs);
     }
     if is_barred_away(spec, intent, candidate.node, summary) {
@@ -153,7 +153,8 @@ pub fn travels_with(
 pub fn is_permitted(
     spec: &AgentSpec,
     intent: &Intent,
-    (node, summary): (NodeId, &NodeSummary),
+    node: NodeId,
+    summary: &NodeSummary,
 ) -> bool {
     let is_foreign = spec.runtime.kind() != RuntimeKind::Builtin && intent.owner != node;
     !is_foreign || summary.programs != ProgramPolicy::Own

@@ -28,7 +28,8 @@ const NODE_NAME: &str = "host.docker.internal";
 pub(super) fn creation(
     part: ProgramParts<'_>,
     container: &Container,
-    (node, route): (NodeId, &NodeRoute),
+    node: NodeId,
+    route: &NodeRoute,
     ports: &[AssignedPort],
 ) -> Value {
     let mut numbers = ports::variables(ports);
@@ -140,7 +141,7 @@ mod tests {
         spec.depends_on =
             vec![Dependency { on: Name::new("shop/db").unwrap(), loss: OnLoss::Ignore }];
         let body = InstanceRuntime::Process(Mailbox::new(&spec.limits));
-        let (instance, _orders) = Instance::new(&spec, (Epoch(7), None), body);
+        let (instance, _orders) = Instance::new(&spec, Epoch(7), None, body);
         let InstanceRuntime::Process(mailbox) = &instance.body else { panic!() };
         let folder = tempfile::tempdir().unwrap();
         let logs = AgentLogStore::new(NodeId([9; 32]), || Wall(7), folder.path().join("logs"));
@@ -153,7 +154,7 @@ mod tests {
         let (address, network_mode) = ("10.88.0.1".to_owned(), None);
         let route = NodeRoute { address, network_mode, bridge: None };
 
-        let request = creation(part, &container, (NodeId([9; 32]), &route), &ports);
+        let request = creation(part, &container, NodeId([9; 32]), &route, &ports);
 
         let [web, ui, tcp] = [0, 1, 2].map(|place| ports[place].local.number.to_string());
         assert_ne!(web, "80");

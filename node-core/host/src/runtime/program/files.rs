@@ -64,7 +64,8 @@ pub(crate) fn folder_of(work_dir: &Path, name: &Name, epoch: Epoch) -> PathBuf {
 pub(crate) fn prepare(
     folder: &Path,
     command: &str,
-    (files, has_tree): (&[SpecFile], bool),
+    files: &[SpecFile],
+    has_tree: bool,
     search_path: Option<&OsStr>,
 ) -> Result<PreparedProgram, ProgramStartError> {
     if !has_tree {

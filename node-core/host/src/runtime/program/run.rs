@@ -129,7 +129,7 @@ async fn start(
     let prepared = prepare(wanted, folder).await?;
     let assigned = ports::assign(&part.spec.ports).await?;
     let until = programs.term(part.instance);
-    let command = command(programs, part, (wanted, &assigned), &prepared);
+    let command = command(programs, part, wanted, &assigned, &prepared);
     let mut child = programs.spawner()?.spawn(command, until).await?;
     let group = group_of(&child)?;
     programs.watch(group.as_raw_pid(), part.instance);
@@ -183,8 +183,12 @@ async fn start(
 
 fn initialize(programs: &Programs, part: ProgramParts<'_>) -> Vec<u8> {
     let ProgramParts { spec, instance, .. } = part;
-    let identity = (instance.epoch, instance.token);
-    message::initialize(spec.name.as_str(), identity, &programs.node.to_string())
+    message::initialize(
+        spec.name.as_str(),
+        instance.epoch,
+        instance.token,
+        &programs.node.to_string(),
+    )
 }
 
 /// Returns the process group that a program leads.
@@ -206,7 +210,7 @@ pub(crate) async fn prepare(
         let search_path = search_path.as_deref().map(OsStr::new);
         match existing {
             Some(existing) => files::prepare_existing(existing.as_ref(), &first, search_path),
-            None => files::prepare(&folder, &first, (&files, tree.is_some()), search_path),
+            None => files::prepare(&folder, &first, &files, tree.is_some(), search_path),
         }
     };
     task::spawn_blocking(work).await.map_err(io::Error::other)?
@@ -215,7 +219,8 @@ pub(crate) async fn prepare(
 fn command(
     programs: &Programs,
     part: ProgramParts<'_>,
-    (wanted, ports): (&Program, &[AssignedPort]),
+    wanted: &Program,
+    ports: &[AssignedPort],
     prepared: &PreparedProgram,
 ) -> Command {
     let mut command = isolated(programs, prepared);

@@ -70,7 +70,7 @@ pub struct RemoveCounter {
 
 pub(crate) async fn add(caller: &Caller, asked: AddToCounter) -> ApiResult<Counted> {
     let AddToCounter { counter, by, scope, fence, key } = asked;
-    let value = match scope::resolve_path(caller, (Named::Counter, &counter), scope).await? {
+    let value = match scope::resolve_path(caller, Named::Counter, &counter, scope).await? {
         AccessPath::Agree => {
             let done =
                 propose(caller, fenced(fence, CoordinationCommand::Add { counter, by }), key)
@@ -92,7 +92,7 @@ pub(crate) async fn add(caller: &Caller, asked: AddToCounter) -> ApiResult<Count
 
 pub(crate) async fn counter(caller: &Caller, asked: ReadCounter) -> ApiResult<CounterRead> {
     let ReadCounter { counter, scope, stale } = asked;
-    match scope::resolve_path(caller, (Named::Counter, &counter), scope).await? {
+    match scope::resolve_path(caller, Named::Counter, &counter, scope).await? {
         AccessPath::Agree => {
             let agreed = &caller.primitives.consensus;
             let (found, index) = agreed.counter(&counter, freshness(stale)).await?;
@@ -108,7 +108,7 @@ pub(crate) async fn counter(caller: &Caller, asked: ReadCounter) -> ApiResult<Co
 
 pub(crate) async fn discard(control: &Control, asked: RemoveCounter) -> ApiResult<()> {
     let (caller, RemoveCounter { counter }) = (&control.caller, asked);
-    match scope::resolve_path(caller, (Named::Counter, &counter), None).await? {
+    match scope::resolve_path(caller, Named::Counter, &counter, None).await? {
         AccessPath::Agree => {
             propose(caller, CoordinationCommand::Discard { counter }, None).await.map(drop)
         }

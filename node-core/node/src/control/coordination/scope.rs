@@ -22,7 +22,8 @@ pub(super) enum AccessPath {
 /// `cluster` for a new name.
 pub(super) async fn resolve_path(
     caller: &Caller,
-    (named, name): (Named, &Name),
+    named: Named,
+    name: &Name,
     said: Option<ReplicationScope>,
 ) -> ApiResult<AccessPath> {
     if named == Named::Counter && said == Some(ReplicationScope::Local) {

@@ -143,7 +143,7 @@ pub struct RemoveVariable {
 pub(crate) async fn register(caller: &Caller, asked: RegisterVariable) -> ApiResult<VariableSet> {
     let RegisterVariable { variable, value, scope, strategy, rule, writers, key } = asked;
     let terms = VariableTerms { rule, writers };
-    match scope::resolve_path(caller, (Named::Variable, &variable), scope).await? {
+    match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
         AccessPath::Agree => {
             check_strategy(strategy, &[MergeStrategy::Consensus])?;
             variable_set(
@@ -158,28 +158,28 @@ pub(crate) async fn register(caller: &Caller, asked: RegisterVariable) -> ApiRes
                 CrdtScope::Global => check_strategy(strategy, &MergeStrategy::MERGING)?,
             }
             let merge = MergeTerms { terms, strategy: strategy.unwrap_or_default() };
-            write_crdt(caller, (variable, reach), VariableCommand::Register { value, merge }).await
+            write_crdt(caller, variable, reach, VariableCommand::Register { value, merge }).await
         }
     }
 }
 
 pub(crate) async fn set(caller: &Caller, asked: SetVariable) -> ApiResult<VariableSet> {
     let SetVariable { variable, scope, value, expected, fence, key } = asked;
-    match scope::resolve_path(caller, (Named::Variable, &variable), scope).await? {
+    match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
         AccessPath::Agree => {
             let act = fenced(fence, CoordinationCommand::Write { variable, value, expected });
             variable_set(&propose(caller, act, key).await?)
         }
         AccessPath::Alone(reach) => {
             scope::reject_consensus_options(reach, fence.as_ref(), key.as_ref())?;
-            write_crdt(caller, (variable, reach), VariableCommand::Write { value, expected }).await
+            write_crdt(caller, variable, reach, VariableCommand::Write { value, expected }).await
         }
     }
 }
 
 pub(crate) async fn variable(caller: &Caller, asked: ReadVariable) -> ApiResult<VariableRead> {
     let ReadVariable { variable, scope, stale } = asked;
-    match scope::resolve_path(caller, (Named::Variable, &variable), scope).await? {
+    match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
         AccessPath::Agree => {
             let agreed = &caller.primitives.consensus;
             let (found, index) = agreed.variable(&variable, freshness(stale)).await?;
@@ -201,7 +201,7 @@ pub(crate) async fn watch_variable(
     let wait = check_wait(Some(wait_ms))?;
     // Merged writes have no total order.
     if let AccessPath::Alone(reach) =
-        scope::resolve_path(caller, (Named::Variable, &variable), scope).await?
+        scope::resolve_path(caller, Named::Variable, &variable, scope).await?
     {
         return Err(scope::needs_consensus(reach, "an order of writes"));
     }
@@ -213,7 +213,7 @@ pub(crate) async fn watch_variable(
 
 pub(crate) async fn remove(caller: &Caller, asked: RemoveVariable) -> ApiResult<()> {
     let RemoveVariable { variable, scope, expected, key } = asked;
-    match scope::resolve_path(caller, (Named::Variable, &variable), scope).await? {
+    match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
         AccessPath::Agree => {
             propose(caller, CoordinationCommand::Erase { variable, expected }, key).await.map(drop)
         }
@@ -229,7 +229,8 @@ pub(crate) async fn remove(caller: &Caller, asked: RemoveVariable) -> ApiResult<
 
 async fn write_crdt(
     caller: &Caller,
-    (variable, reach): (Name, CrdtScope),
+    variable: Name,
+    reach: CrdtScope,
     act: VariableCommand,
 ) -> ApiResult<VariableSet> {
     let command = CrdtCommand::Variable { variable, reach, act };

@@ -120,7 +120,7 @@ impl ClientJobs {
             JobRequest::Read { job, follows } => {
                 let part = if follows { OutputPart::Whole } else { OutputPart::Written };
                 let control = self.shared.control.clone();
-                self.tasks.spawn(read(control, (job, part), self.messages.clone()));
+                self.tasks.spawn(read(control, job, part, self.messages.clone()));
                 None
             }
         }
@@ -178,10 +178,10 @@ async fn report_fetched(control: Control, job: JobView, to: mpsc::Sender<Message
 }
 
 /// Sends the output of a job, and an empty message or the error after it.
-async fn read(control: Control, job: (u64, OutputPart), to: mpsc::Sender<Message>) {
+async fn read(control: Control, job: u64, part: OutputPart, to: mpsc::Sender<Message>) {
     let (frames, mut output) = mpsc::channel(FRAMES);
     let reading = async move {
-        let read = control.node.parts.jobs.read(job, &frames).await;
+        let read = control.node.parts.jobs.read(job, part, &frames).await;
         drop(frames);
         read
     };

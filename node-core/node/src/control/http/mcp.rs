@@ -96,7 +96,7 @@ pub(super) async fn serve(
         (Method::GET, _) => {
             let (to, messages) = mpsc::channel(MESSAGES);
             let mut tasks = JoinSet::new();
-            tasks.spawn(async move { server.notify_changes((None, &[]), &to).await });
+            tasks.spawn(async move { server.notify_changes(None, &[], &to).await });
             events(&shared, None, messages, tasks)
         }
         _ => StatusCode::METHOD_NOT_ALLOWED.into_response(),
@@ -125,7 +125,7 @@ async fn post(
         }
         return StatusCode::ACCEPTED.into_response();
     };
-    let lifecycle = match check_headers(&server, stated, (method, &params)) {
+    let lifecycle = match check_headers(&server, stated, method, &params) {
         Ok(lifecycle) => lifecycle,
         Err(error) => return json(id, Err(error), 400),
     };
@@ -145,7 +145,7 @@ async fn post(
         return events(shared, first, messages, tasks);
     }
     let unheard = mpsc::channel(1).0;
-    let result = server.handle(lifecycle, (&id, method, params), &unheard).await;
+    let result = server.handle(lifecycle, &id, method, params, &unheard).await;
     let status = match &result {
         Err(error) if lifecycle == McpLifecycle::Stateless => status_of(error),
         _ => 200,
@@ -166,7 +166,8 @@ async fn post(
 fn check_headers(
     server: &ClusterServer,
     stated: &HeaderMap,
-    (method, params): (&str, &Members),
+    method: &str,
+    params: &Members,
 ) -> Result<McpLifecycle, McpError> {
     let lifecycle = lifecycle(header(stated, REVISION), params)?;
     if lifecycle == McpLifecycle::Stateless {
@@ -250,7 +251,7 @@ fn on_message(
             };
         }
         (None, Some(McpMessage::INITIALIZED)) if calls.has_room() => {
-            calls.tasks.spawn(async move { server.notify_changes((None, &[]), &to).await });
+            calls.tasks.spawn(async move { server.notify_changes(None, &[], &to).await });
         }
         (None, Some(McpMessage::CANCELLED)) => calls.open.cancel(String::new(), &params),
         // Covey has no questions to clients, so answers are none.
@@ -266,7 +267,7 @@ async fn run(
     (id, method, params): McpCall,
     to: mpsc::Sender<String>,
 ) {
-    let result = server.handle(lifecycle, (&id, &method, params), &to).await;
+    let result = server.handle(lifecycle, &id, &method, params, &to).await;
     // The client may have gone.
     drop(to.send(answer(id, result)).await);
 }

@@ -184,13 +184,13 @@ pub(crate) async fn create(caller: &Caller, asked: CreateAuction) -> ApiResult<A
 pub(crate) async fn bid(caller: &Caller, asked: BidInAuction) -> ApiResult<BidTaken> {
     let BidInAuction { auction, amount, agent, key } = asked;
     let party = bidder(caller, agent).await?;
-    offer(caller, &party, (auction, AuctionOffer::Bid(amount)), key).await
+    offer(caller, &party, auction, AuctionOffer::Bid(amount), key).await
 }
 
 pub(crate) async fn accept(caller: &Caller, asked: AcceptPrice) -> ApiResult<BidTaken> {
     let AcceptPrice { auction, max_price, agent, key } = asked;
     let party = bidder(caller, agent).await?;
-    offer(caller, &party, (auction, AuctionOffer::Accept(max_price)), key).await
+    offer(caller, &party, auction, AuctionOffer::Accept(max_price), key).await
 }
 
 /// Submits a sealed bid, and stores its opening. The node reveals sealed bids of its user; agents
@@ -211,23 +211,24 @@ pub(crate) async fn commit(caller: &Caller, request: CommitBid) -> ApiResult<Bid
         }
     }
     let key = key(request.key)?;
-    let outcome = caller.market.commit(&caller.party, (auction, committed), opening, key).await?;
+    let outcome = caller.market.commit(&caller.party, auction, committed, opening, key).await?;
     Ok(BidTaken { outcome })
 }
 
 pub(crate) async fn reveal(caller: &Caller, asked: RevealBid) -> ApiResult<BidTaken> {
     let RevealBid { auction, amount, nonce, key } = asked;
     let nonce = digits("nonce", &nonce)?;
-    offer(caller, &caller.party, (auction, AuctionOffer::Reveal { amount, nonce }), key).await
+    offer(caller, &caller.party, auction, AuctionOffer::Reveal { amount, nonce }, key).await
 }
 
 async fn offer(
     caller: &Caller,
     party: &TradingParty,
-    offer: (u64, AuctionOffer),
+    number: u64,
+    offer: AuctionOffer,
     text: Option<String>,
 ) -> ApiResult<BidTaken> {
-    Ok(BidTaken { outcome: caller.market.offer(party, offer, key(text)?).await? })
+    Ok(BidTaken { outcome: caller.market.offer(party, number, offer, key(text)?).await? })
 }
 
 /// Returns the party that bids: the caller, or an agent that the user of this node started.

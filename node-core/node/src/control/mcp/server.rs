@@ -53,13 +53,15 @@ impl ClusterServer {
     pub(in crate::control) async fn handle(
         &self,
         lifecycle: McpLifecycle,
-        (id, method, params): (&RawValue, &str, Members),
+        id: &RawValue,
+        method: &str,
+        params: Members,
         to: &mpsc::Sender<String>,
     ) -> McpResult {
         let list = McpList::ALL.into_iter().find(|list| list.method() == method);
         let result = match list {
             Some(list) => object([(list.member(), encode(&self.entries(list)))]),
-            None => self.answer(lifecycle, (id, method, params), to).await?,
+            None => self.answer(lifecycle, id, method, params, to).await?,
         };
         let is_cacheable = list.is_some() || matches!(method, "resources/read" | "server/discover");
         Ok(match lifecycle {
@@ -72,7 +74,9 @@ impl ClusterServer {
     async fn answer(
         &self,
         lifecycle: McpLifecycle,
-        (id, method, params): (&RawValue, &str, Members),
+        id: &RawValue,
+        method: &str,
+        params: Members,
         to: &mpsc::Sender<String>,
     ) -> McpResult {
         match (method, lifecycle) {
@@ -96,7 +100,7 @@ impl ClusterServer {
             ("tools/call", _) => self.call_tool(params, to).await,
             ("prompts/get", _) => {
                 let (agent, params) = self.addressed(params)?;
-                self.servers().request(&agent, (method, &params), to).await
+                self.servers().request(&agent, method, &params, to).await
             }
             ("resources/read", _) => self.read_resource(&params, to).await,
             ("completion/complete", _) => self.complete(params, to).await,
@@ -108,7 +112,8 @@ impl ClusterServer {
     /// `None` all of them. Ends once the client has gone.
     pub(in crate::control) async fn notify_changes(
         &self,
-        (id, wanted): (Option<&RawValue>, &[&str]),
+        id: Option<&RawValue>,
+        wanted: &[&str],
         to: &mpsc::Sender<String>,
     ) {
         let changes =
@@ -145,7 +150,7 @@ impl ClusterServer {
         let agreed = ("notifications", encode(&agreed));
         let method = "notifications/subscriptions/acknowledged";
         if to.send(notification(method, Some(id), Some(agreed))).await.is_ok() {
-            self.notify_changes((Some(id), &wanted), to).await;
+            self.notify_changes(Some(id), &wanted, to).await;
         }
     }
 
@@ -192,7 +197,7 @@ impl ClusterServer {
             return Ok(result);
         }
         let (agent, params) = self.addressed(params)?;
-        self.servers().request(&agent, ("tools/call", &params), to).await
+        self.servers().request(&agent, "tools/call", &params, to).await
     }
 
     /// Returns the agent that the name of a tool or prompt begins with, and the parameters with the
@@ -230,7 +235,7 @@ impl ClusterServer {
         let uri = text(params, "uri")?;
         let mut last = McpError::invalid(format!("there is no resource {uri}"));
         for agent in self.owners(&uri) {
-            match self.servers().request(&agent, ("resources/read", params), to).await {
+            match self.servers().request(&agent, "resources/read", params, to).await {
                 Err(error) if matches!(error.code, McpError::INVALID_PARAMS | NO_RESOURCE) => {
                     last = error;
                 }
@@ -279,7 +284,7 @@ impl ClusterServer {
             self.owners(&text(&reference, "uri")?).into_iter().next()
         };
         let agent = agent.ok_or_else(|| McpError::invalid("no server has this resource"))?;
-        self.servers().request(&agent, ("completion/complete", &params), to).await
+        self.servers().request(&agent, "completion/complete", &params, to).await
     }
 }
 

@@ -35,5 +35,5 @@ pub(crate) async fn report(caller: &Caller, request: ReportMetric) -> ApiResult<
         return Err(ErrorCode::bad_value("value", value.to_string()).into());
     }
     let full = |error: TooManyMetrics| ErrorCode::TooManyRequests { reason: error.to_string() };
-    caller.monitor.report((&agent, epoch), (name, value)).map_err(|error| full(error).into())
+    caller.monitor.report(&agent, epoch, name, value).map_err(|error| full(error).into())
 }

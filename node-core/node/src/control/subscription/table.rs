@@ -37,7 +37,8 @@ impl TableFeed {
     pub(in crate::control) fn new(
         id: u64,
         topic: Topic,
-        (views, sight): (watch::Receiver<Arc<Views>>, DeferredChanges),
+        views: watch::Receiver<Arc<Views>>,
+        sight: DeferredChanges,
     ) -> Self {
         let (frames, due) = (FrameWriter::new(id, &topic), Instant::now());
         Self { frames, topic, views, sent: None, deferred: sight, changed: true, due }

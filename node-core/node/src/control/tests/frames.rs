@@ -356,7 +356,7 @@ const MOMENT: Duration = Duration::from_millis(250);
 fn subscribe(views: &Published, topic: &str) -> (TableFeed, Viewport) {
     let (topic, sight) = (Topic::read(topic, json!({})).unwrap(), DeferredChanges::new());
     let viewport = sight.viewport();
-    (TableFeed::new(1, topic, (views.0.subscribe(), sight)), viewport)
+    (TableFeed::new(1, topic, views.0.subscribe(), sight), viewport)
 }
 
 async fn started(views: &Published, topic: &str) -> (TableFeed, Viewport) {

@@ -149,7 +149,8 @@ impl Market {
     pub(crate) async fn offer(
         &self,
         trader: &TradingParty,
-        (number, offer): (u64, AuctionOffer),
+        number: u64,
+        offer: AuctionOffer,
         key: Option<IdempotencyKey>,
     ) -> Result<OfferTaken, MarketError> {
         self.may_offer(trader, number, &offer)?;
@@ -167,7 +168,8 @@ impl Market {
     pub(crate) async fn commit(
         &self,
         trader: &TradingParty,
-        (number, commitment): (u64, [u8; 32]),
+        number: u64,
+        commitment: [u8; 32],
         opening: Option<BidOpening>,
         key: Option<IdempotencyKey>,
     ) -> Result<OfferTaken, MarketError> {
@@ -175,7 +177,7 @@ impl Market {
             let cluster = self.cluster().ok_or(ProposeError::NoLeader)?;
             self.sealed_bids.store(cluster, number, &commitment, &opening).await?;
         }
-        self.offer(trader, (number, AuctionOffer::Commit(commitment)), key).await
+        self.offer(trader, number, AuctionOffer::Commit(commitment), key).await
     }
 
     fn may_offer(

@@ -81,8 +81,7 @@ pub(super) async fn run_session(conduct: SessionContext, mut changes: watch::Rec
         let until = Instant::now() + stand.left;
         for (agent, latest) in &stand.pending {
             if asked.insert((round, agent.clone())) {
-                let participant = (agent.clone(), *latest);
-                calls.push(conduct.call_participant(&stand, participant, until));
+                calls.push(conduct.call_participant(&stand, agent.clone(), *latest, until));
             }
         }
         tokio::select! {
@@ -91,7 +90,7 @@ pub(super) async fn run_session(conduct: SessionContext, mut changes: watch::Rec
                 if of == round {
                     heard.push(one);
                 }
-                collect_responses(&mut calls, (round, &mut heard)).await;
+                collect_responses(&mut calls, round, &mut heard).await;
                 if !conduct.submit_responses(round, &mut heard).await {
                     pause().await;
                 }
@@ -108,7 +107,8 @@ pub(super) async fn run_session(conduct: SessionContext, mut changes: watch::Rec
 /// Collects responses that arrive within [`BATCH_DELAY`].
 async fn collect_responses(
     calls: &mut FuturesUnordered<PendingQuestion>,
-    (round, heard): (u32, &mut Vec<ParticipantResponse>),
+    round: u32,
+    heard: &mut Vec<ParticipantResponse>,
 ) {
     let end = Instant::now() + BATCH_DELAY;
     while let Ok(Some((of, one))) = timeout_at(end, calls.next()).await {
@@ -147,7 +147,8 @@ impl SessionContext {
     fn call_participant(
         &self,
         stand: &SessionProgress,
-        (agent, latest): (Name, Option<Epoch>),
+        agent: Name,
+        latest: Option<Epoch>,
         until: Instant,
     ) -> PendingQuestion {
         let asking = RepeatedCall {

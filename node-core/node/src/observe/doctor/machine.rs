@@ -81,7 +81,7 @@ pub(crate) fn tcp_listeners(ports: &[u16]) -> Option<BTreeMap<u16, u64>> {
     let PortTables { tables, state } = TCP;
     let tables: Vec<String> =
         tables.into_iter().filter_map(|table| fs::read_to_string(table).ok()).collect();
-    let inode = |port: u16| tables.iter().find_map(|table| listener(table, (port, state)));
+    let inode = |port: u16| tables.iter().find_map(|table| listener(table, port, state));
     let found = ports.iter().filter_map(|port| Some((*port, inode(*port)?)));
     (!tables.is_empty()).then(|| found.collect())
 }
@@ -98,7 +98,7 @@ fn firewall() -> Option<Firewall> {
 /// Returns the program that holds a port, as `name (process 12)`. Works only on Linux; programs of
 /// other users are visible only to root.
 fn holder(PortTables { tables, state }: PortTables, port: u16) -> Option<String> {
-    let find = |table| listener(&fs::read_to_string(table).ok()?, (port, state));
+    let find = |table| listener(&fs::read_to_string(table).ok()?, port, state);
     let inode = tables.into_iter().find_map(find)?;
     let socket = PathBuf::from(format!("socket:[{inode}]"));
     for process in fs::read_dir("/proc").ok()?.flatten() {
@@ -117,7 +117,7 @@ fn holder(PortTables { tables, state }: PortTables, port: u16) -> Option<String>
 }
 
 /// Returns the inode of the socket with this port and state.
-fn listener(table: &str, (port, listen): (u16, &str)) -> Option<u64> {
+fn listener(table: &str, port: u16, listen: &str) -> Option<u64> {
     let suffix = format!(":{port:04X}");
     let listens = |line: &&str| {
         let mut fields = line.split_whitespace().skip(1);
@@ -137,8 +137,8 @@ mod tests {
             0: 0100007F:125C 0100007F:9999 01 00000000:00000000 00:00000000 00000000     0        0 11 1 0\n   \
             1: 00000000:125C 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 22 1 0\n";
 
-        assert_eq!(listener(table, (4_700, TCP.state)), Some(22));
-        assert_eq!(listener(table, (4_701, TCP.state)), None);
+        assert_eq!(listener(table, 4_700, TCP.state), Some(22));
+        assert_eq!(listener(table, 4_701, TCP.state), None);
     }
 
     #[test]

@@ -73,7 +73,8 @@ impl MetricHistory {
     /// I/O errors.
     pub(super) fn read(
         &self,
-        (from, to): (u64, u64),
+        from: u64,
+        to: u64,
         wanted: impl Fn(&Subject) -> bool,
     ) -> io::Result<Vec<NodeMinute>> {
         let mut minutes = Vec::new();

@@ -118,10 +118,12 @@ impl Monitor {
     /// Takes the value of a metric that an agent reports itself; the newest one of a second counts.
     pub(crate) fn report(
         &self,
-        agent: (&Name, Epoch),
-        metric: (ShortName, f32),
+        agent: &Name,
+        epoch: Epoch,
+        name: ShortName,
+        value: f32,
     ) -> Result<(), TooManyMetrics> {
-        self.0.metrics.lock().reported.report(agent, metric, std::time::Instant::now())
+        self.0.metrics.lock().reported.report(agent, epoch, name, value, std::time::Instant::now())
     }
 
     /// Returns the metrics of this node in the text format of Prometheus.
@@ -159,7 +161,7 @@ impl Monitor {
         } else {
             let (from, to) =
                 (read.from / SubjectMinute::SECONDS, read.until().div_ceil(SubjectMinute::SECONDS));
-            self.0.history.read((from, to), |subject| self.is_of(which, subject))?
+            self.0.history.read(from, to, |subject| self.is_of(which, subject))?
         };
         let kept = self.0.metrics.lock();
         let subjects = self.subjects(&kept.recorder, which, &minutes);
@@ -206,13 +208,13 @@ impl Monitor {
     }
 
     /// Stores and evaluates the metrics of one second.
-    fn store(&self, gathered: CollectedMetrics, (now, values): (Now, &Values)) {
+    fn store(&self, gathered: CollectedMetrics, now: Now, values: &Values) {
         let CollectedMetrics { load, mut samples, mut vitals, agents } = gathered;
         let (mut kept, at) = (self.0.metrics.lock(), std::time::Instant::now());
         kept.reported.forget(at);
         // The samples of agents come first, in the order of their counters.
         for (sample, agent) in samples.iter_mut().zip(&agents) {
-            sample.values.extend(kept.reported.values((&agent.name, agent.epoch), at));
+            sample.values.extend(kept.reported.values(&agent.name, agent.epoch, at));
         }
         let over = kept.recorder.record(now.wall.0 / 1_000, samples);
         vitals.readings = kept.recorder.readings(&values.alert_rules);
@@ -305,7 +307,7 @@ async fn collect(
             let now =
                 Now { at: Instant::default() + monitor.0.started.elapsed(), wall: clock::wall() };
             let agents = gathered.agents.len();
-            monitor.store(gathered, (now, &values));
+            monitor.store(gathered, now, &values);
             tracing::trace!(agents, took_us = started.elapsed().as_micros(), "measured");
         };
         propagate_panic(spawn_blocking(measure).await);

@@ -62,7 +62,7 @@ pub(super) async fn notify(
         for (id, notice) in due.into_iter().take(room) {
             let name = name_of(&notice.alert.subject, &views);
             let message = AlertMessage::new(&notice, &name, &views.status.problems);
-            let sending = send((notice, message), Arc::clone(&current), inputs.clone());
+            let sending = send(notice, message, Arc::clone(&current), inputs.clone());
             running.insert(id, deliveries.spawn(sending));
         }
     }
@@ -80,7 +80,8 @@ fn name_of(subject: &Subject, views: &Views) -> String {
 }
 
 async fn send(
-    (notice, message): (AlertNotice, AlertMessage),
+    notice: AlertNotice,
+    message: AlertMessage,
     values: Arc<Values>,
     inputs: mpsc::Sender<Input>,
 ) {

@@ -36,8 +36,10 @@ impl ReportedMetrics {
     /// Replaces the value of a metric.
     pub(super) fn report(
         &mut self,
-        (agent, epoch): (&Name, Epoch),
-        (name, value): (ShortName, f32),
+        agent: &Name,
+        epoch: Epoch,
+        name: ShortName,
+        value: f32,
         at: Instant,
     ) -> Result<(), TooManyMetrics> {
         let reports = self.0.entry(agent.clone()).or_default();
@@ -51,7 +53,8 @@ impl ReportedMetrics {
     /// Returns the valid values of an instance.
     pub(super) fn values(
         &self,
-        (agent, epoch): (&Name, Epoch),
+        agent: &Name,
+        epoch: Epoch,
         now: Instant,
     ) -> impl Iterator<Item = (Metric, f32)> {
         let reports = self.0.get(agent).into_iter().flatten();
@@ -80,11 +83,11 @@ mod tests {
         let (start, queue) = (Instant::now(), "queue".parse().unwrap());
         let value = |reported: &ReportedMetrics, epoch, after| {
             let now = start + Duration::from_secs(after);
-            reported.values((&agent, Epoch(epoch)), now).map(|(_, value)| value).next()
+            reported.values(&agent, Epoch(epoch), now).map(|(_, value)| value).next()
         };
 
-        reported.report((&agent, Epoch(1)), (queue, 5.0), start).unwrap();
-        reported.report((&agent, Epoch(1)), (queue, 7.0), start).unwrap();
+        reported.report(&agent, Epoch(1), queue, 5.0, start).unwrap();
+        reported.report(&agent, Epoch(1), queue, 7.0, start).unwrap();
 
         assert_eq!(value(&reported, 1, 59), Some(7.0));
         assert_eq!(value(&reported, 1, 60), None, "it reports no more");
@@ -96,14 +99,14 @@ mod tests {
         let (mut reported, agent) = (ReportedMetrics::default(), "worker".parse().unwrap());
         let (start, metric) = (Instant::now(), |number| format!("m-{number}").parse().unwrap());
         for number in 0..ReportedMetrics::MAX_METRICS {
-            reported.report((&agent, Epoch(1)), (metric(number), 1.0), start).unwrap();
+            reported.report(&agent, Epoch(1), metric(number), 1.0, start).unwrap();
         }
-        let mut report = |at| reported.report((&agent, Epoch(2)), (metric(99), 1.0), at);
+        let mut report = |at| reported.report(&agent, Epoch(2), metric(99), 1.0, at);
         assert_eq!(report(start), Err(TooManyMetrics));
 
         let later = start + ReportedMetrics::RETENTION;
         reported.forget(later);
 
-        assert_eq!(reported.report((&agent, Epoch(2)), (metric(99), 1.0), later), Ok(()));
+        assert_eq!(reported.report(&agent, Epoch(2), metric(99), 1.0, later), Ok(()));
     }
 }

@@ -31,7 +31,8 @@ const RETRYABLE: [StatusCode; 4] = [
 pub(crate) async fn export(
     traces: Traces,
     mut values: watch::Receiver<Arc<Values>>,
-    (requests, inputs): (RequestQueue, mpsc::Sender<Input>),
+    requests: RequestQueue,
+    inputs: mpsc::Sender<Input>,
 ) {
     let mut spans = Vec::new();
     loop {

@@ -109,7 +109,8 @@ impl Traces {
         &self,
         span: OpenSpan,
         name: String,
-        (agent, node): (Name, NodeId),
+        agent: Name,
+        node: NodeId,
         error: Option<String>,
     ) {
         let OpenSpan { context, parent, start_us, began } = span;
@@ -225,7 +226,7 @@ mod tests {
     }
 
     fn end(traces: &Traces, span: Option<OpenSpan>) {
-        let agent = (Name::new("greeter").unwrap(), NodeId([1; 32]));
-        traces.end(span.unwrap(), "agent.call greet".to_owned(), agent, None);
+        let agent = Name::new("greeter").unwrap();
+        traces.end(span.unwrap(), "agent.call greet".to_owned(), agent, NodeId([1; 32]), None);
     }
 }

@@ -26,7 +26,7 @@ impl Gateway {
     async fn listen_at_gateway(&self, network: ContainerNetwork, number: u16, agent: &Name) {
         loop {
             match bind(network, number) {
-                Ok(listener) => return self.accept_clients(listener, (number, agent)).await,
+                Ok(listener) => return self.accept_clients(listener, number, agent).await,
                 // A program that runs here may listen at all addresses.
                 Err(_) if self.runs_here(agent) => return,
                 Err(_) => sleep(BIND_INTERVAL).await,

@@ -101,7 +101,7 @@ impl Gateway {
             Err(error) => (agent.clone(), error.into_response()),
         };
         if let Some(span) = span {
-            self.end_span(span, (agent, &instance), answer.status());
+            self.end_span(span, agent, &instance, answer.status());
         }
         answer
     }

@@ -89,7 +89,7 @@ impl Gateway {
 
     async fn listen_at(&self, address: SocketAddr, agent: &Name) {
         if let Some(listener) = bind(address, agent).await {
-            self.accept_clients(listener, (address.port(), agent)).await;
+            self.accept_clients(listener, address.port(), agent).await;
         }
     }
 
@@ -97,21 +97,22 @@ impl Gateway {
     pub(super) async fn accept_clients(
         &self,
         mut listener: impl Listener<Io = TcpStream>,
-        (number, agent): (u16, &Name),
+        number: u16,
+        agent: &Name,
     ) {
         loop {
             let (client, _) = Listener::accept(&mut listener).await;
             // The semaphore is never closed.
             let Ok(place) = PLACES.acquire().await else { return };
-            let client = (client, place);
-            self.tasks.spawn(self.clone().serve_client(client, agent.clone(), number));
+            self.tasks.spawn(self.clone().serve_client(client, place, agent.clone(), number));
         }
     }
 
     /// Passes the bytes of a client on to an agent, and back, until both sides have closed.
     async fn serve_client(
         self,
-        (mut client, _place): (TcpStream, SemaphorePermit<'static>),
+        mut client: TcpStream,
+        _place: SemaphorePermit<'static>,
         agent: Name,
         port: u16,
     ) {

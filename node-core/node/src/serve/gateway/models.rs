@@ -130,7 +130,7 @@ impl Gateway {
         for name in OWN_HEADERS {
             parts.headers.remove(name);
         }
-        self.send_to_model(&query, (&parts, &body)).await
+        self.send_to_model(&query, &parts, &body).await
     }
 
     /// Returns the list of the reachable models, or the one that the path names.
@@ -162,10 +162,11 @@ impl Gateway {
     async fn send_to_model(
         &self,
         query: &ModelQuery,
-        request: (&Parts, &Bytes),
+        parts: &Parts,
+        body: &Bytes,
     ) -> Result<Response, ModelError> {
-        let program = program_of(&request.0.headers);
-        let repeatable = is_repeatable(request.0.uri.path());
+        let program = program_of(&parts.headers);
+        let repeatable = is_repeatable(parts.uri.path());
         let deadline = Instant::now() + QUEUE_TIME;
         let (mut lost, mut failed, mut refusal) = (0, BTreeSet::<Name>::new(), None);
         let mut is_waking = false;
@@ -175,7 +176,7 @@ impl Gateway {
             for agent in &agents {
                 let Some(route) = self.rpc.routes().get(agent) else { continue };
                 let in_flight = self.models.begin(agent, &query.model, program);
-                match self.ask_server(&(agent.clone(), route), in_flight, request).await {
+                match self.ask_server(&(agent.clone(), route), in_flight, parts, body).await {
                     Ok(answer) if repeatable && is_refusal(answer.0.status()) => {
                         refusal = Some(answer);
                     }
@@ -240,7 +241,8 @@ impl Gateway {
         &self,
         instance: &Instance,
         mut in_flight: ModelRequest,
-        (parts, body): (&Parts, &Bytes),
+        parts: &Parts,
+        body: &Bytes,
     ) -> Result<ServerAnswer, ServerFailure> {
         let opened = self.open(&instance.0, AgentPort::Models, instance.1).await;
         let tunnel = opened.ok().ok_or(ServerFailure::Unreachable)?;
@@ -345,7 +347,7 @@ fn is_failure(status: StatusCode) -> bool {
 /// Passes an answer on. The request is in flight until the end of the body.
 fn pass_on((answer, in_flight, sent): ServerAnswer) -> Response {
     let (mut head, parts) = answer.into_parts();
-    let body = ModelAnswer::new(StreamBody::new(parts), &head.headers, (in_flight, sent));
+    let body = ModelAnswer::new(StreamBody::new(parts), &head.headers, in_flight, sent);
     remove_hop_by_hop(&mut head.headers);
     // The version concerns one connection alone (RFC 9110, section 2.5).
     head.version = Version::HTTP_11;

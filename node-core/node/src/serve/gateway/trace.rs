@@ -41,11 +41,12 @@ impl Gateway {
     pub(super) fn end_span(
         &self,
         (span, name): RequestSpan,
-        (agent, instance): (&Name, &Name),
+        agent: &Name,
+        instance: &Name,
         status: StatusCode,
     ) {
         let node = self.rpc.routes().get(instance).map_or(self.net.node(), |route| route.node);
         let error = status.is_server_error().then(|| status.to_string());
-        self.traces.end(span, name, (agent.clone(), node), error);
+        self.traces.end(span, name, agent.clone(), node, error);
     }
 }

@@ -63,7 +63,7 @@ impl Gateway {
         route: Route,
     ) -> Result<Tunnel, ConnectFailure> {
         if route.node == self.net.node() {
-            return match local(&self.host, (agent, route.epoch), port).await {
+            return match local(&self.host, agent, route.epoch, port).await {
                 Ok(stream) => Ok(stream),
                 Err(TunnelAnswer::NoPort) => Err(ConnectFailure::NoPort),
                 Err(TunnelAnswer::Connected | TunnelAnswer::NotHere) => {
@@ -89,7 +89,7 @@ impl Gateway {
 /// Connects a tunnel that a member opened to a port of an instance, until either side closes it.
 pub(super) async fn accept(host: Host, request: PortRequest, mut tunnel: Tunnel) {
     let PortRequest { agent, epoch, port } = request;
-    let connected = local(&host, (&agent, epoch), port).await;
+    let connected = local(&host, &agent, epoch, port).await;
     let answer = connected.as_ref().err().copied().unwrap_or(TunnelAnswer::Connected);
     if write(&mut tunnel, &answer).await.is_ok()
         && let Ok(mut stream) = connected
@@ -110,7 +110,8 @@ pub(super) async fn pass_bytes(
 /// Connects to an instance on this node.
 async fn local(
     host: &Host,
-    (agent, epoch): (&Name, Epoch),
+    agent: &Name,
+    epoch: Epoch,
     port: AgentPort,
 ) -> Result<Tunnel, TunnelAnswer> {
     if port == AgentPort::Models

@@ -126,7 +126,7 @@ impl McpServers {
         for _ in 0..MAX_PAGES {
             let params: Members =
                 cursor.map(|cursor| ("cursor".to_owned(), cursor)).into_iter().collect();
-            let page = self.request(agent, (list.method(), &params), &unheard).await?;
+            let page = self.request(agent, list.method(), &params, &unheard).await?;
             let unusable = |_| unusable(page.get());
             let mut page: Members = serde_json::from_str(page.get()).map_err(unusable)?;
             if let Some(found) = page.remove(list.member()) {

@@ -58,11 +58,7 @@ const TAIL_LEN: usize = 4 << 10;
 
 impl<B> ModelAnswer<B> {
     /// Passes `body` on, which followed `headers`. The server got the request at `sent`.
-    pub(crate) fn new(
-        body: B,
-        headers: &HeaderMap,
-        (request, sent): (ModelRequest, Instant),
-    ) -> Self {
+    pub(crate) fn new(body: B, headers: &HeaderMap, request: ModelRequest, sent: Instant) -> Self {
         let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
         let is_stream = kind.is_some_and(|kind| kind.starts_with("text/event-stream"));
         let marks = [header::CONTENT_LENGTH, header::TRANSFER_ENCODING];
@@ -113,7 +109,7 @@ impl<B> Drop for ModelAnswer<B> {
     fn drop(&mut self) {
         let (input, output) = self.meter.tokens();
         let took = self.since.map(|since| since.elapsed()).unwrap_or_default();
-        self.request.count((input, output), took);
+        self.request.count(input, output, took);
     }
 }
 
@@ -211,7 +207,8 @@ mod tests {
         let answer = ModelAnswer::new(
             StreamBody::new(stream::iter(frames)),
             &headers.into_iter().collect(),
-            (request, Instant::now()),
+            request,
+            Instant::now(),
         );
         let text = answer.collect().await?.to_bytes();
         Ok(String::from_utf8(text.to_vec()).unwrap())

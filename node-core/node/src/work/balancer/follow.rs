@@ -130,7 +130,7 @@ impl TaskSteward {
         let round = self.handles.stewardship.read_local(round)?;
         let waits = !round.stuck.is_empty();
         let until = round.again.map(|at| Duration::from_nanos(at.saturating_sub(clock)));
-        if !self.execute((round, lost), limits).await {
+        if !self.execute(round, lost, limits).await {
             return Some(RETRY_INTERVAL);
         }
         let look = waits.then_some(CHECK_INTERVAL);
@@ -189,7 +189,8 @@ impl TaskSteward {
     /// proposal failed.
     async fn execute(
         &mut self,
-        (round, lost): (DispatchRound, Vec<Settlement>),
+        round: DispatchRound,
+        lost: Vec<Settlement>,
         limits: LoadLimits,
     ) -> bool {
         let DispatchRound { calls, dropped, choices, expired, .. } = round;

@@ -88,8 +88,10 @@ impl JobExecution {
     /// last time, and whose ends were not reported; their files are deleted.
     pub(crate) fn open(
         folder: PathBuf,
-        (jobs, host): (Jobs, Host),
-        (requests, processors): (RequestQueue, u16),
+        jobs: Jobs,
+        host: Host,
+        requests: RequestQueue,
+        processors: u16,
     ) -> io::Result<(Self, BTreeSet<u64>)> {
         folder::create_private(&folder)?;
         let interrupted = interrupted(&folder)?;
@@ -100,12 +102,13 @@ impl JobExecution {
     /// Runs a job until its end, or until `stopped` completes.
     pub(super) async fn run(
         &self,
-        (id, task): (u64, &Task),
+        id: u64,
+        task: &Task,
         mut stopped: oneshot::Receiver<()>,
     ) -> AttemptEnd {
         let folder = self.folder.join(id.to_string());
         let prepared = tokio::select! {
-            prepared = self.prepare((id, task), &folder) => prepared,
+            prepared = self.prepare(id, task, &folder) => prepared,
             _ = &mut stopped => Err(ExecutionError::NotBegun("it was cancelled")),
         };
         let end = match prepared {
@@ -126,7 +129,7 @@ impl JobExecution {
                         () = expiry => has_expired = true,
                     }
                 };
-                match Box::pin(self.execute((id, job), &folder, stop)).await {
+                match Box::pin(self.execute(id, job, &folder, stop)).await {
                     _ if has_expired => {
                         AttemptEnd::Lost { reason: "its computer lost the others".to_owned() }
                     }
@@ -165,7 +168,8 @@ impl JobExecution {
     /// Waits for a processor, and writes the files of the job.
     async fn prepare(
         &self,
-        (id, task): (u64, &Task),
+        id: u64,
+        task: &Task,
         folder: &Path,
     ) -> Result<PreparedJob, ExecutionError> {
         let processors = self.processors.get(task.wanted.queue.job_class()).cloned();
@@ -201,7 +205,7 @@ impl JobExecution {
         }
         let program = Program {
             command: spec.command.clone(),
-            env: variables(&spec.env, (id, self.jobs.node()), &work),
+            env: variables(&spec.env, id, self.jobs.node(), &work),
             files: Vec::new(),
             stdio: Stdio::Log,
             folder: Some(work.display().to_string()),
@@ -229,7 +233,8 @@ impl JobExecution {
     /// Runs the program, and collects its output and the requested files.
     async fn execute(
         &self,
-        (id, job): (u64, PreparedJob),
+        id: u64,
+        job: PreparedJob,
         folder: &Path,
         stop: impl Future<Output = ()> + Send,
     ) -> Result<JobResult, ExecutionError> {
@@ -267,14 +272,14 @@ impl JobExecution {
         folder: &Path,
     ) -> Result<(JobOutput, JobOutput, Option<ContentId>), ExecutionError> {
         if spool.size() <= JobResult::MAX_INLINE {
-            let (stdout, stderr) = spool.separate((Vec::new(), Vec::new())).await?;
+            let (stdout, stderr) = spool.separate(Vec::new(), Vec::new()).await?;
             return Ok((JobOutput::new(stdout), JobOutput::new(stderr), None));
         }
         let output = folder.join("output");
         folder::create_private(&output)?;
         let files = [JobStream::Stdout, JobStream::Stderr].map(|stream| output.join(stream.name()));
         let [stdout, stderr] = &files;
-        drop(spool.separate((File::create(stdout).await?, File::create(stderr).await?)).await?);
+        drop(spool.separate(File::create(stdout).await?, File::create(stderr).await?).await?);
         let (stdout, stderr) = Default::default();
         Ok((stdout, stderr, Some(self.store(output).await?)))
     }
@@ -311,7 +316,8 @@ impl JobExecution {
 /// as its data folder. Without that variable, `rm -r "$COVEY_DATA"/*` would begin at the root.
 fn variables(
     stated: &BTreeMap<String, String>,
-    (job, node): (u64, NodeId),
+    job: u64,
+    node: NodeId,
     data: &Path,
 ) -> BTreeMap<String, String> {
     let own = |(name, value): (&str, String)| (name.to_owned(), value);
@@ -533,10 +539,10 @@ mod tests {
         let node = NodeId([1; 32]);
         let stated = |name: &str| BTreeMap::from([(name.to_owned(), "stated".to_owned())]);
 
-        let own = variables(&stated("COVEY_JOB"), (17, node), Path::new("/srv/covey"));
+        let own = variables(&stated("COVEY_JOB"), 17, node, Path::new("/srv/covey"));
 
         assert_eq!((&*own["COVEY_DATA"], &*own["COVEY_JOB"]), ("/srv/covey", "17"));
-        let other = variables(&stated("COVEY_DATA"), (17, node), Path::new("/srv/covey"));
+        let other = variables(&stated("COVEY_DATA"), 17, node, Path::new("/srv/covey"));
         assert_eq!(other["COVEY_DATA"], "stated");
     }
 

@@ -135,7 +135,7 @@ impl Jobs {
         let offset = if part == OutputPart::End { spool.end().await } else { offset };
         let (mut closed, mut to) = split(tunnel);
         let copy = async {
-            spool.copy((offset, part == OutputPart::Whole), &mut to).await?;
+            spool.copy(offset, part == OutputPart::Whole, &mut to).await?;
             to.shutdown().await
         };
         tokio::select! {
@@ -149,7 +149,8 @@ impl Jobs {
     /// Sends a part of the output of a job to `to`.
     pub(crate) async fn read(
         &self,
-        (job, part): (u64, OutputPart),
+        job: u64,
+        part: OutputPart,
         to: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
         let follows = part == OutputPart::Whole;
@@ -167,7 +168,7 @@ impl Jobs {
             let node = view.agent.and_then(|agent| agent.as_str().parse::<NodeId>().ok());
             let changed = match (view.state, node) {
                 (TaskPhase::Running, Some(node)) => {
-                    if self.read_at(node, (job, part), &mut position, to).await || !follows {
+                    if self.read_at(node, job, part, &mut position, to).await || !follows {
                         return Ok(());
                     }
                     timeout(RETRY_INTERVAL, changes.changed()).await.unwrap_or(Ok(()))
@@ -179,7 +180,7 @@ impl Jobs {
                     _,
                 ) => {
                     return match result {
-                        Some(result) => self.read_result((&result, part), &position, to).await,
+                        Some(result) => self.read_result(&result, part, &position, to).await,
                         None => Ok(()),
                     };
                 }
@@ -195,7 +196,8 @@ impl Jobs {
     async fn read_at(
         &self,
         node: NodeId,
-        (job, part): (u64, OutputPart),
+        job: u64,
+        part: OutputPart,
         position: &mut OutputPosition,
         to: &mpsc::Sender<OutputFrame>,
     ) -> bool {
@@ -230,7 +232,8 @@ impl Jobs {
     /// Sends the output in a result from `position` on.
     async fn read_result(
         &self,
-        (result, part): (&JobResult, OutputPart),
+        result: &JobResult,
+        part: OutputPart,
         position: &OutputPosition,
         to: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
@@ -243,8 +246,8 @@ impl Jobs {
             } else {
                 self.content.fetch(out, &[result.node]).await?;
             }
-            self.read_stored((out, part), (JobStream::Stdout, stdout), to).await?;
-            return self.read_stored((out, part), (JobStream::Stderr, stderr), to).await;
+            self.read_stored(out, part, JobStream::Stdout, stdout, to).await?;
+            return self.read_stored(out, part, JobStream::Stderr, stderr, to).await;
         }
         for (stream, output, read) in [
             (JobStream::Stdout, &result.stdout, stdout),
@@ -262,8 +265,10 @@ impl Jobs {
     /// Sends one stream of stored output, without its first `read` bytes.
     async fn read_stored(
         &self,
-        (out, part): (ContentId, OutputPart),
-        (stream, mut read): (JobStream, usize),
+        out: ContentId,
+        part: OutputPart,
+        stream: JobStream,
+        mut read: usize,
         to: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
         let chunks = self.content.run(move |store| store.file_chunks(out, stream.name().as_ref()));

@@ -64,7 +64,8 @@ impl JobRunner {
     pub(crate) fn new(
         name: Name,
         (execution, interrupted): (JobExecution, BTreeSet<u64>),
-        (cluster, consensus): (Stewardship, ConsensusHandle),
+        cluster: Stewardship,
+        consensus: ConsensusHandle,
     ) -> Self {
         let (ends, reported) = mpsc::channel(ENDS);
         let proposer = Task::spawn(propose_results(consensus, reported, REPORT_INTERVAL));
@@ -129,7 +130,7 @@ impl JobRunner {
                 ) => {
                     let end = end.clone();
                     job.attempt = attempt;
-                    self.report((id, attempt), end).await;
+                    self.report(id, attempt, end).await;
                 }
                 JobPhase::Ended(_) => self.start(id, attempt),
             }
@@ -184,7 +185,7 @@ impl JobRunner {
                 let reason = "its computer was restarted".to_owned();
                 return (id, AttemptEnd::Lost { reason });
             }
-            (id, execution.run((id, &task), stopped).await)
+            (id, execution.run(id, &task, stopped).await)
         });
         self.jobs.insert(id, AssignedJob { attempt, phase: JobPhase::Running { _stop: stop } });
     }
@@ -199,11 +200,11 @@ impl JobRunner {
         }
         job.phase = JobPhase::Ended(end.clone());
         let attempt = job.attempt;
-        self.report((id, attempt), end).await;
+        self.report(id, attempt, end).await;
         false
     }
 
-    async fn report(&self, (task, attempt): (u64, u32), end: AttemptEnd) {
+    async fn report(&self, task: u64, attempt: u32, end: AttemptEnd) {
         let settlement = Settlement { task, attempt, agent: self.name.clone(), end: end.bounded() };
         // The channel is closed when the node stops.
         drop(self.ends.send(settlement).await);

@@ -111,7 +111,7 @@ impl Client {
         };
         if let Some(said) = said {
             self.learn(object, &said);
-            self.history.lock().end(self.clock.now(), &place, (asked, said));
+            self.history.lock().end(self.clock.now(), &place, asked, said);
         }
     }
 

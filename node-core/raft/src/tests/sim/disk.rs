@@ -46,7 +46,8 @@ struct Kept {
 
 impl Drive {
     pub(super) fn new(
-        (machine, dice): (usize, Dice),
+        machine: usize,
+        dice: Dice,
         clock: Clock,
         rules: Shared<Rules>,
         planted: Option<Planted>,

@@ -54,7 +54,7 @@ impl Fault {
     }
 
     /// Returns a write failure of a disk, half of the time that of the leader.
-    pub(super) fn of_a_disk(dice: &mut Dice, (machines, leader): (usize, Option<usize>)) -> Self {
+    pub(super) fn of_a_disk(dice: &mut Dice, machines: usize, leader: Option<usize>) -> Self {
         let machine = leader.filter(|_| dice.chance(500)).unwrap_or(dice.index(machines));
         Self::Refuse { machine, span: dice.duration(Duration::ZERO, Duration::from_secs(5)) }
     }

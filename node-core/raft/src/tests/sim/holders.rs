@@ -77,7 +77,7 @@ impl Caller {
                 (_, 0..=1) => self.look(at).await,
                 (_, 2) => self.meddle(at).await,
                 (_, 3) => self.take_for_its_own(at).await,
-                (Some((token, request)), 4) => self.repeat(at, (token, request)).await,
+                (Some((token, request)), 4) => self.repeat(at, token, request).await,
                 (Some((token, _)), 5..=7) => self.renew(at, token).await,
                 (Some((token, _)), 8..=10) => self.release(at, token).await,
                 _ => self.acquire(at).await,
@@ -119,7 +119,7 @@ impl Caller {
     }
 
     /// Retries late under its own key. Only a lease that is still valid is renewed.
-    async fn repeat(&mut self, at: usize, (token, request): (u64, Request)) {
+    async fn repeat(&mut self, at: usize, token: u64, request: Request) {
         if request.key.is_none() {
             return;
         }
@@ -233,7 +233,7 @@ impl Caller {
     fn end(&self, pending: Pending) -> Option<LockRet> {
         let Pending { asked, place, said, .. } = pending;
         let said = said?;
-        self.history.lock().end(self.clock.now(), &place, (&asked, said.clone()));
+        self.history.lock().end(self.clock.now(), &place, &asked, said.clone());
         if let Said::Lock(ret) = said { Some(ret) } else { None }
     }
 

@@ -77,7 +77,7 @@ impl Machine {
         let clock = Clock::default();
         let rules = site.rules.clone();
         let disk = Dice::new(site.seed, stream + 1);
-        let drive = Drive::new((number, disk), clock.clone(), rules, site.planted);
+        let drive = Drive::new(number, disk, clock.clone(), rules, site.planted);
         let (lives, running, frozen, waking_until) = Default::default();
         Self { number, raft_id, drive, clock, site, lives, running, frozen, waking_until }
     }
@@ -109,10 +109,15 @@ impl Machine {
             let state = StateMachine::new(disk.clone(), &mut loaded).unwrap();
             let log = RaftLog::new(disk, &mut loaded);
             self.site.rules.lock().logs.insert(self.number, log.clone());
-            let kept = (loaded.id, log, state);
-            let names = (CLUSTER, id(self.number));
-            let tuning = (watch::channel(thresholds()).1, config);
-            RaftGroup::start(kept, Default::default(), names, (port, membership), tuning)
+            let store = crate::group::LoadedStore {
+                id: loaded.id,
+                log,
+                state,
+                overlay: Default::default(),
+            };
+            let me = id(self.number);
+            let thresholds = watch::channel(thresholds()).1;
+            RaftGroup::start(store, CLUSTER, me, port, membership, thresholds, config)
                 .await
                 .unwrap()
         });

@@ -59,7 +59,7 @@ impl Network {
     }
 
     /// Sends a message. Returns `true` if the receiver is connected.
-    fn send(&mut self, now: u64, (from, to): (usize, usize), bytes: &Bytes) -> bool {
+    fn send(&mut self, now: u64, from: usize, to: usize, bytes: &Bytes) -> bool {
         if self.off.contains(&to) {
             return false;
         }
@@ -68,12 +68,12 @@ impl Network {
             return true;
         }
         for _ in 0..=u32::from(self.dice.chance(Self::TWICE)) {
-            self.deliver(now, (from, to), bytes);
+            self.deliver(now, from, to, bytes);
         }
         true
     }
 
-    fn deliver(&mut self, now: u64, (from, to): (usize, usize), bytes: &Bytes) {
+    fn deliver(&mut self, now: u64, from: usize, to: usize, bytes: &Bytes) {
         let most = if self.dice.chance(Self::LATE) { 40 * STEP } else { 2 * STEP };
         // The message arrives no earlier than the receiver's next step.
         let due = now + self.delay + self.dice.micros(STEP, most);
@@ -153,9 +153,9 @@ impl RaftTransport for Port {
         {
             let answer = RaftResponse::Append(Ok(AppendEntriesResponse::Success));
             let forged = (RaftPacket::Answer { id, answer }).encode().unwrap();
-            network.deliver(now, (to, from), &forged);
+            network.deliver(now, to, from, &forged);
         }
-        network.send(now, (from, to), &message)
+        network.send(now, from, to, &message)
     }
 }
 

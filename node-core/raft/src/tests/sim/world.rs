@@ -206,7 +206,7 @@ impl World {
                 let count = self.machines.len();
                 let fault = if self.disks == Disks::Bad && self.faults.chance(400) {
                     let leader = self.leader();
-                    Fault::of_a_disk(&mut self.faults, (count, leader))
+                    Fault::of_a_disk(&mut self.faults, count, leader)
                 } else {
                     Fault::draw(&mut self.faults, count)
                 };

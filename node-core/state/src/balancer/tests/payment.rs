@@ -303,7 +303,7 @@ fn paying(most: u64) -> NewTask {
 fn keyed(task: NewTask) -> NewTask {
     let proposal = TaskCommand::Submit(vec![task.clone()]).into();
     NewTask {
-        key: Some(RequestKey::new(IdempotencyKey::new("k").unwrap(), (NODE, None), &proposal)),
+        key: Some(RequestKey::new(IdempotencyKey::new("k").unwrap(), NODE, None, &proposal)),
         ..task
     }
 }

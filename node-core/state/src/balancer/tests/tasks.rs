@@ -58,12 +58,12 @@ fn lost_attempts_are_repeated_after_pauses_and_then_fail() {
     let mut clock = SECOND;
     let mut pauses = Vec::new();
     for attempt in 1..=3 {
-        assert!(super::assign_attempt(&mut tasks, clock, (id, attempt), 1));
+        assert!(super::assign_attempt(&mut tasks, clock, id, attempt, 1));
         let lost = AttemptEnd::Lost { reason: "it ended".to_owned() };
-        super::settle(&mut tasks, clock, (id, attempt), lost);
+        super::settle(&mut tasks, clock, id, attempt, lost);
         if let TaskState::Queued { not_before, .. } = tasks.get(id).unwrap().state {
             pauses.push(not_before - clock);
-            assert!(!super::assign_attempt(&mut tasks, not_before - 1, (id, attempt + 1), 1));
+            assert!(!super::assign_attempt(&mut tasks, not_before - 1, id, attempt + 1, 1));
             clock = not_before;
         }
     }
@@ -83,9 +83,9 @@ fn unaccepted_attempts_are_not_counted() {
 
     for attempt in 1..=50 {
         let clock = u64::from(attempt) * SECOND;
-        assert!(super::assign_attempt(&mut tasks, clock, (id, attempt), 1));
+        assert!(super::assign_attempt(&mut tasks, clock, id, attempt, 1));
         let untaken = AttemptEnd::Untaken { reason: "busy".to_owned() };
-        super::settle(&mut tasks, clock, (id, attempt), untaken);
+        super::settle(&mut tasks, clock, id, attempt, untaken);
     }
 
     assert!(!tasks.get(id).unwrap().is_over());
@@ -98,8 +98,8 @@ fn first_answer_of_two_attempts_is_the_result() {
     let (mut tasks, id) = one();
     assign(&mut tasks, SECOND, id, 1);
     let lost = AttemptEnd::Lost { reason: "no answer".to_owned() };
-    super::settle(&mut tasks, 2 * SECOND, (id, 1), lost);
-    assert!(super::assign_attempt(&mut tasks, 3 * SECOND, (id, 2), 2));
+    super::settle(&mut tasks, 2 * SECOND, id, 1, lost);
+    assert!(super::assign_attempt(&mut tasks, 3 * SECOND, id, 2, 2));
 
     assert_eq!(done(&mut tasks, 4 * SECOND, id, 1), 1);
     let late = AttemptEnd::Done { value: TaskValue::Response("2".to_owned()), took_us: 1 };
@@ -223,7 +223,7 @@ fn results_are_bounded_and_none_is_lost_to_another_queue() {
         assert!(assign(&mut tasks, clock, *id, 1));
         let value = if *id == first { "42".to_owned() } else { "x".repeat(30_000) };
         let end = AttemptEnd::Done { value: TaskValue::Response(value), took_us: 1 };
-        assert_eq!(super::settle(&mut tasks, clock, (*id, 1), end), 1);
+        assert_eq!(super::settle(&mut tasks, clock, *id, 1, end), 1);
     }
 
     assert_eq!(tasks.view(first, 0).unwrap().value, Some(42.into()));
@@ -241,9 +241,9 @@ fn results_are_bounded_and_none_is_lost_to_another_queue() {
 #[test]
 fn small_batch_evicts_no_result_of_a_larger_queue() {
     let mut tasks = Tasks::default();
-    let large = complete(&mut tasks, "a", (270, 30_000));
+    let large = complete(&mut tasks, "a", 270, 30_000);
 
-    let small = complete(&mut tasks, "b", (50, 20_000));
+    let small = complete(&mut tasks, "b", 50, 20_000);
 
     assert_eq!((results(&tasks, &large), results(&tasks, &small)), (270, 50));
 }
@@ -251,10 +251,10 @@ fn small_batch_evicts_no_result_of_a_larger_queue() {
 #[test]
 fn thousand_large_results_evict_only_results_of_their_own_queue() {
     let mut tasks = Tasks::default();
-    let large = complete(&mut tasks, "a", (270, 30_000));
-    let small = complete(&mut tasks, "b", (1, 10));
+    let large = complete(&mut tasks, "a", 270, 30_000);
+    let small = complete(&mut tasks, "b", 1, 10);
 
-    let batch = complete(&mut tasks, "c", (1_000, 20_000));
+    let batch = complete(&mut tasks, "c", 1_000, 20_000);
 
     assert_eq!((results(&tasks, &large), results(&tasks, &small)), (270, 1));
     let waited = tasks.views(&batch, 0).unwrap();
@@ -268,10 +268,10 @@ fn thousand_large_results_evict_only_results_of_their_own_queue() {
 #[test]
 fn total_of_all_results_is_bounded_and_shared_equally() {
     let mut tasks = Tasks::default();
-    let small = complete(&mut tasks, "small", (50, 30_000));
+    let small = complete(&mut tasks, "small", 50, 30_000);
 
     let queues: Vec<Vec<u64>> = (0..Tasks::FULL_QUEUES + 2)
-        .map(|queue| complete(&mut tasks, &format!("q{queue}"), (280, 30_000)))
+        .map(|queue| complete(&mut tasks, &format!("q{queue}"), 280, 30_000))
         .collect();
 
     assert_eq!(results(&tasks, &small), 50, "less than an equal share");
@@ -297,13 +297,13 @@ fn ended_tasks_evict_no_task_of_another_queue() {
 }
 
 /// Completes new tasks of one queue, `count` with results of `bytes` bytes each; returns their ids.
-fn complete(tasks: &mut Tasks, capability: &str, (count, bytes): (usize, usize)) -> Vec<u64> {
+fn complete(tasks: &mut Tasks, capability: &str, count: usize, bytes: usize) -> Vec<u64> {
     let ids = accept(tasks, vec![new_task(capability); count]);
     let value = format!("{:?}", "x".repeat(bytes - 2));
     for id in &ids {
         assert!(assign(tasks, *id, *id, 1));
         let end = AttemptEnd::Done { value: TaskValue::Response(value.clone()), took_us: 1 };
-        assert_eq!(super::settle(tasks, *id, (*id, 1), end), 1);
+        assert_eq!(super::settle(tasks, *id, *id, 1, end), 1);
     }
     ids
 }
@@ -321,7 +321,7 @@ fn invalid_result_is_retried_under_a_new_key_on_another_agent() {
     assert!(assign(&mut tasks, SECOND, id, 1));
 
     let misfit = AttemptEnd::Misfit { reason: "42 was expected".to_owned() };
-    assert_eq!(super::settle(&mut tasks, SECOND, (id, 1), misfit), 1);
+    assert_eq!(super::settle(&mut tasks, SECOND, id, 1, misfit), 1);
 
     assert_ne!(tasks.get(id).unwrap().call_key(id), first);
     assert_eq!(asked_next(&tasks, &[1, 2]), Some(agent(2)));
@@ -336,7 +336,7 @@ fn late_task_stays_with_its_agent() {
     let key = tasks.get(id).unwrap().call_key(id);
 
     let late = AttemptEnd::Late { reason: "no answer".to_owned() };
-    assert_eq!(super::settle(&mut tasks, SECOND, (id, 1), late), 1);
+    assert_eq!(super::settle(&mut tasks, SECOND, id, 1, late), 1);
 
     assert_eq!(asked_next(&tasks, &[1, 2, 3]), Some(agent(1)));
     assert_eq!(asked_next(&tasks, &[2]), Some(agent(2)), "the first is gone");

@@ -232,7 +232,7 @@ impl Log {
     fn keyed(&mut self, key: &str, act: CoordinationCommand) -> ApplyResult {
         let entry = ProposalEntry::new(ONE, Wall(self.at), act);
         let key =
-            IdempotencyKey::new(key).map(|key| RequestKey::new(key, (ONE, None), &entry.proposal));
+            IdempotencyKey::new(key).map(|key| RequestKey::new(key, ONE, None, &entry.proposal));
         self.value.apply_its_parts(ProposalEntry { clock: self.clock, key, ..entry })
     }
 

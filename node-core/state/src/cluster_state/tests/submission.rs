@@ -51,19 +51,15 @@ fn key_of_another_task_or_caller_is_refused() {
     let mut log = Log::default();
     let reused = Err(KeyError::Reused { key: IdempotencyKey::new("k").unwrap() }.into());
     let planner = name("planner");
-    let first = log.submit(vec![keyed("k", (ONE, None), task())]);
+    let first = log.submit(vec![keyed("k", ONE, None, task())]);
 
     let payload = TaskPayload::Call { method: "do".to_owned(), params: "2".to_owned() };
     let other = NewTask { payload, ..task() };
-    assert_eq!(log.submit(vec![keyed("k", (ONE, None), other.clone())]), reused);
-    assert_eq!(log.submit(vec![keyed("k", (ONE, Some(&planner)), task())]), reused);
-    let both = [task(), other].map(|task| keyed("new", (ONE, None), task));
+    assert_eq!(log.submit(vec![keyed("k", ONE, None, other.clone())]), reused);
+    assert_eq!(log.submit(vec![keyed("k", ONE, Some(&planner), task())]), reused);
+    let both = [task(), other].map(|task| keyed("new", ONE, None, task));
     assert!(log.submit(both.into()).is_err(), "nor are two tasks of one submission the same");
-    assert_eq!(
-        log.submit(vec![keyed("k", (TWO, None), task())]),
-        first,
-        "people ask where they can"
-    );
+    assert_eq!(log.submit(vec![keyed("k", TWO, None, task())]), first, "people ask where they can");
     assert_eq!(log.value.tasks().open_count(), 1);
 }
 
@@ -72,7 +68,7 @@ fn submission_accepts_new_tasks_and_returns_all_ids() {
     let mut log = Log::default();
     let there = log.submit_keyed("k").unwrap();
 
-    let keyed = |key| keyed(key, (ONE, None), task());
+    let keyed = |key| keyed(key, ONE, None, task());
     let ids = log.submit(vec![task(), keyed("k"), keyed("l"), keyed("l"), task()]).unwrap();
 
     assert_eq!(ids, [there + 1, there, there + 2, there + 2, there + 3]);
@@ -80,7 +76,7 @@ fn submission_accepts_new_tasks_and_returns_all_ids() {
 
 impl Log {
     fn submit_keyed(&mut self, key: &str) -> Result<u64, ApplyError> {
-        Ok(self.submit(vec![keyed(key, (ONE, None), task())])?[0])
+        Ok(self.submit(vec![keyed(key, ONE, None, task())])?[0])
     }
 
     fn submit(&mut self, tasks: Vec<NewTask>) -> Result<Vec<u64>, ApplyError> {
@@ -95,10 +91,10 @@ impl Log {
     }
 }
 
-fn keyed(key: &str, caller: (NodeId, Option<&Name>), task: NewTask) -> NewTask {
+fn keyed(key: &str, node: NodeId, agent: Option<&Name>, task: NewTask) -> NewTask {
     let proposal = TaskCommand::Submit(vec![task.clone()]).into();
     NewTask {
-        key: Some(RequestKey::new(IdempotencyKey::new(key).unwrap(), caller, &proposal)),
+        key: Some(RequestKey::new(IdempotencyKey::new(key).unwrap(), node, agent, &proposal)),
         ..task
     }
 }

@@ -95,16 +95,12 @@ impl AuctionLedger<'_> {
     }
 
     /// Sells the lot: pays the price from the hold to the seller, and releases the rest.
-    pub fn sell(
-        &mut self,
-        outcome: &mut AuctionOutcome,
-        (hold, bid): (u64, Credits),
-        price: Credits,
-    ) {
+    pub fn sell(&mut self, outcome: &mut AuctionOutcome, hold: u64, bid: Credits, price: Credits) {
         let Some(winner) = self.ledger.hold(hold).map(|hold| hold.from.clone()) else { return };
-        let why = (hold, PostingReason::Captured as fn(u64) -> PostingReason);
+
         let seller = self.seller.clone();
-        let paid = self.ledger.capture(self.origin, why, seller.clone(), price);
+        let paid =
+            self.ledger.capture(self.origin, hold, PostingReason::Captured, seller.clone(), price);
         let (from, reason) = (winner.clone(), PaymentReason::Payment);
         outcome.payments.push(AuctionPayment { from, to: seller, amount: paid, reason });
         let rest = bid.saturating_sub(paid);
@@ -119,8 +115,9 @@ impl AuctionLedger<'_> {
     /// seller would let a seller bid through a shill, and withhold the reveal at no cost.
     pub fn forfeit(&mut self, outcome: &mut AuctionOutcome, hold: u64, fee: Credits) {
         let Some(held) = self.ledger.hold(hold).cloned() else { return };
-        let why = (hold, PostingReason::Forfeited as fn(u64) -> PostingReason);
-        let amount = self.ledger.capture(self.origin, why, Account::Fees, fee);
+
+        let amount =
+            self.ledger.capture(self.origin, hold, PostingReason::Forfeited, Account::Fees, fee);
         let (from, reason) = (held.from.clone(), PaymentReason::Forfeit);
         outcome.payments.push(AuctionPayment { from, to: Account::Fees, amount, reason });
         let rest = held.amount.saturating_sub(amount);

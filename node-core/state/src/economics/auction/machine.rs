@@ -60,14 +60,14 @@ impl Auctions {
     ) -> Result<AuctionResponse, AuctionError> {
         match act {
             AuctionCommand::Create { seller, terms } => {
-                self.create(ledger, wished, (&seller, terms), facts)
+                self.create(ledger, wished, &seller, terms, facts)
             }
             AuctionCommand::Offer { auction, offers } => {
                 if offers.len() > AuctionCommand::MOST {
                     return Err(AuctionError::Full { capacity: AuctionCommand::MOST });
                 }
                 let take = |(party, offer): (Party, AuctionOffer)| {
-                    self.offer(ledger, wished, (auction, &party, &offer), facts)
+                    self.offer(ledger, wished, auction, &party, &offer, facts)
                 };
                 Ok(AuctionResponse::Offered(offers.into_iter().map(take).collect()))
             }
@@ -78,7 +78,7 @@ impl Auctions {
                 })
             }
             AuctionCommand::Close { auction, seller } => {
-                self.check_seller(ledger, wished, (auction, &seller))?;
+                self.check_seller(ledger, wished, auction, &seller)?;
                 ledger.record_instance(wished.by, &seller);
                 Ok(AuctionResponse::Proceeded {
                     phase: self.end_phase(ledger, wished, auction, facts),
@@ -86,12 +86,12 @@ impl Auctions {
             }
             AuctionCommand::Cancel { auction, seller, reason } => {
                 check_count("a reason", reason.len(), Self::MAX_TEXT)?;
-                self.check_seller(ledger, wished, (auction, &seller))?;
+                self.check_seller(ledger, wished, auction, &seller)?;
                 ledger.record_instance(wished.by, &seller);
-                self.cancel(ledger, wished, (auction, reason), facts)
+                self.cancel(ledger, wished, auction, reason, facts)
             }
             AuctionCommand::Asked { auction, asked, silent } => {
-                self.record_solicitation(wished, auction, (asked, silent))
+                self.record_solicitation(wished, auction, asked, silent)
             }
         }
     }
@@ -143,7 +143,8 @@ impl Auctions {
         &mut self,
         ledger: &mut Ledger,
         wished: &ProposalOrigin,
-        (seller, terms): (&Party, AuctionTerms),
+        seller: &Party,
+        terms: AuctionTerms,
         facts: &mut Vec<EventKind>,
     ) -> Result<AuctionResponse, AuctionError> {
         let kind = check(&terms)?;
@@ -185,7 +186,9 @@ impl Auctions {
         &mut self,
         ledger: &mut Ledger,
         wished: &ProposalOrigin,
-        (number, party, offer): (u64, &Party, &AuctionOffer),
+        number: u64,
+        party: &Party,
+        offer: &AuctionOffer,
         facts: &mut Vec<EventKind>,
     ) -> Result<OfferTaken, AuctionError> {
         let bidder = ledger.account_of(wished.by, party)?;
@@ -241,7 +244,8 @@ impl Auctions {
         &mut self,
         ledger: &mut Ledger,
         wished: &ProposalOrigin,
-        (number, reason): (u64, String),
+        number: u64,
+        reason: String,
         facts: &mut Vec<EventKind>,
     ) -> Result<AuctionResponse, AuctionError> {
         let Some(mut auction) = self.open.remove(number) else {
@@ -270,7 +274,8 @@ impl Auctions {
         &mut self,
         wished: &ProposalOrigin,
         number: u64,
-        (solicited, mut silent): (u32, Vec<Name>),
+        solicited: u32,
+        mut silent: Vec<Name>,
     ) -> Result<AuctionResponse, AuctionError> {
         silent.truncate(Self::SILENT);
         let noted = self.open.update(number, |auction| {
@@ -338,7 +343,8 @@ impl Auctions {
         &self,
         ledger: &Ledger,
         wished: &ProposalOrigin,
-        (number, seller): (u64, &Party),
+        number: u64,
+        seller: &Party,
     ) -> Result<(), AuctionError> {
         let account = ledger.account_of(wished.by, seller)?;
         let auction = self.open.get(number).ok_or_else(|| self.not_open_error(number))?;

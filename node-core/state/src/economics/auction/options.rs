@@ -47,7 +47,8 @@ impl AuctionOptionSpec {
     pub const fn ms(
         name: &'static str,
         default: u64,
-        (min, max): (u64, u64),
+        min: u64,
+        max: u64,
         doc: &'static str,
     ) -> Self {
         Self { name, unit: AuctionUnit::Ms, default: Some(default), min, max, doc }

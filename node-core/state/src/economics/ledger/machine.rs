@@ -61,9 +61,11 @@ impl Ledger {
                 facts.push(EventKind::CreditsIssued { to: to.clone(), amount });
                 self.post(
                     wished,
-                    (Account::Issue, to),
+                    Account::Issue,
+                    to,
                     amount,
-                    (PostingReason::Issued, PostingContext::default()),
+                    PostingReason::Issued,
+                    PostingContext::default(),
                 );
             }
             LedgerCommand::Transfer { from, to, amount } => {
@@ -72,19 +74,21 @@ impl Ledger {
                 self.record_instance(wished.by, &from);
                 self.post(
                     wished,
-                    (account, to),
+                    account,
+                    to,
                     amount,
-                    (PostingReason::Transferred, PostingContext::default()),
+                    PostingReason::Transferred,
+                    PostingContext::default(),
                 );
             }
             LedgerCommand::Hold { from, to, amount, span } => {
-                return self.hold_for(wished, &from, (to, amount), span);
+                return self.hold_for(wished, &from, to, amount, span);
             }
             LedgerCommand::Capture { hold, by, amount } => {
-                self.capture_for_party(wished, (hold, &by), amount)?;
+                self.capture_for_party(wished, hold, &by, amount)?;
             }
             LedgerCommand::Release { hold, by } => {
-                self.for_party(wished, (hold, &by))?;
+                self.for_party(wished, hold, &by)?;
                 self.record_instance(wished.by, &by);
                 self.release(wished, hold);
             }
@@ -204,9 +208,9 @@ impl Ledger {
         hold: CreditHold,
     ) -> u64 {
         self.held = self.held.saturating_add(1);
-        let pair = (hold.from.clone(), Account::Escrow);
-        let cause = (PostingReason::Held(self.held), hold.context());
-        self.post(wished, pair, hold.amount, cause);
+        let debit = hold.from.clone();
+        let reason = PostingReason::Held(self.held);
+        self.post(wished, debit, Account::Escrow, hold.amount, reason, hold.context());
         if let CreditHoldEnd::At { clock, .. } = hold.end {
             self.schedule.insert((clock, self.held));
         }
@@ -242,8 +246,14 @@ impl Ledger {
         }
         let balance = u64::try_from(self.balance(account)).unwrap_or_default();
         let balance = Credits::new(balance).unwrap_or_default();
-        let pair = (account.clone(), heir.clone());
-        self.post(wished, pair, balance, (PostingReason::Transferred, PostingContext::default()));
+        self.post(
+            wished,
+            account.clone(),
+            heir.clone(),
+            balance,
+            PostingReason::Transferred,
+            PostingContext::default(),
+        );
         Ok(())
     }
 
@@ -254,8 +264,14 @@ impl Ledger {
         number: u64,
     ) -> Option<(Account, Credits)> {
         let hold = self.remove_hold(number)?;
-        let pair = (Account::Escrow, hold.from.clone());
-        self.post(wished, pair, hold.amount, (PostingReason::Released(number), hold.context()));
+        self.post(
+            wished,
+            Account::Escrow,
+            hold.from.clone(),
+            hold.amount,
+            PostingReason::Released(number),
+            hold.context(),
+        );
         Some((hold.from, hold.amount))
     }
 
@@ -264,17 +280,24 @@ impl Ledger {
     pub(in crate::economics) fn capture(
         &mut self,
         wished: &ProposalOrigin,
-        (number, reason): (u64, fn(u64) -> PostingReason),
+        number: u64,
+        reason: fn(u64) -> PostingReason,
         to: Account,
         amount: Credits,
     ) -> Credits {
         let Some(hold) = self.remove_hold(number) else { return Credits::ZERO };
         let paid = amount.min(hold.amount);
         let within = hold.context();
-        self.post(wished, (Account::Escrow, to), paid, (reason(number), within.clone()));
+        self.post(wished, Account::Escrow, to, paid, reason(number), within.clone());
         let rest = hold.amount.saturating_sub(paid);
-        let pair = (Account::Escrow, hold.from);
-        self.post(wished, pair, rest, (PostingReason::Released(number), within));
+        self.post(
+            wished,
+            Account::Escrow,
+            hold.from,
+            rest,
+            PostingReason::Released(number),
+            within,
+        );
         paid
     }
 
@@ -329,7 +352,8 @@ impl Ledger {
         &mut self,
         wished: &ProposalOrigin,
         from: &Party,
-        (to, amount): (Account, Credits),
+        to: Account,
+        amount: Credits,
         span: Duration,
     ) -> Result<LedgerResponse, LedgerError> {
         if span < Self::SHORTEST_HOLD || span > Self::LONGEST_HOLD {
@@ -351,10 +375,11 @@ impl Ledger {
     fn capture_for_party(
         &mut self,
         wished: &ProposalOrigin,
-        (number, by): (u64, &Party),
+        number: u64,
+        by: &Party,
         amount: Option<Credits>,
     ) -> Result<(), LedgerError> {
-        let (held, to) = self.for_party(wished, (number, by))?;
+        let (held, to) = self.for_party(wished, number, by)?;
         let amount = amount.unwrap_or(held);
         if amount.is_zero() {
             return Err(LedgerError::ZeroAmount);
@@ -364,7 +389,7 @@ impl Ledger {
         }
         self.ensure_capacity(&to)?;
         self.record_instance(wished.by, by);
-        self.capture(wished, (number, PostingReason::Captured), to, amount);
+        self.capture(wished, number, PostingReason::Captured, to, amount);
         Ok(())
     }
 
@@ -372,7 +397,8 @@ impl Ledger {
     fn for_party(
         &self,
         wished: &ProposalOrigin,
-        (number, by): (u64, &Party),
+        number: u64,
+        by: &Party,
     ) -> Result<(Credits, Account), LedgerError> {
         let account = self.account_of(wished.by, by)?;
         let (held, to, ends) = self.timed_hold(number)?;
@@ -410,9 +436,11 @@ impl Ledger {
     fn post(
         &mut self,
         wished: &ProposalOrigin,
-        (debit, credit): (Account, Account),
+        debit: Account,
+        credit: Account,
         amount: Credits,
-        (reason, within): (PostingReason, PostingContext),
+        reason: PostingReason,
+        within: PostingContext,
     ) {
         if amount.is_zero() {
             return;

@@ -41,7 +41,8 @@ impl Ledger {
         &mut self,
         wished: &ProposalOrigin,
         task: u64,
-        (party, amount): (&Party, Credits),
+        party: &Party,
+        amount: Credits,
     ) {
         self.record_instance(wished.by, party);
         let from = party.account(wished.by);
@@ -55,10 +56,11 @@ impl Ledger {
         &mut self,
         wished: &ProposalOrigin,
         task: u64,
-        (to, price): (Account, Credits),
+        to: Account,
+        price: Credits,
     ) {
         if let Some(hold) = self.of_tasks.remove(&task) {
-            self.capture(wished, (hold, PostingReason::Captured), to, price);
+            self.capture(wished, hold, PostingReason::Captured, to, price);
         }
     }
 

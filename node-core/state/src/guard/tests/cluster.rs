@@ -24,7 +24,7 @@ fn all_nodes_together_keep_the_rate_for_every_seed() {
         cluster.run();
 
         let (count, burst) = (u64::from(cluster.quota().count), u64::from(cluster.quota().burst));
-        assert_bound(&cluster.passed, (count, burst), seed);
+        assert_bound(&cluster.passed, count, burst, seed);
         // Liveness: under load most of the rate is admitted, although one node is down half of the
         // time, and there is sometimes no leader.
         let whole = burst + count * SPAN / 1_000_000;
@@ -44,14 +44,14 @@ fn nodes_without_a_majority_add_at_most_their_share() {
 
         let (count, burst) = (u64::from(cluster.quota().count), u64::from(cluster.quota().burst));
         let part = |whole: u64| (whole / NODES).max(1);
-        assert_bound(&cluster.passed, (count + part(count), burst + part(burst)), seed);
+        assert_bound(&cluster.passed, count + part(count), burst + part(burst), seed);
         assert!(cluster.passed_by[0] > 0, "seed {seed}: fail-open");
     }
 }
 
 /// Asserts that no interval has more than the burst plus the rate over the interval and one more
 /// second.
-fn assert_bound(passed: &[u64], (count, burst): (u64, u64), seed: u64) {
+fn assert_bound(passed: &[u64], count: u64, burst: u64, seed: u64) {
     let mut window = VecDeque::new();
     for span in [1_000, 100_000, 1_000_000, 5_000_000] {
         window.clear();
@@ -134,8 +134,7 @@ impl Cluster {
 
     fn ask(&mut self, now: u64, node: usize) {
         let parties = u32::try_from(NODES).unwrap();
-        let who = (&self.rule, None);
-        match self.nodes[node].take(Instant(now), who, parties) {
+        match self.nodes[node].take(Instant(now), &self.rule, None, parties) {
             TokenDecision::Passed => {
                 self.passed.push(now);
                 self.passed_by[node] += 1;
@@ -167,8 +166,7 @@ impl Cluster {
 
     fn tell(&mut self, now: u64) {
         for (_, node, since, drawn) in self.answered.extract_if(.., |answer| answer.0 <= now) {
-            let moments = (Instant(now), Instant(since));
-            self.nodes[node].on_grant(moments, (&self.rule, None), drawn);
+            self.nodes[node].on_grant(Instant(now), Instant(since), &self.rule, None, drawn);
         }
     }
 }

@@ -65,7 +65,7 @@ fn rule_matches_a_name_or_a_prefix() {
 fn burst_passes_at_once_and_then_one_each_interval() {
     let mut limiter = Limiter::default();
     let rule = here(quota(10, 3));
-    let mut ask = |ms| limiter.take(at(ms), (&rule, None), 1) == TokenDecision::Passed;
+    let mut ask = |ms| limiter.take(at(ms), &rule, None, 1) == TokenDecision::Passed;
 
     assert_eq!(
         [0, 0, 0, 0, 99, 100, 150, 200].map(&mut ask),
@@ -77,9 +77,9 @@ fn burst_passes_at_once_and_then_one_each_interval() {
 fn refused_caller_gets_a_retry_time() {
     let mut limiter = Limiter::default();
     let rule = here(quota(10, 1));
-    limiter.take(at(0), (&rule, None), 1);
+    limiter.take(at(0), &rule, None, 1);
 
-    let refused = limiter.take(at(40), (&rule, None), 1);
+    let refused = limiter.take(at(40), &rule, None, 1);
 
     let limited = RateLimited { retry: Duration::from_millis(60), shortage: Shortage::Rate };
     assert_eq!(refused, TokenDecision::Limited(limited));
@@ -91,7 +91,7 @@ fn each_caller_has_its_own_rate() {
     let rule = here(quota(1, 1));
     let [a, b] = ["a", "b"].map(|name| Name::new(name).unwrap());
 
-    let taken = [&a, &a, &b].map(|actor| limiter.take(at(0), (&rule, Some(actor)), 1));
+    let taken = [&a, &a, &b].map(|actor| limiter.take(at(0), &rule, Some(actor), 1));
 
     assert_eq!((taken[0], taken[2]), (TokenDecision::Passed, TokenDecision::Passed));
     assert!(matches!(taken[1], TokenDecision::Limited(_)));
@@ -102,11 +102,11 @@ fn each_caller_has_its_own_rate() {
 fn unused_tokens_are_returned() {
     let mut limiter = Limiter::default();
     let rule = here(quota(1, 1));
-    limiter.take(at(0), (&rule, None), 1);
+    limiter.take(at(0), &rule, None, 1);
 
-    limiter.return_tokens(at(1), (&rule, None));
+    limiter.return_tokens(at(1), &rule, None);
 
-    assert_eq!(limiter.take(at(1), (&rule, None), 1), TokenDecision::Passed);
+    assert_eq!(limiter.take(at(1), &rule, None, 1), TokenDecision::Passed);
 }
 
 #[test]
@@ -115,12 +115,12 @@ fn idle_callers_are_evicted_above_the_limit() {
     let rule = here(quota(1, 1));
     let name = |number: usize| Name::new(&format!("a{number}")).unwrap();
     for number in 0..Limiter::CAPACITY {
-        limiter.take(at(0), (&rule, Some(&name(number))), 1);
+        limiter.take(at(0), &rule, Some(&name(number)), 1);
     }
     let one_more = name(Limiter::CAPACITY);
 
-    let crowded = limiter.take(at(500), (&rule, Some(&one_more)), 1);
-    let later = limiter.take(at(1_000), (&rule, Some(&one_more)), 1);
+    let crowded = limiter.take(at(500), &rule, Some(&one_more), 1);
+    let later = limiter.take(at(1_000), &rule, Some(&one_more), 1);
 
     assert!(matches!(
         crowded,
@@ -177,9 +177,9 @@ fn without_a_majority_a_rule_fails_open_or_closed() {
     let (open, closed) = (rule(NoMajorityPolicy::Open), rule(NoMajorityPolicy::Closed));
     let ask = |rule: &RateRule| {
         let mut limiter = Limiter::default();
-        assert!(matches!(limiter.take(at(0), (rule, None), 2), TokenDecision::Draw(_)));
-        limiter.on_grant((at(1), at(0)), (rule, None), None);
-        [2, 2, 2].map(|ms| limiter.take(at(ms), (rule, None), 2))
+        assert!(matches!(limiter.take(at(0), rule, None, 2), TokenDecision::Draw(_)));
+        limiter.on_grant(at(1), at(0), rule, None, None);
+        [2, 2, 2].map(|ms| limiter.take(at(ms), rule, None, 2))
     };
 
     let [first, second, third] = ask(&open);
@@ -200,12 +200,12 @@ fn token_grant_expires_a_second_after_its_request() {
     let scope = RateScope::Cluster(NoMajorityPolicy::Closed);
     let rule = RateRule { scope, ..here(quota(10, 5)) };
     let mut limiter = Limiter::default();
-    assert!(matches!(limiter.take(at(0), (&rule, None), 1), TokenDecision::Draw(_)));
+    assert!(matches!(limiter.take(at(0), &rule, None, 1), TokenDecision::Draw(_)));
     let drawn = TokenGrant { count: 5, next: Duration::ZERO };
 
-    limiter.on_grant((at(400), at(0)), (&rule, None), Some(drawn));
+    limiter.on_grant(at(400), at(0), &rule, None, Some(drawn));
 
-    assert_eq!(limiter.take(at(999), (&rule, None), 1), TokenDecision::Passed);
-    limiter.return_tokens(at(1_000), (&rule, None));
-    assert!(matches!(limiter.take(at(1_000), (&rule, None), 1), TokenDecision::Draw(_)));
+    assert_eq!(limiter.take(at(999), &rule, None, 1), TokenDecision::Passed);
+    limiter.return_tokens(at(1_000), &rule, None);
+    assert!(matches!(limiter.take(at(1_000), &rule, None, 1), TokenDecision::Draw(_)));
 }

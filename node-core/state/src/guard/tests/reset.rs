@@ -15,8 +15,8 @@ fn reset_refills_the_rate_of_a_node_for_all_or_for_one() {
     let mut limiter = Limiter::default();
     let (rule, [alice, bob]) = (rule(RateScope::Node), ["alice", "bob"].map(name));
     for actor in [&alice, &bob] {
-        assert_eq!(limiter.take(at(0), (&rule, Some(actor)), 1), TokenDecision::Passed);
-        let used_up = limiter.take(at(0), (&rule, Some(actor)), 1);
+        assert_eq!(limiter.take(at(0), &rule, Some(actor), 1), TokenDecision::Passed);
+        let used_up = limiter.take(at(0), &rule, Some(actor), 1);
         assert!(matches!(
             used_up,
             TokenDecision::Limited(RateLimited { shortage: Shortage::Rate, .. })
@@ -27,11 +27,11 @@ fn reset_refills_the_rate_of_a_node_for_all_or_for_one() {
 
     limiter.reset(&reset(Some(&alice)));
 
-    assert_eq!(limiter.take(at(0), (&rule, Some(&alice)), 1), TokenDecision::Passed);
-    assert!(matches!(limiter.take(at(0), (&rule, Some(&bob)), 1), TokenDecision::Limited(_)));
+    assert_eq!(limiter.take(at(0), &rule, Some(&alice), 1), TokenDecision::Passed);
+    assert!(matches!(limiter.take(at(0), &rule, Some(&bob), 1), TokenDecision::Limited(_)));
     limiter.reset(&reset(None));
     for actor in [&alice, &bob] {
-        assert_eq!(limiter.take(at(0), (&rule, Some(actor)), 1), TokenDecision::Passed);
+        assert_eq!(limiter.take(at(0), &rule, Some(actor), 1), TokenDecision::Passed);
     }
 }
 
@@ -45,17 +45,17 @@ fn reset_refills_the_rate_of_the_cluster_in_the_log_and_on_the_node() {
         log.grant(&QuotaRequest { key, quota: rule.quota, want: 1, clock: 5 }).unwrap()
     };
     assert_eq!(draw(&mut log).count, 1);
-    assert!(matches!(limiter.take(at(0), (&rule, None), 1), TokenDecision::Draw(_)));
+    assert!(matches!(limiter.take(at(0), &rule, None, 1), TokenDecision::Draw(_)));
     let drawn @ TokenGrant { count: 0, .. } = draw(&mut log) else { panic!("it is used up") };
-    limiter.on_grant((at(0), at(0)), (&rule, None), Some(drawn));
-    assert!(matches!(limiter.take(at(500), (&rule, None), 1), TokenDecision::Limited(_)));
+    limiter.on_grant(at(0), at(0), &rule, None, Some(drawn));
+    assert!(matches!(limiter.take(at(500), &rule, None, 1), TokenDecision::Limited(_)));
     let standing = log.state(&rate_key(&rule.operation, None), &rule.quota, 5);
     assert_eq!((standing.left, standing.full_in), (0, Duration::from_secs(1)));
 
     assert_eq!(log.reset(reset(None)), Ok(1));
     log.resets_after(0).for_each(|wish| limiter.reset(wish));
 
-    assert!(matches!(limiter.take(at(500), (&rule, None), 1), TokenDecision::Draw(_)));
+    assert!(matches!(limiter.take(at(500), &rule, None, 1), TokenDecision::Draw(_)));
     assert_eq!(draw(&mut log).count, 1);
     assert_eq!((log.last_reset(), log.resets_after(1).count()), (1, 0));
 }

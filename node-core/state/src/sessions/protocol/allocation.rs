@@ -210,12 +210,12 @@ fn fill(there: u64, wanted: &[u64], weights: &[u64]) -> Vec<u64> {
         active = hungry;
     }
     left -= active.iter().map(|&place| at(&given, place)).sum::<u64>();
-    distribute_remainder(left, &mut given, (&active, weights));
+    distribute_remainder(left, &mut given, &active, weights);
     given
 }
 
 /// Distributes the units left over by rounding: fewer than participants that want more.
-fn distribute_remainder(left: u64, given: &mut [u64], (active, weights): (&[usize], &[u64])) {
+fn distribute_remainder(left: u64, given: &mut [u64], active: &[usize], weights: &[u64]) {
     let mut order = active.to_vec();
     // Units per weight in ascending order: a/v < b/w if a·w < b·v.
     order.sort_by(|&one, &other| {

@@ -45,7 +45,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let view = node.view_now().await.map_err(|error| refused("node.list", &error))?;
     let places = view.nodes.iter().map(|it| it.id);
     for (number, (takes, place)) in TAKES.into_iter().zip(places).enumerate() {
-        start(&node, (number, takes), (&site, place)).await?;
+        start(&node, number, takes, &site, place).await?;
     }
     let mut each_second = 0.0;
     for number in 0..TAKES.len() {
@@ -66,8 +66,10 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
 /// Starts an agent on a node. The agent has an additional capability that no other agent has.
 async fn start(
     node: &NodeHandle,
-    (number, takes): (usize, f64),
-    (site, place): (&Site, NodeId),
+    number: usize,
+    takes: f64,
+    site: &Site,
+    place: NodeId,
 ) -> Result<(), BenchError> {
     let name = name("bidder", number)?;
     let effects = site.path().join(format!("effects-{number}"));

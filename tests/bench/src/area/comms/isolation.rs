@@ -26,7 +26,8 @@ const PAIRS: usize = 10;
 /// Call rate with the sleeping agent relative to the rate without, for each measured run.
 pub(super) async fn ratios(
     node: &NodeHandle,
-    (near, slow): (&RpcCall, &RpcCall),
+    near: &RpcCall,
+    slow: &RpcCall,
 ) -> Result<Vec<f64>, BenchError> {
     let callers = Callers::start(node, near);
     let mut ratios = Vec::new();

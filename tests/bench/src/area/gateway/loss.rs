@@ -47,7 +47,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     for (name, copies, [failures, wait]) in SERVICES {
         let [gate, lost, _] = &nodes;
         let number = u32::try_from(copies.len()).unwrap_or_default();
-        let target = run(gate, lost, (name, number, None)).await?;
+        let target = run(gate, lost, name, number, None).await?;
         let (mut failed, mut waits) = (Vec::new(), Vec::new());
         for run in 0..=RUNS {
             place(&nodes, copies).await?;

@@ -12,7 +12,8 @@ use crate::{backend::MODEL, error::BenchError, peer::PeerServer, site::Site};
 pub(super) fn start(
     site: &Site,
     folder: &Path,
-    (from, to): (u16, u16),
+    from: u16,
+    to: u16,
 ) -> Result<Option<PeerServer>, BenchError> {
     let server = json!({
         "model": format!("openai/{MODEL}"),

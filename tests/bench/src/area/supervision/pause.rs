@@ -53,7 +53,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         gaps.extend((turn >= WARM_UP).then(|| ms(gap)));
     }
     report.median("handoff_pause_p50", "ms", &gaps);
-    report.quantile(("handoff_pause_p99", "ms"), &gaps, 99);
+    report.quantile("handoff_pause_p99", "ms", &gaps, 99);
     node.kill().await;
     Ok(())
 }

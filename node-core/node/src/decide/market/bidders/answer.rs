@@ -60,7 +60,8 @@ impl RevealReply {
 pub(super) async fn call_agent<T: DeserializeOwned>(
     host: &Host,
     agent: &AgentIdentity,
-    (method, question): (&str, &BidQuestion),
+    method: &str,
+    question: &BidQuestion,
     within: Duration,
 ) -> Option<T> {
     let params = crate::base::json::to_json(question).to_string().into();

@@ -24,7 +24,7 @@ pub(super) async fn open_all(market: Market, host: Host, auction: u64) {
     let unrevealed = || {
         let agents = host.residents();
         let find = |economics: &Economics, clock| {
-            unrevealed_bids(economics, (auction, clock), (market.node(), agents))
+            unrevealed_bids(economics, auction, clock, market.node(), agents)
         };
         market.read_local(find).flatten()
     };
@@ -54,8 +54,10 @@ struct UnrevealedBid {
 /// phase. An agent may restart or arrive during the phase, so an empty list may not be the last.
 fn unrevealed_bids(
     economics: &Economics,
-    (number, clock): (u64, u64),
-    (node, agents): (NodeId, Vec<AgentIdentity>),
+    number: u64,
+    clock: u64,
+    node: NodeId,
+    agents: Vec<AgentIdentity>,
 ) -> Option<Vec<UnrevealedBid>> {
     let auction = economics.auctions().get(number)?;
     if auction.phase != AuctionPhase::Revealing {
@@ -88,7 +90,7 @@ async fn reveal(
         return Some((Party::Owner, offer));
     };
     let opened: RevealReply =
-        answer::call_agent(host, agent, (OPEN, &one.question), RESPONSE_TIMEOUT).await?;
+        answer::call_agent(host, agent, OPEN, &one.question, RESPONSE_TIMEOUT).await?;
     let party = Party::Agent { name: agent.name.clone(), epoch: agent.epoch };
     Some((party, opened.offer()?))
 }
@@ -133,7 +135,7 @@ mod tests {
         }
 
         let count = |agents| {
-            let unrevealed = unrevealed_bids(&economics, (1, 1), (node, agents));
+            let unrevealed = unrevealed_bids(&economics, 1, 1, node, agents);
             unrevealed.map(|unrevealed| unrevealed.len())
         };
 

@@ -105,17 +105,14 @@ impl BiddingAgents {
     async fn request_bids(&mut self, host: &Host, view: &AuctionView, agents: Vec<AgentIdentity>) {
         let half = Duration::from_millis(view.remaining_ms.unwrap_or(0) / 2);
         let within = RESPONSE_TIMEOUT.min(half);
-        let asked =
-            agents.iter().map(|agent| {
-                let account = Account::Agent(agent.name.clone());
-                let balance =
-                    self.market.read_local(|economics, _| economics.ledger().balance(&account));
-                let you = BidderYou { account, balance: balance.unwrap_or_default() };
-                let question = BidQuestion { auction: view.clone(), you };
-                async move {
-                    answer::call_agent::<BidReply>(host, agent, (BID, &question), within).await
-                }
-            });
+        let asked = agents.iter().map(|agent| {
+            let account = Account::Agent(agent.name.clone());
+            let balance =
+                self.market.read_local(|economics, _| economics.ledger().balance(&account));
+            let you = BidderYou { account, balance: balance.unwrap_or_default() };
+            let question = BidQuestion { auction: view.clone(), you };
+            async move { answer::call_agent::<BidReply>(host, agent, BID, &question, within).await }
+        });
         let answers = join_all(asked).await;
         for (agent, answer) in agents.iter().zip(answers) {
             let Some(seat) = self.agents.get_mut(&agent.name) else { continue };

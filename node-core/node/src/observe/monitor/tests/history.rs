@@ -20,7 +20,7 @@ fn minutes_are_read_in_order_and_within_the_range() {
         history.append(&minute(at, 2)).unwrap();
     }
 
-    let read = history.read((HOUR * 60 - 2, HOUR * 60 + 1), |_| true).unwrap();
+    let read = history.read(HOUR * 60 - 2, HOUR * 60 + 1, |_| true).unwrap();
 
     let times: Vec<u64> = read.iter().map(|minute| minute.at).collect();
     assert_eq!(times, [HOUR * 60 - 2, HOUR * 60 - 1, HOUR * 60]);
@@ -33,7 +33,7 @@ fn only_requested_series_are_loaded() {
     let history = MetricHistory::new(folder.path().to_owned());
     history.append(&minute(HOUR * 60, 20)).unwrap();
 
-    let read = history.read((0, u64::MAX), |subject| subject.node().is_some()).unwrap();
+    let read = history.read(0, u64::MAX, |subject| subject.node().is_some()).unwrap();
 
     assert_eq!(read[0].of.len(), 1);
 }
@@ -49,12 +49,12 @@ fn torn_tail_hides_no_earlier_minute() {
 
     for cut in [1, 9, 200] {
         fs::write(&path, &whole[..whole.len() - cut]).unwrap();
-        assert_eq!(history.read((0, u64::MAX), |_| true).unwrap().len(), 1, "{cut}");
+        assert_eq!(history.read(0, u64::MAX, |_| true).unwrap().len(), 1, "{cut}");
     }
     let mut flipped = whole;
     *flipped.last_mut().unwrap() ^= 1;
     fs::write(&path, flipped).unwrap();
-    assert_eq!(history.read((0, u64::MAX), |_| true).unwrap().len(), 1);
+    assert_eq!(history.read(0, u64::MAX, |_| true).unwrap().len(), 1);
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn wrong_clock_deletes_no_hour() {
         history.append(&minute(hour * 60, 1)).unwrap();
     }
 
-    assert_eq!(history.read((HOUR * 60, (HOUR + 3) * 60), |_| true).unwrap().len(), 3);
+    assert_eq!(history.read(HOUR * 60, (HOUR + 3) * 60, |_| true).unwrap().len(), 3);
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn another_format_is_not_read() {
     let history = MetricHistory::new(folder.path().to_owned());
     fs::write(folder.path().join(format!("{HOUR}.hour")), b"covey-m9 and more").unwrap();
 
-    assert_eq!(history.read((0, u64::MAX), |_| true).unwrap(), []);
+    assert_eq!(history.read(0, u64::MAX, |_| true).unwrap(), []);
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn hours_are_deleted_after_a_day_or_above_the_size_limit() {
     for hour in HOUR..HOUR + 30 {
         history.append(&minute(hour * 60, 20)).unwrap();
     }
-    let of_a_day = history.read((0, u64::MAX), |_| true).unwrap();
+    let of_a_day = history.read(0, u64::MAX, |_| true).unwrap();
     assert_eq!(of_a_day.first().unwrap().at, (HOUR + 5) * 60);
 
     let small = history.with_max_len(4_000);

@@ -16,7 +16,7 @@ pub(super) const KIND: AuctionKind = AuctionKind {
         AuctionOptionSpec::credits("start", None, "Initial price."),
         AuctionOptionSpec::credits("floor", Some(0), "Lowest price."),
         AuctionOptionSpec::credits("step", None, "Reduction per step."),
-        AuctionOptionSpec::ms("interval", 1_000, (10, 86_400_000), "Time between two steps."),
+        AuctionOptionSpec::ms("interval", 1_000, 10, 86_400_000, "Time between two steps."),
     ],
     offers: &["accept"],
 };
@@ -84,7 +84,7 @@ impl Mechanism for Dutch {
         let hold = room.hold(bidder, price)?;
         self.taken = Some((bidder.clone(), price, room.clock()));
         let mut outcome = AuctionOutcome::default();
-        room.sell(&mut outcome, (hold, price), price);
+        room.sell(&mut outcome, hold, price, price);
         Ok((OfferTaken::Won { price }, Some(outcome)))
     }
 

@@ -22,7 +22,8 @@ pub(super) const KIND: AuctionKind = AuctionKind {
         AuctionOptionSpec::ms(
             "extension",
             0,
-            (0, 3_600_000),
+            0,
+            3_600_000,
             "Late bids extend the auction by \
             this time, against sniping; 0: off.",
         ),
@@ -154,7 +155,7 @@ impl Mechanism for English {
     fn end_phase(&mut self, room: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
         let mut outcome = AuctionOutcome::default();
         if let (Some(hold), Some(best)) = (self.hold.take(), self.rungs.back()) {
-            room.sell(&mut outcome, (hold, best.amount), best.amount);
+            room.sell(&mut outcome, hold, best.amount, best.amount);
             self.sold = true;
         }
         Some(outcome)

@@ -23,7 +23,7 @@ use crate::economics::auction::{
 /// Options of both kinds.
 pub(super) const OPTIONS: &[AuctionOptionSpec] = &[
     AuctionOptionSpec::credits("reserve", Some(0), "Minimum price."),
-    AuctionOptionSpec::ms("reveal", 10_000, (100, 86_400_000), "Duration of the reveal phase."),
+    AuctionOptionSpec::ms("reveal", 10_000, 100, 86_400_000, "Duration of the reveal phase."),
 ];
 
 /// Offer types of both kinds.
@@ -94,7 +94,7 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
         let taken = match offer {
             AuctionOffer::Commit(commitment) => self.0.commit(room, bidder, *commitment)?,
             AuctionOffer::Reveal { amount, nonce } => {
-                self.0.reveal(room, bidder, (*amount, nonce))?
+                self.0.reveal(room, bidder, *amount, nonce)?
             }
             AuctionOffer::Bid(_) | AuctionOffer::Accept(_) => return Err(P::KIND.refuses(offer)),
         };
@@ -245,7 +245,8 @@ impl Sealed {
         &mut self,
         room: &mut AuctionLedger<'_>,
         bidder: &Account,
-        (amount, nonce): (Credits, &[u8; 32]),
+        amount: Credits,
+        nonce: &[u8; 32],
     ) -> Result<OfferTaken, AuctionError> {
         let account = || bidder.clone();
         if !self.revealing {
@@ -299,7 +300,7 @@ impl Sealed {
                 SealedCommitment::Open { amount, hold } if Some(place) == best => {
                     let price = price(amount, next, self.reserve);
                     let hold = room.replace_hold(hold, amount);
-                    room.sell(&mut outcome, (hold, amount), price);
+                    room.sell(&mut outcome, hold, amount, price);
                     envelope.seal = SealedCommitment::Done { amount, won: true };
                 }
                 SealedCommitment::Open { amount, hold } if paid.contains(&place) => {
