@@ -56,7 +56,8 @@ mod system {
     }
 
     fn file(app: &AppHandle) -> io::Result<PathBuf> {
-        let (paths, identifier) = (app.path(), &app.config().identifier);
+        let paths = app.path();
+        let identifier = &app.config().identifier;
         let file = if cfg!(target_os = "macos") {
             paths
                 .home_dir()

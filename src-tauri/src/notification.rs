@@ -59,7 +59,9 @@ mod linux {
         static BUS: OnceLock<zbus::Result<Connection>> = OnceLock::new();
 
         let bus = BUS.get_or_init(|| connect(app)).as_ref().map_err(Clone::clone)?;
-        let (replaced, icon, timeout_ms) = (0_u32, "covey-desktop", -1_i32);
+        let replaced = 0_u32;
+        let icon = "covey-desktop";
+        let timeout_ms = -1_i32;
         let actions = vec!["default", "Open"];
         let hints = HashMap::<&str, Value<'_>>::new();
         let reply = bus.call_method(
@@ -81,7 +83,8 @@ mod linux {
     /// Connects to the session bus, and opens the panel at each click from then on.
     fn connect(app: &AppHandle) -> zbus::Result<Connection> {
         let bus = Connection::session()?;
-        let (app, clicks) = (app.clone(), bus.clone());
+        let app = app.clone();
+        let clicks = bus.clone();
         thread::spawn(move || {
             if let Err(error) = follow(&app, &clicks) {
                 tracing::debug!(%error, "clicks on notifications are not followed");

@@ -163,7 +163,8 @@ fn freeze(app: &AppHandle) {
     let (Some(tray), Some(core)) = (app.try_state::<Tray>(), app.try_state::<Core>()) else {
         return;
     };
-    let (item, local) = (tray.freeze.clone(), core.local().clone());
+    let item = tray.freeze.clone();
+    let local = core.local().clone();
     let on = item.is_checked().unwrap_or_default();
     let command = async move {
         let result = local.call("placement.freeze".to_owned(), json!({ "on": on })).await;

@@ -173,7 +173,8 @@ fn build(
             }
         })
         .build()?;
-    let (app, label) = (app.clone(), label.to_owned());
+    let app = app.clone();
+    let label = label.to_owned();
     window.on_window_event(move |event| {
         if matches!(event, WindowEvent::Destroyed) {
             app.state::<Subscriptions>().end(&label);

@@ -165,7 +165,7 @@ pub(crate) fn read(node: &Node) -> Result<u64, String> {
 
 fn value(answer: &Value) -> Result<u64, String> {
     let text = answer["value"].as_str().unwrap_or_default();
-    text.parse().ok().ok_or_else(|| answer.to_string())
+    text.parse().map_err(|_| answer.to_string())
 }
 
 /// Waits until the Raft group of a node reaches `count` voters. The group learns this later than

@@ -109,7 +109,8 @@ fn webhook(lan: &Lan) -> (String, Receiver<Value>) {
         let mut ids = BTreeSet::new();
         for stream in listener.incoming() {
             let mut reader = BufReader::new(stream.unwrap());
-            let (mut line, mut length) = (String::new(), 0);
+            let mut line = String::new();
+            let mut length = 0;
             while reader.read_line(&mut line).unwrap() > 2 {
                 let header = line.to_ascii_lowercase();
                 if let Some(value) = header.strip_prefix("content-length:") {

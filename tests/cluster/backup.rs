@@ -73,7 +73,8 @@ fn guide_brings_back_a_file_the_next_day_and_a_cluster_from_an_export() {
 #[test]
 fn emptied_folder_comes_back_and_a_damaged_snapshot_yields_its_intact_files() {
     let Some(cluster) = Cluster::new(1, 0) else { return };
-    let (node, out) = (&cluster.nodes[0], tempfile::tempdir().unwrap());
+    let node = &cluster.nodes[0];
+    let out = tempfile::tempdir().unwrap();
     let path = |name: &str| out.path().join(name).display().to_string();
     let program = format!(
         r#"cd "$COVEY_DATA"; head -c 3000000 /dev/urandom >new; echo ann >customers; mv new orders

@@ -25,7 +25,8 @@ fn clock_that_was_an_hour_ahead_has_no_lasting_effect() {
         node.start();
     }
     cluster.await_all();
-    let (a, b) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let a = &cluster.nodes[0];
+    let b = &cluster.nodes[1];
     a.does(&["schedule", "add", "tick", "*/5 * * * * *", "--", "true"]);
     cluster.run(&builtin("echo", "echo"), Some(b));
 

@@ -56,7 +56,8 @@ impl StoredFile {
     pub(crate) fn new(caller: &Caller, size: usize, limit: Duration) -> io::Result<Self> {
         let mut bytes = vec![0; size];
         File::open("/dev/urandom")?.read_exact(&mut bytes)?;
-        let (mut archive, mut header) = (Builder::new(Vec::new()), Header::new_gnu());
+        let mut archive = Builder::new(Vec::new());
+        let mut header = Header::new_gnu();
         header.set_size(size as u64);
         header.set_mode(0o644);
         archive.append_data(&mut header, "file", &*bytes)?;

@@ -79,7 +79,8 @@ fn lose_node(cluster: &mut Cluster, journal: &Journal, instance: &Value) -> Valu
     journal.await_entries(1);
 
     cluster.nodes[lost].start();
-    let (lost, asked) = (&cluster.nodes[lost], &cluster.nodes[asked]);
+    let lost = &cluster.nodes[lost];
+    let asked = &cluster.nodes[asked];
     let last = last_entry(&earlier, u64::MAX);
     // The last snapshot may have had every entry.
     if found["file"].as_u64() < Some(last) {

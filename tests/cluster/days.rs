@@ -30,7 +30,8 @@ fn random_faults_lose_no_entry_and_repeat_no_job() {
     let scratch = tempfile::tempdir().unwrap();
     let start = |database| Journal::with_defaults(&cluster.nodes[0], database, scratch.path());
     let journals = DATABASES.map(start);
-    let (mut given_up, jobs) = (BTreeSet::new(), scratch.path().join("jobs"));
+    let mut given_up = BTreeSet::new();
+    let jobs = scratch.path().join("jobs");
     await_calm(&cluster, &journals);
 
     for round in (0..1_000).take_while(|_| Instant::now() < end) {
@@ -81,7 +82,8 @@ fn person_continues_from_the_standby_after_a_power_cut() {
     let scratch = tempfile::tempdir().unwrap();
     let journals = [Journal::with_defaults(&cluster.nodes[0], "sqlite", scratch.path())];
     await_calm(&cluster, &journals);
-    let (lost, journal) = (holder(&cluster, "sqlite"), &journals[0]);
+    let lost = holder(&cluster, "sqlite");
+    let journal = &journals[0];
     let known = journal.await_entries(300);
     let copied = cluster.nodes[1 - lost].agent("sqlite")["data"]["taken"].as_u64();
 
@@ -110,7 +112,8 @@ fn person_continues_from_the_standby_after_a_power_cut() {
 /// Causes a fault and ends it. Returns its name, and `true` if it permits a takeover.
 fn strike(cluster: &mut Cluster, victim: usize, dice: &mut Dice) -> (&'static str, bool) {
     let Cluster { lan, nodes } = cluster;
-    let (is_long, node) = (dice.chance(500), &mut nodes[victim]);
+    let is_long = dice.chance(500);
+    let node = &mut nodes[victim];
     let time = if is_long { LONG } else { BRIEF };
     match dice.below(7) {
         0 => {
@@ -195,7 +198,8 @@ fn settle_conflicts(
     journal: &Journal,
     given_up: &mut BTreeSet<String>,
 ) -> usize {
-    let (asked, name) = (&cluster.nodes[0], journal.name);
+    let asked = &cluster.nodes[0];
+    let name = journal.name;
     let line = |report: &Value| format!("{} {}", report["epoch"], report["entry"]);
     let acknowledged: Vec<String> =
         journal.reports().iter().filter(|report| report["entry"].is_u64()).map(line).collect();
@@ -204,7 +208,8 @@ fn settle_conflicts(
         let present = entries(&folder.join("files"));
         let is_missing = |it: &&String| !present.contains(*it) && !given_up.contains(*it);
         let missing: BTreeSet<String> = acknowledged.iter().filter(is_missing).cloned().collect();
-        let (conflicts, mut listed) = (journal.conflicts(asked), BTreeSet::new());
+        let conflicts = journal.conflicts(asked);
+        let mut listed = BTreeSet::new();
         for id in &conflicts {
             let scratch = tempfile::tempdir().unwrap();
             let files = scratch.path().join("files");

@@ -54,7 +54,8 @@ fn client_histories_are_linearizable_under_faults() {
             eventually("it reads", PATIENCE, || site.read_all(node));
         }
         let history = site.history.lock().unwrap();
-        let (answered, undone) = (history.answered(), history.undone());
+        let answered = history.answered();
+        let undone = history.undone();
         println!("round {round}, {fault}: {answered} answered, {undone} not done");
         assert_eq!(history.check(false), Ok(()), "round {round}, {fault}");
     }

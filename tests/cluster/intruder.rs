@@ -78,7 +78,8 @@ fn besieged(siege: impl Fn(&Lan, &Node)) {
         });
     }
     let before = target.reset_peak();
-    let (over, calls) = (AtomicBool::new(false), AtomicU32::new(0));
+    let over = AtomicBool::new(false);
+    let calls = AtomicU32::new(0);
 
     let slowest = thread::scope(|scope| {
         let calling = scope.spawn(|| {

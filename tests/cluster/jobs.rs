@@ -17,7 +17,8 @@ fn jobs_survive_the_loss_of_a_computer_and_end_with_their_caller() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let folder = tempfile::tempdir().unwrap();
     let [caller, other, lost] = &mut cluster.nodes[..] else { panic!("three nodes") };
-    let (caller, other) = (&*caller, &*other);
+    let caller = &*caller;
+    let other = &*other;
 
     let expected: Vec<String> = (1..=JOBS).map(|number| number.to_string()).collect();
     let printed = thread::scope(|scope| {
@@ -82,7 +83,8 @@ fn job_does_not_begin_again_when_its_node_replays_the_log() {
     let Some(mut cluster) = Cluster::of_admins(2) else { return };
     let folder = tempfile::tempdir().unwrap();
     let [voter, node] = &mut cluster.nodes[..] else { panic!("two nodes") };
-    let (starts, gate) = (folder.path().join("starts"), folder.path().join("gate"));
+    let starts = folder.path().join("starts");
+    let gate = folder.path().join("gate");
     let script = r#"echo begun >> "$0"; until [ -e "$1" ]; do sleep 0.1; done"#;
     let spec = json!({ "command": ["sh", "-c", script, starts, gate], "node": node.id() });
     eventually("the group agrees", PATIENCE, || read(node));

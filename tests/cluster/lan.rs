@@ -47,7 +47,8 @@ fn accepted_node_is_a_member_within_two_seconds() {
 
     drop(joiner.get("pairing.request", &json!({ "node": host.id() })));
     let (code, _) = eventually("both show a code", Duration::from_secs(10), || {
-        let (asks, asked) = (pairing(&joiner), pairing(&host));
+        let asks = pairing(&joiner);
+        let asked = pairing(&host);
         match (code(&asks["own_request"]), code(&asked["requests"][0])) {
             (Some(one), Some(other)) => Ok((one, other)),
             _ => Err(format!("{asks} {asked}")),
@@ -66,7 +67,8 @@ fn accepted_node_is_a_member_within_two_seconds() {
     assert_eq!(code.0, code.1);
     println!("a member {} ms after the click", took.as_millis());
     assert!(took < Duration::from_secs(2), "{took:?}");
-    let (host, joiner) = (host.get("status.get", &json!({})), joiner.get("status.get", &json!({})));
+    let host = host.get("status.get", &json!({}));
+    let joiner = joiner.get("status.get", &json!({}));
     assert_eq!(host["cluster"], joiner["cluster"]);
     assert_eq!((&host["role"], &joiner["role"]), (&json!("admin"), &json!("operator")));
 }
@@ -119,13 +121,15 @@ fn codes_differ_with_a_man_in_the_middle() {
     drop(as_joiner.get("pairing.request", &json!({ "node": host.id() })));
 
     let (codes, _) = eventually("both ends show a code", Duration::from_secs(10), || {
-        let (asks, asked) = (pairing(joiner), pairing(host));
+        let asks = pairing(joiner);
+        let asked = pairing(host);
         match (code(&asks["own_request"]), code(&asked["requests"][0])) {
             (Some(one), Some(other)) => Ok((one, other)),
             _ => Err(format!("{asks} {asked}")),
         }
     });
-    let (asks, asked) = (pairing(joiner), pairing(host));
+    let asks = pairing(joiner);
+    let asked = pairing(host);
     assert_eq!(
         (&asks["own_request"]["name"], &asked["requests"][0]["name"]),
         (&json!("host"), &json!("joiner"))

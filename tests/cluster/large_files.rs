@@ -177,7 +177,8 @@ fn start_with_data(node: &Node) -> PathBuf {
 /// Replaces the file in a data folder by random bytes, and waits until `standby` keeps them. Returns the
 /// chunks that are new there.
 fn write_version(folder: &Path, version: u32, size: u64, standby: &Node) -> Vec<PathBuf> {
-    let (before, next) = (objects(standby), folder.with_file_name(format!("next-{version}")));
+    let before = objects(standby);
+    let next = folder.with_file_name(format!("next-{version}"));
     let mut random = File::open("/dev/urandom").unwrap().take(size);
     io::copy(&mut random, &mut File::create(&next).unwrap()).unwrap();
     let begun = fs::metadata(&next).unwrap().modified().unwrap();

@@ -20,7 +20,8 @@ fn auction_ends_once_whichever_node_dies() {
     for (turn, kind) in KINDS.into_iter().enumerate() {
         // A sample has one auction of each kind.
         for lost in (0..3).filter(|lost| !is_sampled() || turn % 3 == *lost) {
-            let (seller, other) = ((lost + 1) % 3, (lost + 2) % 3);
+            let seller = (lost + 1) % 3;
+            let other = (lost + 2) % 3;
             let before = balances(&cluster.nodes[seller]);
             let auction = open(&cluster.nodes[seller], kind);
             match kind {

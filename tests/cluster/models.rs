@@ -156,7 +156,8 @@ fn wakes_for_a_model(lost: &Node, awake: &Node) {
         if state == "down" { Ok(()) } else { Err(state.to_string()) }
     });
 
-    let (mut packet, mut length) = ([0; 256], 0);
+    let mut packet = [0; 256];
+    let mut length = 0;
     let asked = ask(awake, &json!({ "model": "remote" }), |_| {
         length = card.recv(&mut packet)?;
         Ok(String::new())
@@ -245,7 +246,8 @@ pub(crate) fn ask(
     chat: &Value,
     work: impl FnOnce(&mut TcpStream) -> io::Result<String> + Send,
 ) -> io::Result<String> {
-    let (port, body) = (Address::of(node, "").port(), chat.to_string());
+    let port = Address::of(node, "").port();
+    let body = chat.to_string();
     node.lan().inside(node.host(), || {
         let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port))?;
         stream.set_read_timeout(Some(PATIENCE))?;

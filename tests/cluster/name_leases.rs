@@ -30,7 +30,8 @@ fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
     let Some(cluster) = agreed() else { return };
 
     for round in 0..rounds_or(ROUNDS) as usize {
-        let (lost, other) = (round % 3, (round + 1) % 3);
+        let lost = round % 3;
+        let other = (round + 1) % 3;
         let first = granted(&cluster, lost);
         let before = Instant::now();
 
@@ -94,7 +95,8 @@ fn frozen_holder_has_lost_the_name_when_it_resumes() {
     let Some(cluster) = agreed() else { return };
 
     for round in 0..rounds_or(ROUNDS) as usize {
-        let (lost, other) = (round % 3, (round + 1) % 3);
+        let lost = round % 3;
+        let other = (round + 1) % 3;
         let first = granted(&cluster, lost);
 
         cluster.nodes[lost].freeze();

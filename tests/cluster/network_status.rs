@@ -61,7 +61,8 @@ fn reported_network_state_is_accurate_within_30_seconds() {
 
 /// Injects a fault on a host, or repairs it if it is present.
 fn change(cluster: &mut Cluster, place: usize, host: &mut Host, what: u64) {
-    let (lan, node) = (cluster.lan.clone(), &mut cluster.nodes[place]);
+    let lan = cluster.lan.clone();
+    let node = &mut cluster.nodes[place];
     match what {
         0 => {
             host.unplugged = !host.unplugged;
@@ -196,10 +197,12 @@ impl<'a> Truth<'a> {
             .map(|line| line.as_str().unwrap())
             .collect();
         let tells = |words: &str| problems.iter().any(|line| line.starts_with(words));
-        let (all, lost) = (self.others.len() + 1, self.lost().count());
+        let all = self.others.len() + 1;
+        let lost = self.lost().count();
         let cut_off = tells("This computer is cut off");
         let right = |(node, host): &(&Node, Host)| {
-            let (name, connected) = (node.name(), self.is_connected(*host));
+            let name = node.name();
+            let connected = self.is_connected(*host);
             let offline = problems.iter().any(|line| {
                 let is_lost = line.starts_with("No connection to ") || line.ends_with("offline");
                 is_lost && line.split([' ', ',']).any(|word| word == name)

@@ -109,7 +109,8 @@ fn while_asked(
 }
 
 fn relocate(cluster: &mut Cluster, to: usize, client: usize) {
-    let (asked, to) = (&cluster.nodes[client], &cluster.nodes[to]);
+    let asked = &cluster.nodes[client];
+    let to = &cluster.nodes[to];
     asked.does(&["agent", "move", "photos", to.name()]);
     eventually("it has moved", PATIENCE, || {
         let home = home(asked, "photos")?;
@@ -135,7 +136,8 @@ fn cut(cluster: &mut Cluster, at: usize, client: usize) {
 }
 
 fn drain(cluster: &mut Cluster, at: usize, client: usize) {
-    let (asked, drained) = (&cluster.nodes[client], &cluster.nodes[at]);
+    let asked = &cluster.nodes[client];
+    let drained = &cluster.nodes[at];
     asked.does(&["node", "drain", drained.name()]);
     eventually("the node is drained", PATIENCE, || {
         let row = asked.member(drained.id());

@@ -23,7 +23,8 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
     first.does(&["counter", "add", "visits", "2", "--scope", "global"]);
     first.does(&["event", "append", "shop.order", "{\"order\": 7}", "--replicated"]);
     eventually("the second has the sum", PATIENCE, || visits(second, "2"));
-    let (id, status) = (first.id().to_owned(), first.get("status.get", &json!({})));
+    let id = first.id().to_owned();
+    let status = first.get("status.get", &json!({}));
     let order = order_of(second, &id).unwrap();
     cluster.nodes[0].kill();
     let database = cluster.nodes[0].data().join("covey.db");

@@ -41,12 +41,15 @@ fn rolling_restart_loses_and_doubles_no_count() {
     eventually("all counters run", PATIENCE, || all_run(&nodes[0]));
     let nodes: Vec<RwLock<Node>> = nodes.into_iter().map(RwLock::new).collect();
     let restarts = if is_sampled() { SAMPLE } else { nodes.len() };
-    let (over, retries) = (AtomicBool::new(false), AtomicU64::new(0));
+    let over = AtomicBool::new(false);
+    let retries = AtomicU64::new(0);
 
     let counts: Vec<u64> = thread::scope(|scope| {
         let callers: Vec<_> = (0..CALLERS)
             .map(|caller| {
-                let (nodes, over, retries) = (&nodes, &over, &retries);
+                let nodes = &nodes;
+                let over = &over;
+                let retries = &retries;
                 scope.spawn(move || call_until(nodes, caller, over, retries))
             })
             .collect();

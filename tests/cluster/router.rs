@@ -18,7 +18,8 @@ fn restart_of_the_router_replaces_no_instance() {
     let Some(cluster) = home() else { return };
     let instances = || ["pupil", "notes"].map(|agent| processes_of(agent, &cluster.nodes).len());
     let started = || ["pupil", "notes"].map(|agent| cluster.nodes[0].agent(agent)["since"].clone());
-    let (before, counted) = (started(), instances());
+    let before = started();
+    let counted = instances();
 
     cluster.lan.stop_router(&[]);
     hold(OUTAGE);

@@ -24,7 +24,9 @@ fn run_whose_computer_loses_its_network_never_runs_twice_at_once() {
     // The lock is free only after all processes of the earlier run have ended.
     let script =
         r#"exec 9>>"$0"; flock -n 9 && echo $COVEY_NODE >&9 || echo overlap >&9; sleep 900"#;
-    let (first, backup, once) = (&cluster.nodes[0], path("backup"), path("once"));
+    let first = &cluster.nodes[0];
+    let backup = path("backup");
+    let once = path("once");
     first.does(&["schedule", "add", "backup", "0 2 29 2 *", "--", "sh", "-c", script, &backup]);
     first.does(&["schedule", "run", "backup"]);
     let (begun, _) = eventually("the run begins", PATIENCE, || starts("backup", 1));

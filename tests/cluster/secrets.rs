@@ -41,7 +41,8 @@ fn program_has_its_secret_on_every_node_and_the_value_appears_nowhere_else() {
     assert!(log.contains("token is ***"), "{log}");
     let events = get("event.query", json!({ "limit": 500 }));
     assert!(events.contains("secret_set"), "{events}");
-    let (agents, secrets) = (get("agent.list", json!({})), get("secret.list", json!({})));
+    let agents = get("agent.list", json!({}));
+    let secrets = get("secret.list", json!({}));
     for output in [said, log, events, agents, secrets] {
         assert!(!output.contains(VALUE), "{output}");
     }

@@ -311,7 +311,8 @@ fn answer(node: &Node, agent: &str, request: &str, part: &str) -> io::Result<Str
         let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port.unwrap()))?;
         stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
         stream.write_all(request.as_bytes())?;
-        let (mut answer, mut bytes) = (String::new(), [0; 4_096]);
+        let mut answer = String::new();
+        let mut bytes = [0; 4_096];
         while !answer.contains(part) {
             match stream.read(&mut bytes)? {
                 0 => break,

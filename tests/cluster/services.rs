@@ -62,7 +62,8 @@ fn other_machines_reach_no_service(cluster: &Cluster) {
 
 /// Starts a service on the first node.
 pub(crate) fn start(cluster: &Cluster, spec: &Value) {
-    let (first, name) = (&cluster.nodes[0], spec["name"].as_str().unwrap());
+    let first = &cluster.nodes[0];
+    let name = spec["name"].as_str().unwrap();
     first.get("agent.start", &json!({ "spec": spec, "pin": first.id() }));
     for node in &cluster.nodes {
         eventually("it answers", PATIENCE, || match get(node, name) {
@@ -189,7 +190,8 @@ fn only_requests_without_an_effect_are_sent_again(node: &Node) {
         let dropped = address.exchange("GET /dropped HTTP/1.1\r\nConnection: close\r\n", rest);
 
         total += arrivals;
-        let (answer, dropped) = (answer.unwrap(), dropped.unwrap());
+        let answer = answer.unwrap();
+        let dropped = dropped.unwrap();
         assert!(answer.starts_with("HTTP/1.1 502 "), "{method} {body}: {answer}");
         assert!(dropped.ends_with(&format!("\r\n\r\n{total}")), "{method} {body}: {dropped}");
     }

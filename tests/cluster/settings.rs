@@ -160,7 +160,8 @@ fn lost_voter_is_replaced_after_the_configured_time() {
     let lost = cluster.nodes.iter().find(|node| node.id() != leader && votes(seen, node.id()));
     let lost = cluster.place_of(lost.unwrap().id());
     let spare = cluster.nodes.iter().find(|node| !votes(seen, node.id())).unwrap();
-    let (spare, seen) = (spare.id().to_owned(), cluster.place_of(&leader));
+    let spare = spare.id().to_owned();
+    let seen = cluster.place_of(&leader);
 
     cluster.nodes[lost].kill();
 

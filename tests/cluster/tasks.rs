@@ -48,7 +48,9 @@ fn no_task_is_lost_or_done_twice_while_agents_die_every_second() {
         drop(cluster.nodes[0].get("agent.start", &json!({ "spec": spec })));
     }
     let begun = Instant::now();
-    let (mut tasks, mut killed, mut lost) = (Vec::new(), 0, false);
+    let mut tasks = Vec::new();
+    let mut killed = 0;
+    let mut lost = false;
     let payer = by_auction(&cluster);
 
     while begun.elapsed() < span() {

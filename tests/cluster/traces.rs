@@ -93,7 +93,8 @@ pub(crate) fn export_to(cluster: &Cluster, endpoint: &str) {
 fn received(stream: &TcpStream) -> Vec<String> {
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     let mut reader = BufReader::new(stream);
-    let (mut line, mut length) = (String::new(), 0);
+    let mut line = String::new();
+    let mut length = 0;
     // The line after the head contains only its line ending.
     while reader.read_line(&mut line).unwrap() > 2 {
         if let Some(value) = line.to_lowercase().strip_prefix("content-length:") {

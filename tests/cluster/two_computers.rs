@@ -26,9 +26,11 @@ fn survivor_continues_and_the_other_rejoins_with_everything_recorded_once() {
     home.add_schedule("ticks", "run");
 
     for (lost, kept) in [(0, 1), (1, 0)] {
-        let (lost_node, survivor) = (&home.cluster.nodes[lost], &home.cluster.nodes[kept]);
+        let lost_node = &home.cluster.nodes[lost];
+        let survivor = &home.cluster.nodes[kept];
         lost_node.unplug();
-        let (name, id) = (lost_node.name().to_owned(), survivor.id().to_owned());
+        let name = lost_node.name().to_owned();
+        let id = survivor.id().to_owned();
         home.cluster.nodes[lost].kill();
 
         let took = home.await_runs("ticks", &id, 2);

@@ -68,7 +68,8 @@ fn two_versions_work_in_one_cluster() {
 
 /// `from` publishes data that only the next version knows, and is gone when `to` returns.
 fn passes_through_the_older(cluster: &mut Cluster, from: usize, to: usize) {
-    let (agent, skill) = (format!("diver-{from}"), format!("dive-{from}"));
+    let agent = format!("diver-{from}");
+    let skill = format!("dive-{from}");
     let mut spec = builtin(&agent, "echo");
     spec["skills"] = json!([skill]);
     let origin = cluster.nodes[from].id().to_owned();
@@ -85,7 +86,8 @@ fn passes_through_the_older(cluster: &mut Cluster, from: usize, to: usize) {
     });
     let arrives = |node: &Node, capabilities: Value| {
         eventually(&format!("{} has both", node.name()), PATIENCE, || {
-            let (last, row) = (last(node), node.agent(&agent));
+            let last = last(node);
+            let row = node.agent(&agent);
             let has_both = last == told && row["capabilities"] == capabilities;
             if has_both { Ok(()) } else { Err(format!("{last:?}, {row}")) }
         });

@@ -133,7 +133,8 @@ fn check(lines: &str, is_stopped: bool) {
     let others = (1..=LAYERS).flat_map(|l| (0..COLUMNS).map(move |c| format!("{} -", name(l, c))));
     for part in elements.chain(others) {
         let is_left_out = [SKIPPED, FAILS].iter().any(|name| part == format!("{name} -"));
-        let (done, undone) = (place(&format!("do {part}")), place(&format!("undo {part}")));
+        let done = place(&format!("do {part}"));
+        let undone = place(&format!("undo {part}"));
         assert!(!is_left_out || done.is_none(), "{part} in\n{lines}");
         assert!(is_stopped || is_left_out || done.is_some(), "{part} is missing in\n{lines}");
         let column: usize = part.split(['-', ' ']).nth(1).and_then(|it| it.parse().ok()).unwrap();

@@ -33,7 +33,8 @@ fn wrong_clock_has_no_lasting_effect() {
             world.run_for(Duration::from_secs(25));
         };
         let mut world = World::cluster(setup(seed, 3));
-        let (stopped, started) = (name("stopped"), name("started"));
+        let stopped = name("stopped");
+        let started = name("started");
         run_agent(&mut world, 0, &stopped);
         set_clocks(&mut world, error);
         ask(&mut world, 2, Command::StopAgent { name: stopped.clone() });

@@ -207,7 +207,8 @@ fn count_through(seed: u64, planted: Option<Planted>) -> Result<(), Violation> {
     world.heal();
     let settled = settle(&mut world, SETTLE);
 
-    let (mut least, mut most) = (0, 0);
+    let mut least = 0;
+    let mut most = 0;
     for (ticket, by) in asked {
         most += i128::from(by);
         match world.reply(ticket) {

@@ -51,7 +51,8 @@ fn waiting_agent_is_a_problem_and_protects_its_holder_for_every_seed() {
         let (mut world, agent) = writing(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
         let holder = place(&world, &agent);
-        let (asked, retire) = ((holder + 1) % 3, Operation::Retire(world.id(holder)));
+        let asked = (holder + 1) % 3;
+        let retire = Operation::Retire(world.id(holder));
         let state = |world: &World| {
             let node = world.node(asked).unwrap();
             let wait = node.problems().into_iter().find(|it| it.kind == ProblemKind::DataWaiting);
@@ -132,7 +133,8 @@ fn exclusive_agent_takes_its_folder_along_for_every_seed() {
 fn replicas_stay_on_nodes_that_may_run_the_agent_for_every_seed() {
     each_seed("data::replicas_stay_on_nodes", 0..50, |seed| {
         let mut world = cluster(seed);
-        let (node, role) = (world.id(1), Role::Worker);
+        let node = world.id(1);
+        let role = Role::Worker;
         drop(world.ask(0, Command::SetRole { node, role }));
         drop(world.ask(1, Command::SetPrograms { programs: ProgramPolicy::Own }));
         world.run_for(Duration::from_secs(1));
@@ -154,7 +156,8 @@ fn next_node_gets_the_replicas_that_do_not_fit_for_every_seed() {
     each_seed("data::next_node_gets", 0..50, |seed| {
         let (mut world, agent) = writing(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
-        let (home, before) = (place(&world, &agent), versions(&world, &agent));
+        let home = place(&world, &agent);
+        let before = versions(&world, &agent);
         let is_backup = |index: &usize| *index != home && before[*index].is_some();
         let full = (0..3).find(is_backup).unwrap();
 
@@ -235,7 +238,8 @@ fn agent_whose_snapshots_fail_stays_with_its_data_for_every_seed() {
         let (mut world, agent) = writing(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
         let holder = place(&world, &agent);
-        let (node, to) = (world.id(holder), Some(world.id((holder + 1) % 3)));
+        let node = world.id(holder);
+        let to = Some(world.id((holder + 1) % 3));
         world.full.insert(holder);
         assert!(world.call(0, &agent).is_some(), "seed {seed}");
 
@@ -263,7 +267,8 @@ fn data_of_a_stopped_agent_leaves_drained_nodes_for_every_seed() {
         let third = 3 - keepers[0] - keepers[1];
 
         for keeper in keepers {
-            let (node, deadline) = (world.id(keeper), Duration::from_secs(5));
+            let node = world.id(keeper);
+            let deadline = Duration::from_secs(5);
             drop(world.ask(third, Command::Drain { node, deadline }));
             world.run_for(Duration::from_secs(5));
             world.power_off(keeper);
@@ -296,7 +301,8 @@ fn agent_of_a_removed_name_begins_empty_for_every_seed() {
 fn joining_agent_of_the_same_name_replaces_no_data_for_every_seed() {
     each_seed("data::joining_agent", 0..50, |seed| {
         let (mut world, agent) = writing(seed, PartitionClass::default());
-        let (node, deadline) = (world.id(2), Duration::from_secs(5));
+        let node = world.id(2);
+        let deadline = Duration::from_secs(5);
         drop(world.ask(0, Command::Drain { node, deadline }));
         world.run_for(Duration::from_secs(10));
         drop(world.ask(0, Command::Cordon { node, on: false }));

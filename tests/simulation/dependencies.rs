@@ -28,7 +28,8 @@ const SOON: Duration = Duration::from_secs(5);
 fn agent_starts_once_its_dependencies_run() {
     each_seed("dependencies::agent_starts_once_its", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
-        let (db, web) = (name("db"), name("web"));
+        let db = name("db");
+        let web = name("web");
         want(&mut world, 1, needing(&web, &db, OnLoss::Ignore));
         world.run_for(Duration::from_secs(2));
         assert_eq!(waiting(&world, &web).unwrap()[0], "waits for db, which does not exist");
@@ -50,7 +51,8 @@ fn lost_dependency_triggers_the_configured_reaction() {
     {
         for seed in 0..5 {
             let mut world = World::cluster(setup(seed, 3));
-            let (db, web) = (name("db"), name("web"));
+            let db = name("db");
+            let web = name("web");
             run_agent(&mut world, 0, &db);
             want(&mut world, 1, needing(&web, &db, loss));
             assert!(all_run(&mut world, std::slice::from_ref(&web), SOON));
@@ -70,7 +72,9 @@ fn lost_dependency_triggers_the_configured_reaction() {
 #[test]
 fn dependency_cycle_is_refused() {
     let mut world = World::cluster(setup(1, 2));
-    let (a, b, c) = (name("a"), name("b"), name("c"));
+    let a = name("a");
+    let b = name("b");
+    let c = name("c");
     want(&mut world, 0, needing(&a, &b, OnLoss::Stop));
     let mut near = workload::spec(b.clone());
     near.placement.near = vec![c.clone()];
@@ -148,7 +152,8 @@ fn temporary_and_transient_agents_end_by_their_policy() {
 fn losing_instance_takes_its_tree_along_for_every_seed() {
     each_seed("dependencies::losing_instance_takes_its", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
-        let (db, web) = (name("db"), name("web"));
+        let db = name("db");
+        let web = name("web");
         for spec in [workload::spec(db.clone()), needing(&web, &db, OnLoss::Restart)] {
             want(&mut world, 1, AgentSpec { class: PartitionClass::AnyPartition, ..spec });
         }
@@ -189,7 +194,8 @@ fn hang_on(world: &mut World, machine: usize, agent: &Name) {
     let names = vec![(name(&format!("queue-{machine}")), Metadata::new())];
     let hold = NameCommand::RegisterFor { holder: agent.clone(), names };
     world.ask(machine, Command::Name(hold));
-    let (group, agent) = (name("stores"), Some(agent.clone()));
+    let group = name("stores");
+    let agent = Some(agent.clone());
     world
         .ask(machine, Command::Name(NameCommand::Join { group, agent, metadata: Metadata::new() }));
 }

@@ -153,7 +153,8 @@ fn flapping_node_causes_few_events_with_correct_totals() {
         }
         world.run_for(Duration::from_mins(10));
 
-        let (witness, flapping) = (world.id(0), world.id(2));
+        let witness = world.id(0);
+        let flapping = world.id(2);
         let falls = world.machine(0).disk.events.iter().filter(|event| {
             let fell = |node| event.origin == witness && node == flapping;
             matches!(event.fact.known(), EventKind::MemberDown { node, .. } if fell(*node))
@@ -201,7 +202,8 @@ fn day_of_churn_loses_no_retained_event() {
         let told = asked
             .into_iter()
             .filter(|ticket| matches!(world.reply(*ticket), Some(Ok(CommandOutcome::Reported(_)))));
-        let (told, known) = (told.count(), world.oracle.reported().len());
+        let told = told.count();
+        let known = world.oracle.reported().len();
         if told < 1_000 * usize::try_from(hours).unwrap() / 24 || told != known {
             return Err(Violation::new("told", format!("{told} of {known}")));
         }

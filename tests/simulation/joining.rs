@@ -67,7 +67,8 @@ fn of(whose: &str, name: &Name) -> AgentSpec {
 
 /// Agents that the second node reports as conflicts.
 fn conflicts(world: &World) -> Vec<Name> {
-    let (me, node) = (world.id(1), world.node(1).unwrap());
+    let me = world.id(1);
+    let node = world.node(1).unwrap();
     let own = node.recent_events().filter(|event| event.origin == me);
     let conflict = |fact: &EventKind| {
         if let EventKind::AgentConflicted { name } = fact { Some(name.clone()) } else { None }

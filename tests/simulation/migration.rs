@@ -34,7 +34,9 @@ fn moved_agent_keeps_its_count_and_pauses_only_briefly() {
         let target = Some(world.id(to));
         world.command(holder, Command::MoveAgent { name: agent.clone(), to: target });
 
-        let (mut calls, mut gap, mut last) = (100, 0, 0);
+        let mut calls = 100;
+        let mut gap = 0;
+        let mut last = 0;
         for step in 0..1_000 {
             world.run_for(Duration::from_millis(1));
             if world.call(2, &agent).is_some() {

@@ -96,7 +96,8 @@ fn later_incarnation_of_a_node_holds_no_names_and_blocks_none() {
 fn minority_is_refused_at_once() {
     each_seed("name_leases::minority_is_refused", 0..200, |seed| {
         let mut scene = Scene::new(seed, 3);
-        let (one, other) = (scene.names[0].clone(), scene.names[1].clone());
+        let one = scene.names[0].clone();
+        let other = scene.names[1].clone();
         scene.granted(0, &one);
         let cut = scene.world.isolate(&[0]);
         scene.watch(Duration::from_secs(10))?;
@@ -213,7 +214,8 @@ impl Scene {
             if dice.chance(300) {
                 self.world.kill(killed);
             }
-            let (sleeps, stood) = (dice.chance(300), dice.chance(500));
+            let sleeps = dice.chance(300);
+            let stood = dice.chance(500);
             if sleeps {
                 self.world.sleep(asleep, dice.chance(500));
             }

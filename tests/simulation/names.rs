@@ -281,7 +281,8 @@ fn metadata_is_replicated_everywhere() {
     let tell = |room: Option<&str>| {
         let room = room.map(|room| ("room".to_owned(), room.into()));
         let metadata = room.into_iter().collect();
-        let (name, expected) = (printer.clone(), None);
+        let name = printer.clone();
+        let expected = None;
         Command::Name(NameCommand::SetMetadata { name, expected, metadata })
     };
     let rooms = |world: &World| -> BTreeSet<Option<String>> {
@@ -357,7 +358,8 @@ fn join(
     group: &Name,
     agent: Option<Name>,
 ) -> Result<(), Violation> {
-    let (group, metadata) = (group.clone(), Metadata::new());
+    let group = group.clone();
+    let metadata = Metadata::new();
     let outcome = world.ask(index, Command::Name(NameCommand::Join { group, agent, metadata }));
     expect("it joins", outcome == Some(Ok(CommandOutcome::Done)))
 }

@@ -57,7 +57,8 @@ fn request_reaches_every_admin_and_any_of_them_accepts() {
     let second = ask(&mut world);
     world.command(0, Command::Accept { node: second.node, role: Role::Admin });
     world.run_for(Duration::from_secs(3));
-    let (first, third) = (world.id(0), world.id(2));
+    let first = world.id(0);
+    let third = world.id(2);
     world.command(2, Command::Ask { peer: first });
 
     let shown = world.run_until(Duration::from_secs(5), |world| {
@@ -240,7 +241,8 @@ pub(crate) fn asked(seed: u64) -> (World, covey_types::node_summary::RequestView
 
 /// Sends a join request from the second node, and returns the request as the first shows it.
 pub(crate) fn ask(world: &mut World) -> covey_types::node_summary::RequestView {
-    let (seed, host) = (world.seed(), world.id(0));
+    let seed = world.seed();
+    let host = world.id(0);
     world.run_until(Duration::from_secs(3), |w| !w.node(1).unwrap().pairing().nearby.is_empty());
     world.command(1, Command::Ask { peer: host });
     let shown = world.run_until(Duration::from_secs(3), |world| {

@@ -258,7 +258,9 @@ fn pinned_agent_waits_for_its_node() {
 fn affinity_and_anti_affinity_hold() {
     each_seed("placement::affinity_and_anti_affinity", 0..100, |seed| {
         let mut world = World::cluster(setup(seed, 4));
-        let (a, b, c) = (name("a"), name("b"), name("c"));
+        let a = name("a");
+        let b = name("b");
+        let c = name("c");
         let mut apart = workload::spec(b.clone());
         apart.placement.apart = vec![a.clone()];
         let mut near = workload::spec(c.clone());

@@ -294,7 +294,8 @@ fn run(world: &mut World, index: usize, command: impl FnOnce(&World) -> Command)
 
 /// Starts an agent of the user of `owner`, and waits until it runs.
 fn start(world: &mut World, owner: usize, spec: AgentSpec, on: Option<usize>) -> Name {
-    let (agent, pin) = (spec.name.clone(), on.map(|index| world.id(index)));
+    let agent = spec.name.clone();
+    let pin = on.map(|index| world.id(index));
     run(world, owner, |_| Command::StartAgent { spec: Box::new(spec), pin, replace: false });
     assert!(all_run(world, std::slice::from_ref(&agent), SOON), "{agent} runs");
     agent

@@ -17,7 +17,8 @@ fn moved_service_answers_at_every_moment_for_every_seed() {
     each_seed("services::moved_service_answers", 0..300, |seed| {
         let (mut world, service) = serving(seed);
         let source = place(&world, &service);
-        let (node, to) = (world.id(source), Some(world.id((source + 1) % 3)));
+        let node = world.id(source);
+        let to = Some(world.id((source + 1) % 3));
         let deadline = Duration::from_secs(60);
         let request = if seed.is_multiple_of(2) {
             Command::MoveAgent { name: service.clone(), to }
@@ -48,7 +49,8 @@ fn interrupted_move_of_a_service_leaves_one_instance_for_every_seed() {
         let source = place(&world, &service);
         let target = (source + 1) % 3;
         let to = |node| Command::MoveAgent { name: service.clone(), to: Some(node) };
-        let (there, back) = (to(world.id(target)), to(world.id(source)));
+        let there = to(world.id(target));
+        let back = to(world.id(source));
         world.command(source, there);
         // The second instance runs after some 20 ms, and the first one stops a second later.
         let span = if (seed / 6).is_multiple_of(2) { 50_000 } else { 1_200_000 };

@@ -248,7 +248,8 @@ impl Scene {
                 });
             }
             Travelling::Answer { to, agent, round, word, life } if self.nodes[to].up => {
-                let (epoch, node) = (Epoch(life), NodeId([9; 32]));
+                let epoch = Epoch(life);
+                let node = NodeId([9; 32]);
                 let said = ParticipantAnswer::Word { epoch, node, word, seal: None };
                 let heard = ParticipantResponse { agent: name(AGENTS[agent]), said };
                 self.nodes[to].heard.push((round, heard));

@@ -336,7 +336,8 @@ fn restarted_agent_has_a_new_handle_under_the_same_name() {
 fn slow_starts_delay_no_other_agent() {
     let mut world = World::cluster(setup(1, 3));
     let names = |word: &str| (0..20).map(|n| name(&format!("{word}-{n}"))).collect::<Vec<_>>();
-    let (slow, quick) = (names("slow"), names("quick"));
+    let slow = names("slow");
+    let quick = names("quick");
     for (index, agent) in slow.iter().enumerate() {
         world.slow_starts.insert(agent.clone(), Duration::from_secs(60));
         world.command(index % 3, workload::start(agent.clone(), false));

@@ -223,7 +223,8 @@ impl Home {
     }
 
     fn start_on(&mut self, spec: AgentSpec, index: usize) {
-        let (name, pin) = (spec.name.clone(), Some(self.world.id(index)));
+        let name = spec.name.clone();
+        let pin = Some(self.world.id(index));
         let start = Command::StartAgent { spec: Box::new(spec), pin, replace: false };
         assert!(self.world.ask(index, start).is_some_and(|result| result.is_ok()));
         assert!(all_run(&mut self.world, std::slice::from_ref(&name), SOON), "{name} runs");

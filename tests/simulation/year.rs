@@ -120,14 +120,16 @@ impl Home {
         world.found_group();
         world.rest();
         world.run_for(Duration::from_secs(10));
-        let (agents, web) = (["notes", "database"].map(name), name("web"));
+        let agents = ["notes", "database"].map(name);
+        let web = name("web");
         world.writing_at_start.insert(agents[1].clone());
         for agent in &agents {
             want(&mut world, 0, spec(agent, class));
         }
         want(&mut world, 0, workload::spec(web.clone()));
         assert!(all_run(&mut world, &agents, Duration::from_secs(20)), "seed {seed}: they run");
-        let (lost, discarded) = (BTreeSet::new(), BTreeSet::new());
+        let lost = BTreeSet::new();
+        let discarded = BTreeSet::new();
         let uncopied = [None; 2];
         Self {
             world,
@@ -162,7 +164,8 @@ impl Home {
 
     /// Waits until every agent has run once, undisturbed, for some seconds.
     fn recover(&mut self) -> Result<(), Violation> {
-        let (mut calm, mut starts) = (0, 0);
+        let mut calm = 0;
+        let mut starts = 0;
         for _ in 0..300 {
             self.pass(1);
             let runs_once = |agent| crate::harness::runs_everywhere(&self.world, agent);
@@ -213,7 +216,8 @@ impl Home {
             }
             self.discarded.extend(sides.concat().into_iter().filter(|it| !present.contains(it)));
             for conflict in conflicts {
-                let (name, id) = (agent.clone(), conflict.snapshot.id());
+                let name = agent.clone();
+                let id = conflict.snapshot.id();
                 drop(self.world.ask(0, Command::DiscardSnapshot { name, id }));
             }
         }
@@ -236,7 +240,8 @@ impl Home {
 
     /// Checks that the node of a running agent reports a write that stays on its disk alone.
     fn check_report(&mut self, number: usize, agent: &Name) {
-        let (world, now) = (&self.world, self.world.now());
+        let world = &self.world;
+        let now = self.world.now();
         let copies = world.copies(agent);
         let runs_on = |machine| self.is_awake(machine) && copies.iter().any(|it| it.0 == machine);
         // Later writes of an agent descend from earlier ones, unless a conflict separates them.
@@ -338,7 +343,8 @@ impl Home {
 
     /// The agent starts once under a clock that is two hours ahead.
     fn wrong_clock(&mut self) {
-        let (machine, agent) = (self.any(), self.agents[0].clone());
+        let machine = self.any();
+        let agent = self.agents[0].clone();
         self.move_to(&agent, machine);
         self.pass(5);
         self.world.jump_clock(machine, 7_200_000);
@@ -368,7 +374,8 @@ impl Home {
     }
 
     fn moves(&mut self) {
-        let (agent, machine) = (self.agents[self.dice.index(2)].clone(), self.any());
+        let agent = self.agents[self.dice.index(2)].clone();
+        let machine = self.any();
         self.move_to(&agent, machine);
         self.pass(10);
         drop(self.world.ask(0, Command::MoveAgent { name: agent, to: None }));
@@ -390,7 +397,8 @@ impl Home {
 
     /// Nothing may start from the snapshot that the standby had before its sleep.
     fn standby_wakes_late(&mut self) {
-        let (holder, wait) = (self.holder(), self.dice.below(4_000));
+        let holder = self.holder();
+        let wait = self.dice.below(4_000);
         let others: Vec<usize> = self.machines().filter(|machine| *machine != holder).collect();
         others.iter().for_each(|machine| self.world.sleep(*machine, false));
         self.is_busy = true;

@@ -87,7 +87,8 @@ fn install_copy(package: &str) -> Result<Vec<PathBuf>, Failure> {
     let folder = places::target().join("node");
     let modules = folder.join("node_modules");
     let programs = modules.join(package).join("bin");
-    let (program, npm) = (programs.join("node"), modules.join("npm/package.json"));
+    let program = programs.join("node");
+    let npm = modules.join("npm/package.json");
     if program.to_str().and_then(version).is_none() || !npm.exists() {
         fs::create_dir_all(&folder).map_err(|source| io_failure(&folder, source))?;
         cmd("npm")

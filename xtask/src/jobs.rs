@@ -53,7 +53,8 @@ pub(crate) fn built_by(call: Cmd, folders: &[&str]) -> Result<Vec<Job>, Failure>
     let binaries: Vec<Binary> = messages.lines().filter_map(Binary::of_message).collect();
     let mut jobs = Vec::new();
     for folder in folders {
-        let (manifest, before) = (places::root().join(folder).join("Cargo.toml"), jobs.len());
+        let manifest = places::root().join(folder).join("Cargo.toml");
+        let before = jobs.len();
         for binary in binaries.iter().filter(|binary| binary.manifest == manifest) {
             jobs.extend(binary.tests()?);
         }
@@ -125,11 +126,13 @@ impl Binary {
 pub(crate) fn run(jobs: Vec<Job>, places: usize) -> Result<Vec<Timed>, Failure> {
     let queue = Mutex::new(jobs.into_iter());
     let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-    let (passed, failed) = (Mutex::new(Vec::new()), Mutex::new(Vec::new()));
+    let passed = Mutex::new(Vec::new());
+    let failed = Mutex::new(Vec::new());
     let skipped = Mutex::new(Vec::new());
     let place = |number: usize| {
         while let Some(job) = next() {
-            let (name, start) = (job.name.clone(), Instant::now());
+            let name = job.name.clone();
+            let start = Instant::now();
             let result = job.run(number);
             let time = start.elapsed();
             match result {
@@ -199,7 +202,8 @@ impl Job {
 
 /// Waits for the process to end; `None` if the process was killed at [`LIMIT`].
 fn wait(child: &mut Child) -> std::io::Result<Option<ExitStatus>> {
-    let (start, mut pause) = (Instant::now(), Duration::from_millis(1));
+    let start = Instant::now();
+    let mut pause = Duration::from_millis(1);
     while start.elapsed() < LIMIT {
         if let Some(status) = child.try_wait()? {
             return Ok(Some(status));

@@ -83,10 +83,12 @@ const ADDED: [(&str, &str, &str); 14] = [
 
 /// Builds the next version, and returns the path of its program.
 pub(crate) fn build_next() -> Result<PathBuf, Failure> {
-    let (root, target) = (places::root(), places::target());
+    let root = places::root();
+    let target = places::target();
     let copy = target.join("versions");
     for file in files::tracked()? {
-        let (from, to) = (root.join(&file), copy.join(&file));
+        let from = root.join(&file);
+        let to = copy.join(&file);
         let bytes = if ADDED.iter().any(|(of, ..)| *of == file) {
             with_additions(&file, read(&from)?)?.into_bytes()
         } else {

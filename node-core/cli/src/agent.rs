@@ -235,7 +235,8 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let is_unchecked = spec.ports.is_empty()
         && !spec.reads_input()
         && matches!(spec.runtime, Runtime::Program(_) | Runtime::Container(_));
-    let (wanted, is_on_lan) = (spec.name.clone(), Port::is_any_on_lan(&spec.ports));
+    let wanted = spec.name.clone();
+    let is_on_lan = Port::is_any_on_lan(&spec.ports);
     let own = Duration::from_millis(spec.limits.start_ms) + COPY_MARGIN * (spec.copies() - 1);
     let pin = match &args.on {
         Some(text) => Some(find::member(client, text).await?),
@@ -283,7 +284,8 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
             out.json_line(&reply);
         } else {
             let colon = if addresses.is_empty() { "" } else { ": " };
-            let (place, addresses) = (titles.of(node), addresses.join(", "));
+            let place = titles.of(node);
+            let addresses = addresses.join(", ");
             out.result(&reply, || format!("{} runs on {place}{colon}{addresses}", agent.id));
         }
     }

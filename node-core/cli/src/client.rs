@@ -122,7 +122,7 @@ impl Client {
     ) -> CliResult<R::Reply> {
         let arguments = covey_node::control::to_json(request);
         let reply = self.call(R::COMMAND, &arguments, limit).await?;
-        serde_json::from_value(reply).ok().ok_or(CliError::Garbled)
+        serde_json::from_value(reply).map_err(|_| CliError::Garbled)
     }
 
     /// Executes a command by its wire name, with the timeout `limit`.
@@ -153,7 +153,7 @@ impl Client {
             archive.into_inner()?.flush()
         });
         let stored = self.exchange("content/tree", "application/x-tar", body).await?;
-        serde_json::from_value(stored).ok().ok_or(CliError::Garbled)
+        serde_json::from_value(stored).map_err(|_| CliError::Garbled)
     }
 
     /// Writes the stored files at an address below `/api` into `folder`, which may exist. Existing
@@ -167,7 +167,8 @@ impl Client {
         let (answer, _connection) =
             self.send(Method::GET, path, "application/x-tar", Body::empty()).await?;
         let body = answer.into_body().into_data_stream().map_err(io::Error::other);
-        let (files, folder) = (SyncIoBridge::new(StreamReader::new(body)), folder.to_owned());
+        let files = SyncIoBridge::new(StreamReader::new(body));
+        let folder = folder.to_owned();
         let unpacked = spawn_blocking(move || unpack(files, &folder, replaces));
         let failed = |source| CliError::Io { what: "write the files", source };
         unpacked.await.map_err(io::Error::other).flatten().map_err(failed)
@@ -176,7 +177,7 @@ impl Client {
     async fn exchange(&self, path: &str, media_type: &str, body: Body) -> CliResult<Value> {
         let (answer, _connection) = self.send(Method::POST, path, media_type, body).await?;
         let body = collect(answer.into_body()).await?;
-        serde_json::from_slice(&body).ok().ok_or(CliError::Garbled)
+        serde_json::from_slice(&body).map_err(|_| CliError::Garbled)
     }
 
     /// Sends a request to an address below `/api`, and returns the successful response. Its body
@@ -196,8 +197,7 @@ impl Client {
             .header(AUTHORIZATION, format!("Bearer {}", self.endpoint.token))
             .header(CONTENT_TYPE, media_type)
             .body(body)
-            .ok()
-            .ok_or(CliError::Garbled)?;
+            .map_err(|_| CliError::Garbled)?;
         let answer =
             sender.send_request(request).await.map_err(|error| self.lost_response_error(&error))?;
         if answer.status() == StatusCode::OK {
@@ -221,15 +221,14 @@ impl Client {
     /// Opens a WebSocket at an address below `/api`.
     pub(super) async fn socket(&self, path: &str) -> CliResult<WebSocketStream<TcpStream>> {
         let (authority, _proven) = self.connect().await?;
-        let stream =
-            TcpStream::connect(authority).await.ok().ok_or_else(|| self.no_node_error())?;
+        let stream = TcpStream::connect(authority).await.map_err(|_| self.no_node_error())?;
         // Without the option, short messages wait for an acknowledgement.
         stream.set_nodelay(true).map_err(|source| CliError::Io { what: "connect", source })?;
         let garbled = |_| CliError::Garbled;
         let address = format!("ws://{authority}/api/{path}");
         let mut request = address.into_client_request().map_err(garbled)?;
         let protocols = format!("covey, {}", self.endpoint.token);
-        let protocols = protocols.parse().ok().ok_or(CliError::Garbled)?;
+        let protocols = protocols.parse().map_err(|_| CliError::Garbled)?;
         request.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, protocols);
         let connected = tokio_tungstenite::client_async(request, stream).await;
         Ok(connected.map_err(garbled)?.0)
@@ -274,7 +273,8 @@ impl Client {
 
     /// Verifies that the peer knows the token; returns `None` if the proof fails.
     async fn prove(&self, authority: &str) -> Option<Sender> {
-        let (token, nonce) = (Token::read(&self.endpoint.token)?, entropy::bytes().ok()?);
+        let token = Token::read(&self.endpoint.token)?;
+        let nonce = entropy::bytes().ok()?;
         let port = authority.rsplit(':').next()?.parse().ok()?;
         let stream = TcpStream::connect(authority).await.ok()?;
         let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.ok()?;
@@ -343,7 +343,7 @@ impl Feed {
             match self.socket.next().await {
                 Some(Ok(Message::Text(text))) => {
                     let frames = serde_json::from_str(text.as_str());
-                    self.frames = frames.ok().ok_or(CliError::Garbled)?;
+                    self.frames = frames.map_err(|_| CliError::Garbled)?;
                 }
                 Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
                 Some(Ok(Message::Binary(_) | Message::Close(_) | Message::Frame(_)) | Err(_))

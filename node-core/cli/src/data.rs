@@ -74,7 +74,8 @@ pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResu
     };
     let names = node::names(client).await?;
     out.line(&format!("\n{}", tables::summary(data, &names, clock::wall())));
-    let (kinds, agent) = (Some(vec!["data_restored".to_owned()]), Some(name.clone()));
+    let kinds = Some(vec!["data_restored".to_owned()]);
+    let agent = Some(name.clone());
     let query = EventQuery { kinds, name: agent, ..EventQuery::default() };
     if let Some(event) = client.request(&query).await?.events.first()
         && let EventKind::DataRestored { node, age_ms, .. } = &event.fact
@@ -167,7 +168,8 @@ async fn accept_loss(client: &Client, out: &Out, name: Name) -> CliResult<()> {
 
 /// Exports each agent, also after the failure of another.
 async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> CliResult<()> {
-    let (folder, all) = (absolute(folder)?, client.request(&ListData {}).await?);
+    let folder = absolute(folder)?;
+    let all = client.request(&ListData {}).await?;
     let names = exported_names(client, &all, names).await?;
     let mut is_complete = true;
     for name in names {

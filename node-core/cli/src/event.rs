@@ -67,7 +67,8 @@ async fn read(client: &Client, filter: FilterArgs) -> CliResult<EventQuery> {
     let now = clock::wall();
     let back = |span: Duration| Wall(now.0.saturating_sub(text::millis(span)));
     let kinds = (!kind.is_empty()).then_some(kind);
-    let (since, until) = (since.map(back), until.map(back));
+    let since = since.map(back);
+    let until = until.map(back);
     Ok(EventQuery {
         kinds,
         origin,

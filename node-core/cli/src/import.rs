@@ -96,7 +96,8 @@ fn read(
         Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
         read => read.map_err(|error| format!("{}: {error}", folder.join(".env").display()))?,
     };
-    let (prefix, profiles) = (args.prefix.as_ref(), args.with_profile.as_slice());
+    let prefix = args.prefix.as_ref();
+    let profiles = args.with_profile.as_slice();
     let source = ImportSource { text, folder, dot_env, environment, prefix, profiles };
     let is_procfile = path.file_stem() == Some(OsStr::new("Procfile"));
     let plan = match path.extension().and_then(OsStr::to_str) {

@@ -168,7 +168,8 @@ pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
         }
         None => None,
     };
-    let (needs, env) = (needs.into_iter().collect(), env.into_iter().collect());
+    let needs = needs.into_iter().collect();
+    let env = env.into_iter().collect();
     let timeout_ms = timeout.map(text::millis);
     Ok(JobSpec { node, needs, env, secrets: secret, timeout_ms, ..JobSpec::default() })
 }
@@ -248,8 +249,10 @@ mod tests {
     #[test]
     fn missing_files_are_reported_if_any_were_requested() {
         let view = |fetch: &[&str], fetched| {
-            let (exit, node) = (JobExit::Code(0), NodeId([1; 32]));
-            let (stdout, stderr) = (JobOutput::default(), JobOutput::default());
+            let exit = JobExit::Code(0);
+            let node = NodeId([1; 32]);
+            let stdout = JobOutput::default();
+            let stderr = JobOutput::default();
             let result = JobResult { exit, node, took_ms: 1, stdout, stderr, out: None, fetched };
             let fetch = fetch.iter().map(|pattern| (*pattern).to_owned()).collect();
             JobView {

@@ -57,7 +57,8 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: McpArgs) -> CliRe
         let (address, key) = client.mcp_address(access)?;
         let agent = agent.map(|agent| format!("/{agent}")).unwrap_or_default();
         let mode = mode.map(|mode| format!("?{mode}")).unwrap_or_default();
-        let (url, authorization) = (format!("{address}{agent}{mode}"), format!("Bearer {key}"));
+        let url = format!("{address}{agent}{mode}");
+        let authorization = format!("Bearer {key}");
         let reply = serde_json::json!({ "url": url, "authorization": authorization });
         out.result(&reply, || format!("{url}\nAuthorization: {authorization}"));
         return Ok(());
@@ -67,7 +68,8 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: McpArgs) -> CliRe
     let query: Vec<&str> = parts.into_iter().flatten().collect();
     let path = format!("mcp?{}", query.join("&"));
     let mut socket = client.socket(&path).await?;
-    let (session, mut lines) = (Mutex::new(AssistantSession::default()), read_lines());
+    let session = Mutex::new(AssistantSession::default());
+    let mut lines = read_lines();
     while !pass_on(socket, &session, &mut lines, out).await {
         session.lock().fail(LOST).iter().for_each(|answer| out.text(answer));
         let connected = reconnect(place, &path, &session, &mut lines, out).await;
@@ -249,8 +251,8 @@ mod tests {
 
     #[test]
     fn subscription_to_changes_is_kept_for_the_next_connection() {
-        let (mut session, line) =
-            (AssistantSession::default(), r#"{"method":"notifications/initialized"}"#);
+        let mut session = AssistantSession::default();
+        let line = r#"{"method":"notifications/initialized"}"#;
 
         session.on_line(line);
 

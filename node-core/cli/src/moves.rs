@@ -104,7 +104,9 @@ async fn follow(
     limit: Duration,
     mut check: impl FnMut(&Progress) -> Verdict,
 ) -> CliResult<()> {
-    let (start, mut progress, mut said) = (Instant::now(), Progress::default(), String::new());
+    let start = Instant::now();
+    let mut progress = Progress::default();
+    let mut said = String::new();
     loop {
         let request = FollowEvents { position, limit: Some(EventQuery::MAX_LIMIT), wait_ms: 0 };
         let followed = client.request(&request).await?;
@@ -143,7 +145,8 @@ impl Progress {
         let Some(agent) = agents.find(|agent| agent.node != Some(to) || !has_started(agent)) else {
             return ControlFlow::Break(Ok(()));
         };
-        let (name, node) = (&agent.id, &target.name);
+        let name = &agent.id;
+        let node = &target.name;
         let has_ended = matches!(agent.phase, Some(AgentPhase::Failed | AgentPhase::BackingOff));
         ControlFlow::Break(Err(if let Some(reason) = self.failures.get(name) {
             format!("{name} did not move to {node}: {reason}")

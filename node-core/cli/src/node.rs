@@ -100,7 +100,8 @@ pub(super) fn status_text(status: &StatusView) -> String {
     let StatusView { node, name, cluster, cluster_name, role, version, .. } = status;
     let mut lines: Vec<String> = status.problems.iter().flat_map(problem_lines).collect();
     lines.extend(status.questions.iter().map(|asked| {
-        let (id, text) = (asked.id, asked.text.as_str());
+        let id = asked.id;
+        let text = asked.text.as_str();
         format!("question  {id}: {text} (`covey question answer {id}`)")
     }));
     lines.extend([

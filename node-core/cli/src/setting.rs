@@ -66,7 +66,8 @@ async fn list(client: &Client, out: &Out, text: &str) -> CliResult<()> {
 
 fn list_text(view: &SettingsView, names: &NodeNameTable) -> String {
     let row = |there: &SettingView| {
-        let (from, by) = (layer(there.layer).to_owned(), there.layers.last());
+        let from = layer(there.layer).to_owned();
+        let by = there.layers.last();
         let by = by.map_or_else(String::new, |set| editor(set, names));
         vec![there.key.clone(), there.value.clone(), from, by]
     };
@@ -169,7 +170,7 @@ async fn watch(client: &Client, out: &Out, after: Option<u64>) -> CliResult<()> 
                 continue;
             }
             let there: SettingsVersionView =
-                serde_json::from_value(row).ok().ok_or(CliError::Garbled)?;
+                serde_json::from_value(row).map_err(|_| CliError::Garbled)?;
             version(&there, &names).lines().for_each(|line| out.line(line));
         }
     }

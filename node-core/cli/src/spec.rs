@@ -87,7 +87,8 @@ fn of_program(args: &StartArgs) -> CliResult<AgentSpec> {
         let usage = |error| CliError::Usage(format!("the folder {}: {error}", folder.display()));
         folder.canonicalize().map(|folder| folder.display().to_string()).map_err(usage)
     });
-    let (command, env) = (args.command.clone(), args.env.iter().cloned().collect());
+    let command = args.command.clone();
+    let env = args.env.iter().cloned().collect();
     let stdio = if args.messages {
         Stdio::JsonRpc
     } else if args.reach.mcp && args.port.is_none() {
@@ -117,7 +118,8 @@ fn of_program(args: &StartArgs) -> CliResult<AgentSpec> {
     }
     let stated = |number: u16| Some(number).filter(|number| *number > 0);
     if let Some(number) = args.port {
-        let (path, timeout_ms) = (args.health.clone(), args.health_timeout.map(text::millis));
+        let path = args.health.clone();
+        let timeout_ms = args.health_timeout.map(text::millis);
         let health = HealthCheck { path, timeout_ms, ..HealthCheck::default() };
         let reach = if args.reach.lan { PortReach::Lan } else { PortReach::Cluster };
         let speaks = match (args.reach.mcp, args.reach.models) {
@@ -128,7 +130,8 @@ fn of_program(args: &StartArgs) -> CliResult<AgentSpec> {
         spec.ports.push(Port { number: stated(number), speaks, health, reach, ..Port::default() });
     }
     if let Some(number) = args.tcp {
-        let (name, speaks) = ("tcp".to_owned(), PortProtocol::Tcp);
+        let name = "tcp".to_owned();
+        let speaks = PortProtocol::Tcp;
         spec.ports.push(Port { name, speaks, number: stated(number), ..Port::default() });
     }
     if !spec.ports.is_empty() {

@@ -246,7 +246,9 @@ fn preview_table(previews: &[PreviewView]) -> String {
     let rows: Vec<_> = shares.iter().enumerate().map(row).collect();
     let ends = previews.iter().map(|preview| {
         let why = preview.stuck.map_or("", obstacle);
-        let (word, spread, left) = (preview.strategy, preview.spread_percent, preview.unassigned);
+        let word = preview.strategy;
+        let spread = preview.spread_percent;
+        let left = preview.unassigned;
         let left =
             if left == 0 { String::new() } else { format!("; {left} tasks stay queued: {why}") };
         format!("{word}: the busiest agent gets {spread} % of the mean{left}")

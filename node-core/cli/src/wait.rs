@@ -27,7 +27,8 @@ pub(super) async fn until<R: DeserializeOwned, T>(
     let start = Instant::now();
     let mut feed = client.watch(topic).await?;
     let mut rows = TopicTable::new();
-    let (mut waits_for, mut said) = (String::new(), String::new());
+    let mut waits_for = String::new();
+    let mut said = String::new();
     loop {
         let speak = start + SILENCE;
         let frame = tokio::select! {

@@ -261,7 +261,8 @@ fn program_gets_a_file_above_the_limit_of_specifications() {
 fn open_passes_the_panel_to_the_browser_without_the_token() {
     let folder = tempfile::tempdir().unwrap();
     let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
-    let (opener, opened) = (folder.path().join(opener), folder.path().join("opened"));
+    let opener = folder.path().join(opener);
+    let opened = folder.path().join("opened");
     fs::write(&opener, format!("#!/bin/sh\necho \"$1\" > '{}'\n", opened.display())).unwrap();
     fs::set_permissions(&opener, fs::Permissions::from_mode(0o755)).unwrap();
     let node = Node::start("UTC");

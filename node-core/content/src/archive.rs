@@ -55,7 +55,8 @@ impl ContentStore {
         let _guard = self.guard();
         let mut archive = Archive::new(source);
         let mut spool = SpooledTempFile::new_in(SPOOL_LEN, &self.0.folder);
-        let (mut members, mut linked) = (BTreeMap::<TreePath, Member>::new(), BTreeMap::new());
+        let mut members = BTreeMap::<TreePath, Member>::new();
+        let mut linked = BTreeMap::new();
         for (number, member) in archive.entries()?.enumerate() {
             let mut member = member?;
             let kind = member.header().entry_type();
@@ -79,7 +80,8 @@ impl ContentStore {
         // Zeros fill the last block.
         io::copy(&mut archive.into_inner(), &mut io::sink())?;
         members.remove(&TreePath::default());
-        let (mut tree, mut check) = (TreeBuilder::new(self, Class::Cached), PathCheck::default());
+        let mut tree = TreeBuilder::new(self, Class::Cached);
+        let mut check = PathCheck::default();
         for (path, Member { number, attributes, kind }) in members {
             let mut kind = kind.load(&mut spool)?;
             if let (EntryKind::File { same_as, .. }, Some(first)) =
@@ -123,7 +125,8 @@ impl ContentStore {
         target: impl Write,
     ) -> Result<(), ContentError> {
         let _guard = self.guard();
-        let (mut archive, mut files) = (Builder::new(target), BTreeSet::new());
+        let mut archive = Builder::new(target);
+        let mut files = BTreeSet::new();
         self.visit(id, &TreePath::of(path)?, OnDamage::Fail, |entry| {
             self.append(&mut archive, &entry, &files).map_err(|error| {
                 let is_damaged =
@@ -148,7 +151,8 @@ impl ContentStore {
         let key = |name: &Bytes| format!("{EXTENDED}{}", String::from_utf8_lossy(&name.0));
         let records: Vec<_> = extended.iter().map(|(name, value)| (key(name), &*value.0)).collect();
         archive.append_pax_extensions(records.iter().map(|(key, value)| (key.as_str(), *value)))?;
-        let (mut header, path) = (Header::new_gnu(), entry.path.to_path());
+        let mut header = Header::new_gnu();
+        let path = entry.path.to_path();
         header.set_mode(*mode);
         header.set_mtime(u64::try_from(modified.unwrap_or(0) / SECOND).unwrap_or_default());
         header.set_uid(owner.map_or(0, |owner| owner.user.into()));

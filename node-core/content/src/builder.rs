@@ -100,7 +100,8 @@ impl<'a> TreeBuilder<'a> {
         let Some(first) = self.entries.first().map(|entry| entry.path.clone()) else {
             return Ok(());
         };
-        let (totals, is_closed) = (Totals::of(&self.entries), is_closed(&self.entries));
+        let totals = Totals::of(&self.entries);
+        let is_closed = is_closed(&self.entries);
         let is_large = totals.size >= LARGE && self.class == Class::Data;
         let entries = is_large.then(|| self.entries.as_slice().into());
         let page = Page::Leaf(mem::take(&mut self.entries));
@@ -188,7 +189,9 @@ fn size(entry: &Entry) -> usize {
 /// Cuts items into pages. `key` returns the hash of an item, and the length of its path.
 fn cut<T>(items: Vec<T>, key: impl Fn(&T) -> ([u8; 32], usize)) -> Vec<Vec<T>> {
     let (min, max, average) = FAN_OUT;
-    let (mut pages, mut page, mut size) = (Vec::new(), Vec::new(), 0);
+    let mut pages = Vec::new();
+    let mut page = Vec::new();
+    let mut size = 0;
     for item in items {
         let ([byte, ..], length) = key(&item);
         page.push(item);

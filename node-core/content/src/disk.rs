@@ -72,7 +72,8 @@ impl Stat {
             kind if kind.is_symlink() => StatKind::Link,
             _ => StatKind::Special,
         };
-        let (size, modified) = (metadata.len(), nanoseconds(metadata.modified()?));
+        let size = metadata.len();
+        let modified = nanoseconds(metadata.modified()?);
         Ok(Self { kind, size, mode: mode(metadata), modified, inode: inode(metadata) })
     }
 

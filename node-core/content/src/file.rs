@@ -153,7 +153,8 @@ impl ContentStore {
         mut file: &File,
         path: &Path,
     ) -> Result<(), ContentError> {
-        let (end, mut last) = (file.metadata()?.len(), None);
+        let end = file.metadata()?.len();
+        let mut last = None;
         for chunk in chunks {
             // A long hole repeats one chunk.
             let bytes = match last.take() {

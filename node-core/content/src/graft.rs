@@ -28,13 +28,15 @@ impl ContentStore {
         source: ContentId,
         path: &Path,
     ) -> Result<StoredFolder, ContentError> {
-        let (_guard, scope) = (self.guard(), TreePath::of(path)?);
+        let _guard = self.guard();
+        let scope = TreePath::of(path)?;
         let mut entries = self.entries_at(source, &scope)?;
         if let Some(base) = base {
             let all = self.entries_at(base, &TreePath::default())?;
             entries.extend(all.into_iter().filter(|(path, _)| !scope.contains(path)));
         }
-        let (mut folder, mut absent) = (scope.parent(), Vec::new());
+        let mut folder = scope.parent();
+        let mut absent = Vec::new();
         while !folder.is_root() {
             match entries.get(&folder) {
                 Some(entry) if entry.kind != EntryKind::Folder => return Err(folder.refusal()),

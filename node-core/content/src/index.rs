@@ -133,7 +133,8 @@ impl Index {
     pub(crate) fn add(&mut self, id: ObjectId, size: u64, used: u64, class: Class) {
         self.remove(&id);
         let references = self.absent.remove(&id).unwrap_or(0);
-        let (is_verified, is_synced) = (true, false);
+        let is_verified = true;
+        let is_synced = false;
         self.insert(id, StoredObject { size, used, references, class, is_verified, is_synced });
     }
 
@@ -293,7 +294,8 @@ impl Index {
                 parents.entry(child.id).or_default().push(*id);
             }
         }
-        let (mut open, mut damaged) = (self.absent(), BTreeSet::new());
+        let mut open = self.absent();
+        let mut damaged = BTreeSet::new();
         while let Some(id) = open.pop() {
             damaged.insert(id);
             open.extend(parents.remove(&id).unwrap_or_default());

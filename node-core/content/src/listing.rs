@@ -68,7 +68,8 @@ impl ContentStore {
     ///
     /// [`ContentError::NoFile`], [`ContentError::Missing`] if a page is not here, and I/O errors.
     pub fn list(&self, id: ContentId, path: &Path) -> Result<Vec<FileInfo>, ContentError> {
-        let (_guard, mut files) = (self.guard(), Vec::new());
+        let _guard = self.guard();
+        let mut files = Vec::new();
         self.visit(id, &TreePath::of(path)?, OnDamage::Fail, |entry| {
             files.push(FileInfo::of(&entry));
             Ok(())
@@ -88,7 +89,8 @@ impl ContentStore {
         after: ContentId,
     ) -> Result<Vec<FileChange>, ContentError> {
         let _guard = self.guard();
-        let (old, new) = (self.leaves(&self.root(before)?)?, self.leaves(&self.root(after)?)?);
+        let old = self.leaves(&self.root(before)?)?;
+        let new = self.leaves(&self.root(after)?)?;
         let mut removed = self.unshared_files(before, &old, &new)?;
         let mut changes = BTreeMap::new();
         for (path, (digest, after)) in self.unshared_files(after, &new, &old)? {

@@ -29,7 +29,8 @@ impl ContentStore {
     /// [`ContentError::Missing`] if a tree is incomplete, and has had no owner; I/O errors. The earlier
     /// list remains.
     pub fn keep(&self, owner: &str, trees: &[ContentId]) -> Result<(), ContentError> {
-        let (_turn, _guard) = (self.0.owner_change.lock(), self.guard());
+        let _turn = self.0.owner_change.lock();
+        let _guard = self.guard();
         let owners = self.owners()?;
         if owners.get(owner).is_some_and(|kept| kept == trees) {
             return Ok(());

@@ -200,7 +200,8 @@ impl Entry {
 
     /// Returns the hash of the path, the kind, and the bytes or the target.
     pub(crate) fn digest(&self) -> [u8; 32] {
-        let (path, mut hasher) = (self.path.as_bytes(), blake3::Hasher::new());
+        let path = self.path.as_bytes();
+        let mut hasher = blake3::Hasher::new();
         hasher.update(&(path.len() as u64).to_le_bytes()).update(path);
         match &self.kind {
             EntryKind::Folder => hasher.update(b"d"),

@@ -115,7 +115,8 @@ impl PathCheck {
     /// Returns the folders that lead to the next path and were not admitted, the outermost first.
     pub(crate) fn missing_folders(&mut self, path: &TreePath) -> Vec<TreePath> {
         self.leave_folders(path);
-        let (mut missing, mut folder) = (Vec::new(), path.parent());
+        let mut missing = Vec::new();
+        let mut folder = path.parent();
         while !folder.is_root() && self.folders.last() != Some(&folder) {
             let parent = folder.parent();
             missing.push(folder);

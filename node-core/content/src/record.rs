@@ -78,7 +78,8 @@ impl Totals {
     }
 
     pub(crate) fn add(self, other: Self) -> Self {
-        let ([low, high], [other_low, other_high]) = (self.digest, other.digest);
+        let [low, high] = self.digest;
+        let [other_low, other_high] = other.digest;
         Self {
             digest: [low.wrapping_add(other_low), high.wrapping_add(other_high)],
             size: self.size.saturating_add(other.size),

@@ -72,7 +72,8 @@ impl ContentStore {
             Err(ContentError::Missing(_) | ContentError::Corrupt(_)) => Vec::new(),
             root => self.leaves(&root?)?,
         };
-        let (totals, is_closed) = (Totals::default(), false);
+        let totals = Totals::default();
+        let is_closed = false;
         let known =
             |child| KnownLeaf { child, totals, is_closed, stamps: Vec::new(), entries: None };
         Ok(FolderRecord {

@@ -177,7 +177,8 @@ impl Scan {
         exclude: &[String],
         last: Option<ContentId>,
     ) -> Result<Self, ContentError> {
-        let (started, at) = (clock::wall(), |error: io::Error| ContentError::from(error).at(path));
+        let started = clock::wall();
+        let at = |error: io::Error| ContentError::from(error).at(path);
         let mut folder = fs::canonicalize(path).map_err(at)?;
         let stat = Stat::at(&folder).map_err(at)?;
         let attributes = Attributes {
@@ -216,10 +217,13 @@ impl Scan {
         if self.data.is_some() {
             self.sync_changes()?;
         }
-        let (store, earlier) = (self.store.clone(), Arc::clone(&self.earlier));
-        let (found, class) = (mem::take(&mut self.found), self.class());
+        let store = self.store.clone();
+        let earlier = Arc::clone(&self.earlier);
+        let found = mem::take(&mut self.found);
+        let class = self.class();
         let mut tree = TreeBuilder::new(&store, class);
-        let (mut reader, mut linked) = (RecordReader::new(&store, &earlier), BTreeMap::new());
+        let mut reader = RecordReader::new(&store, &earlier);
+        let mut linked = BTreeMap::new();
         let mut rest = found.as_slice();
         while let [file, others @ ..] = rest {
             if tree.is_between_leaves()
@@ -297,7 +301,8 @@ impl Scan {
             None => self.open(file)?,
         };
         let Some(OpenEntry { extended, source }) = opened else { return Ok(None) };
-        let (store, class) = (&self.store, self.class());
+        let store = &self.store;
+        let class = self.class();
         let id = file.stat.id().filter(|_| file.stat.has_hard_links());
         let stored = |content: Result<FileContent, ContentError>| {
             let content =
@@ -330,7 +335,8 @@ impl Scan {
 
     /// Opens a file; `None` if it has vanished. A folder stays: a new one with its name may have files.
     fn open(&self, file: &Found) -> Result<Option<OpenEntry>, ContentError> {
-        let (path, kind) = (self.folder.join(file.path.to_path()), file.stat.kind);
+        let path = self.folder.join(file.path.to_path());
+        let kind = file.stat.kind;
         let open = || {
             if kind == StatKind::Link {
                 let target = Bytes(fs::read_link(&path)?.into_os_string().into_encoded_bytes());

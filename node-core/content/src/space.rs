@@ -94,7 +94,8 @@ impl ContentStore {
     /// Makes room for an object of `size` bytes, within the quota and on the volume.
     pub(crate) fn make_room(&self, index: &mut Index, size: u64) -> Result<(), ContentError> {
         let room = Room::of(&self.0.folder);
-        let (quota, needed) = (self.quota_in(room), index.size() + size);
+        let quota = self.quota_in(room);
+        let needed = index.size() + size;
         let above_quota = needed.saturating_sub(quota);
         let excess = above_quota.max(room.lack(size));
         if excess == 0 {

@@ -205,7 +205,8 @@ impl ContentStore {
     /// Writes a file under its name once all bytes are written (O2), and with `syncs` on the disk. The
     /// caller holds the lock of the index, so that there is one draft.
     fn write(&self, path: &Path, bytes: &[u8], syncs: bool) -> io::Result<()> {
-        let (draft, shard) = (self.0.folder.join(DRAFT), path.parent().unwrap_or(path));
+        let draft = self.0.folder.join(DRAFT);
+        let shard = path.parent().unwrap_or(path);
         let write = || {
             let mut file = File::create(&draft)?;
             file.write_all(bytes)?;

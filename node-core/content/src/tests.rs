@@ -63,7 +63,8 @@ fn chunks(store: &ContentStore, id: ContentId, path: &str) -> Vec<ObjectId> {
 
 /// Copies the missing objects of a tree as a download does. Returns their number and their bytes.
 fn transfer(id: ContentId, from: &ContentStore, to: &ContentStore) -> (usize, usize) {
-    let (mut count, mut size) = (0, 0);
+    let mut count = 0;
+    let mut size = 0;
     while let missing @ [_, ..] = &to.missing(id).unwrap()[..] {
         for object in missing {
             let bytes = from.object(object).unwrap().unwrap();
@@ -100,6 +101,8 @@ fn traffic<T>(work: impl FnOnce() -> T) -> (T, u64, u64) {
         let mut numbers = text.split_whitespace().filter_map(|word| word.parse::<u64>().ok());
         (numbers.next().unwrap(), numbers.next().unwrap())
     };
-    let (before, result, after) = (counters(), work(), counters());
+    let before = counters();
+    let result = work();
+    let after = counters();
     (result, after.0 - before.0, after.1 - before.1)
 }

@@ -132,7 +132,8 @@ impl ContentStore {
         class: Class,
         is_wanted: fn(&Reference) -> bool,
     ) -> Result<Vec<ObjectId>, ContentError> {
-        let (mut seen, mut missing) = (BTreeSet::new(), BTreeSet::new());
+        let mut seen = BTreeSet::new();
+        let mut missing = BTreeSet::new();
         while let Some(reference) = open.pop() {
             let Reference { id, kind } = reference;
             let is_inner = kind == ReferenceKind::Inner;
@@ -212,8 +213,10 @@ impl ContentStore {
         mut each: impl FnMut(Entry) -> Result<(), ContentError>,
     ) -> Result<Vec<LeftOut>, ContentError> {
         let leaves = self.leaves(&self.root(id)?)?;
-        let (mut check, mut left_out) = (PathCheck::default(), Vec::new());
-        let (mut has_gaps, mut is_found) = (!scope.is_root(), scope.is_root());
+        let mut check = PathCheck::default();
+        let mut left_out = Vec::new();
+        let mut has_gaps = !scope.is_root();
+        let mut is_found = scope.is_root();
         for (place, leaf) in leaves.iter().enumerate() {
             let next = leaves.get(place + 1).map(|next| &next.first);
             let is_after = leaf.first > *scope && !scope.contains(&leaf.first);
@@ -224,7 +227,8 @@ impl ContentStore {
                 if on_damage == OnDamage::Fail {
                     return Err(ContentError::Missing(id));
                 }
-                let (first, next) = (leaf.first.to_path(), next.map(TreePath::to_path));
+                let first = leaf.first.to_path();
+                let next = next.map(TreePath::to_path);
                 left_out.push(LeftOut::Range { first, next });
                 (has_gaps, is_found) = (true, true);
                 continue;

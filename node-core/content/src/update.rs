@@ -189,7 +189,8 @@ impl Update<'_> {
             self.places.insert(entry.path.clone(), (self.leaves.len(), stamps.len()));
             stamps.push(file.and_then(|file| file.stamp));
         }
-        let (totals, is_closed) = (Totals::of(&entries), builder::is_closed(&entries));
+        let totals = Totals::of(&entries);
+        let is_closed = builder::is_closed(&entries);
         self.leaves.push(KnownLeaf { child, totals, is_closed, stamps, entries: None });
         Ok(())
     }
@@ -290,7 +291,8 @@ impl Update<'_> {
         if self.unsynced.is_empty() {
             return Ok(self.leaves);
         }
-        let (mut paths, started) = (Vec::new(), clock::wall());
+        let mut paths = Vec::new();
+        let started = clock::wall();
         paths.extend(self.folder.parent().map(Path::to_owned));
         // From the innermost outwards: a folder may forbid changes to its files.
         for (path, same_as) in mem::take(&mut self.unsynced).into_iter().rev() {

@@ -92,7 +92,8 @@ impl ContentStore {
         &self,
         mut open: Vec<Reference>,
     ) -> Result<Vec<ObjectId>, ContentError> {
-        let (mut seen, mut damaged) = (BTreeSet::new(), Vec::new());
+        let mut seen = BTreeSet::new();
+        let mut damaged = Vec::new();
         while let Some(reference) = open.pop() {
             let Reference { id, kind } = reference;
             if !seen.insert(reference) {

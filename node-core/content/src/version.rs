@@ -39,7 +39,8 @@ impl ContentStore {
             return self.put_file(file, class);
         }
         let (min, average, max) = CHUNK_SIZE;
-        let (mut size, mut parts) = (0_u64, Vec::new());
+        let mut size = 0_u64;
+        let mut parts = Vec::new();
         loop {
             while let Some(part) = unchanged.get(&size) {
                 size += part.length;
@@ -107,7 +108,8 @@ pub(crate) fn still_there(file: &File, chunks: &[PlacedChunk]) -> io::Result<Vec
 }
 
 fn compare(file: &File, chunks: &[PlacedChunk]) -> io::Result<Vec<PlacedChunk>> {
-    let (mut buffer, mut found) = (vec![0; ContentStore::MAX_OBJECT_LEN], Vec::new());
+    let mut buffer = vec![0; ContentStore::MAX_OBJECT_LEN];
+    let mut found = Vec::new();
     for chunk in chunks {
         let length = usize::try_from(chunk.length).map_err(io::Error::other)?;
         let Some(bytes) = buffer.get_mut(..length) else { continue };

@@ -465,7 +465,8 @@ impl Host {
         spec: Arc<AgentSpec>,
         mut orders: mpsc::Receiver<TerminateOrder>,
     ) {
-        let (name, epoch) = (instance.name.clone(), instance.epoch);
+        let name = instance.name.clone();
+        let epoch = instance.epoch;
         let task = instance.handoff.is_some().then(|| {
             let handoff = handoff::run_handoff(Arc::clone(&self.0), Arc::clone(&instance));
             Task::spawn(self.0.tasks.critical("hand-off", handoff))

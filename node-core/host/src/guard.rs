@@ -125,7 +125,8 @@ mod linux {
         #[test]
         fn program_stays_the_same_after_an_update() {
             let folder = tempfile::tempdir().unwrap();
-            let (path, update) = (folder.path().join("guard"), folder.path().join("update"));
+            let path = folder.path().join("guard");
+            let update = folder.path().join("update");
             fs::write(&path, "first").unwrap();
             fs::write(&update, "second").unwrap();
 
@@ -263,7 +264,8 @@ mod unix {
                 }
             }
         }));
-        let (mut groups, mut containers) = (BTreeMap::new(), BTreeMap::new());
+        let mut groups = BTreeMap::new();
+        let mut containers = BTreeMap::new();
         loop {
             match next(&lines, &groups) {
                 Ok(line) if line.starts_with('@') => note_container(&line, &mut containers),

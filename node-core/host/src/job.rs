@@ -114,7 +114,8 @@ impl OutputFrame {
     ///
     /// I/O errors, and `UnexpectedEof` if the source was lost.
     pub async fn read(from: &mut (impl AsyncRead + Unpin + Send)) -> io::Result<Option<Self>> {
-        let (number, length) = (from.read_u8().await?, from.read_u32().await?);
+        let number = from.read_u8().await?;
+        let length = from.read_u32().await?;
         let stream = match number {
             0 => return Ok(None),
             1 => JobStream::Stdout,
@@ -214,7 +215,8 @@ impl JobSpool {
         follows: bool,
         to: &mut (impl AsyncWrite + Unpin + Send),
     ) -> io::Result<()> {
-        let (mut size, mut file) = (self.0.size.subscribe(), None);
+        let mut size = self.0.size.subscribe();
+        let mut file = None;
         loop {
             let SpoolSize { length, is_complete, is_closed, .. } = *size.borrow_and_update();
             if offset < length {
@@ -301,7 +303,8 @@ mod tests {
             spool.append(JobStream::Stdout, &[b'a'; 20_000]).await.unwrap();
         }
 
-        let (mut end, mut length) = (Vec::new(), 0);
+        let mut end = Vec::new();
+        let mut length = 0;
         spool.copy(spool.end().await, false, &mut end).await.unwrap();
         let mut frames = &end[..];
         while let Some(frame) = OutputFrame::read(&mut frames).await.unwrap() {

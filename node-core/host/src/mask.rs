@@ -76,7 +76,8 @@ impl StreamMask {
         }
         self.rest.extend(bytes);
         let secrets = || self.mask.lines.iter().map(|line| line.reveal().as_bytes());
-        let (mut shown, mut rest) = (Vec::new(), &self.rest[..]);
+        let mut shown = Vec::new();
+        let mut rest = &self.rest[..];
         while let Some((first, others)) = rest.split_first() {
             let begins = |secret: &[u8]| secret.len() > rest.len() && secret.starts_with(rest);
             if !is_end && secrets().any(begins) {

@@ -197,7 +197,7 @@ async fn addresses(
     let unknown = || DnsError::Unknown(host.to_owned());
     let ips: Vec<IpAddr> = if servers.is_empty() {
         let lookup = timeout(SYSTEM_TIMEOUT, tokio::net::lookup_host((host, port))).await;
-        let found = lookup.ok().ok_or(DnsError::Silent)?.ok().ok_or_else(unknown)?;
+        let found = lookup.map_err(|_| DnsError::Silent)?.map_err(|_| unknown())?;
         found.map(|at| at.ip()).collect()
     } else {
         let lookup = resolver(servers)?.lookup_ip(format!("{host}.")).await;

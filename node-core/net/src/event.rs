@@ -120,7 +120,8 @@ mod tests {
     fn read_clears_only_a_part_of_a_large_buffer() {
         let bytes = vec![7_u8; 3 * MAX_READ];
         let mut space = vec![MaybeUninit::uninit(); 3 * MAX_READ];
-        let (mut stream, mut buffer) = (bytes.as_slice(), ReadBuf::uninit(&mut space));
+        let mut stream = bytes.as_slice();
+        let mut buffer = ReadBuf::uninit(&mut space);
         let mut cx = Context::from_waker(Waker::noop());
 
         let read = read_part(Pin::new(&mut stream), &mut cx, &mut buffer);

@@ -312,7 +312,8 @@ impl Fabric {
 
     fn on_dial_error(&mut self, connection: ConnectionId, error: &DialError) {
         let Some(dial) = self.dials.end_dial(connection) else { return };
-        let (node, failure) = (dial.node, failure_of(error));
+        let node = dial.node;
+        let failure = failure_of(error);
         tracing::debug!(peer = ?node, ?failure, %error, "dial failed");
         let remaining = dial.remaining_addresses(error);
         match peer_of(node) {

@@ -137,12 +137,14 @@ mod tests {
     }
 
     fn v4(index: u32, ip: [u8; 4]) -> Interface {
-        let (ip, netmask) = (Ipv4Addr::from(ip), Ipv4Addr::new(255, 255, 255, 0));
+        let ip = Ipv4Addr::from(ip);
+        let netmask = Ipv4Addr::new(255, 255, 255, 0);
         interface(index, IfAddr::V4(Ifv4Addr { ip, netmask, prefixlen: 24, broadcast: None }))
     }
 
     fn v6(index: u32, ip: &str) -> Interface {
-        let (ip, netmask) = (ip.parse().unwrap(), Ipv6Addr::UNSPECIFIED);
+        let ip = ip.parse().unwrap();
+        let netmask = Ipv6Addr::UNSPECIFIED;
         interface(index, IfAddr::V6(Ifv6Addr { ip, netmask, prefixlen: 64, broadcast: None }))
     }
 

@@ -216,7 +216,9 @@ mod tests {
     #[test]
     fn reserved_default_port_is_replaced_like_a_taken_one() {
         let refused = |kind: io::ErrorKind| {
-            let (ip, port, network) = (Ipv4Addr::LOCALHOST.into(), 4_700, Network::Lobby);
+            let ip = Ipv4Addr::LOCALHOST.into();
+            let port = 4_700;
+            let network = Network::Lobby;
             concerns_port(&NetError::Listen { ip, port, network, source: kind.into() })
         };
 

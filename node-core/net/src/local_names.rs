@@ -37,11 +37,13 @@ pub(super) async fn announce(agent: &Name, port: u16) {
 impl Responder {
     fn start(agent: &Name, port: u16) -> mdns_sd::Result<Self> {
         let daemon = ServiceDaemon::new()?;
-        let (events, host) = (daemon.monitor()?, format!("{agent}.local."));
+        let events = daemon.monitor()?;
+        let host = format!("{agent}.local.");
         let responder = Self { daemon, events, host };
         // Agents are served at the IPv4 addresses of the network.
         responder.daemon.disable_interface(vec![IfKind::IPv6, IfKind::LoopbackV4])?;
-        let (name, properties) = (agent.as_str(), &[("path", "/")][..]);
+        let name = agent.as_str();
+        let properties = &[("path", "/")][..];
         let service = ServiceInfo::new(SERVICE, name, &responder.host, (), port, properties)?;
         responder.daemon.register(service.enable_addr_auto())?;
         Ok(responder)

@@ -23,7 +23,8 @@ pub fn local_networks() -> Vec<NetworkId> {
 }
 
 fn networks_of(interfaces: &[Interface], routes: &str, neighbours: &str) -> Vec<NetworkId> {
-    let (mut routed, mut unrouted) = (Vec::new(), Vec::new());
+    let mut routed = Vec::new();
+    let mut unrouted = Vec::new();
     for interface in interfaces.iter().filter(|interface| is_usable(interface)) {
         let IfAddr::V4(address) = &interface.addr else { continue };
         let network = |router| NetworkId::new(address.ip, address.prefixlen, router);
@@ -97,7 +98,8 @@ mod tests {
 
     fn laptop() -> [Interface; 2] {
         [("docker0", [172, 17, 0, 1]), ("wlan0", [192, 168, 1, 20])].map(|(name, ip)| {
-            let (ip, netmask) = (Ipv4Addr::from(ip), Ipv4Addr::new(255, 255, 255, 0));
+            let ip = Ipv4Addr::from(ip);
+            let netmask = Ipv4Addr::new(255, 255, 255, 0);
             Interface {
                 name: name.to_owned(),
                 addr: IfAddr::V4(Ifv4Addr { ip, netmask, prefixlen: 24, broadcast: None }),

@@ -55,7 +55,8 @@ pub(super) async fn run(
 ) {
     let file = folder.join(format!("{node}.json"));
     let mut tick = tokio::time::interval(SAME_MACHINE_INTERVAL);
-    let (mut noted, mut failing) = (Vec::new(), false);
+    let mut noted = Vec::new();
+    let mut failing = false;
     loop {
         tokio::select! {
             changed = own.changed() => if changed.is_err() { break },
@@ -159,7 +160,8 @@ mod tests {
     #[tokio::test]
     async fn folder_that_this_user_cannot_use_is_refused_with_the_reason() {
         let dir = tempfile::tempdir().unwrap();
-        let (file, foreign) = (dir.path().join("file"), dir.path().join("foreign"));
+        let file = dir.path().join("file");
+        let foreign = dir.path().join("foreign");
         std::fs::write(&file, "").unwrap();
         create_private(&foreign).unwrap();
         // Only root can give a folder away; to all others, `/` is foreign.
@@ -168,7 +170,8 @@ mod tests {
         for (folder, reason) in
             [(file.join("covey"), "Not a directory"), (foreign, "it belongs to another user")]
         {
-            let (own, lobby) = (folder.join("own.json"), vec!["/ip4/10.0.0.1/tcp/1".to_owned()]);
+            let own = folder.join("own.json");
+            let lobby = vec!["/ip4/10.0.0.1/tcp/1".to_owned()];
 
             let refused = exchange_files(&folder, &own, &lobby, &mut Vec::new()).await.unwrap_err();
 

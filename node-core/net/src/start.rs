@@ -70,7 +70,8 @@ pub fn start(
         Listeners::open(&mut fabric_swarm, Network::Fabric, &config.listen, ports.1)?;
 
     let (events, driver) = mpsc::channel(EVENT_QUEUE);
-    let (table, book) = (SendQueues::default(), AddressBook::new(&config.address_book));
+    let table = SendQueues::default();
+    let book = AddressBook::new(&config.address_book);
     let tasks = TaskSet::default();
     let (neighbours_sender, neighbours) = mpsc::channel(1);
     let search = Search::new(&config, node);
@@ -83,7 +84,8 @@ pub fn start(
         );
     }
     let (sightings, seen) = mpsc::channel(SIGHTINGS);
-    let (beacons, duplicates) = (Beacons::default(), DetectedDuplicate::default());
+    let beacons = Beacons::default();
+    let duplicates = DetectedDuplicate::default();
     // Held by the lobby: the tasks below end with the lobby.
     let (alive, over) = watch::channel(());
     let follow = duplicate::run(node, instance, duplicates.clone(), seen, events.clone());

@@ -171,7 +171,8 @@ mod tests {
 
     #[test]
     fn gateway_is_that_of_the_best_route_with_a_carrier() {
-        let (cable, radio) = (card("eth0", [10, 0, 0, 5]), card("wlan0", [10, 1, 0, 5]));
+        let cable = card("eth0", [10, 0, 0, 5]);
+        let radio = card("wlan0", [10, 1, 0, 5]);
         let tunnel = Interface { is_p2p: true, ..card("tun0", [10, 8, 0, 5]) };
         let unplugged = Interface { oper_status: IfOperStatus::Down, ..cable.clone() };
         let routes = [

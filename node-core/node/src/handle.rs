@@ -139,7 +139,8 @@ impl NodeHandle {
     /// [`AskError::Refused`] with [`NameError::TimedOut`](covey_core::outbox::NameError) after
     /// `limit`; see [`AskError`].
     pub async fn wait_for(&self, name: Name, limit: Duration) -> Result<NameOwner, AskError> {
-        let (actor, wish) = (self.id, NameCommand::WaitFor { name, timeout: limit });
+        let actor = self.id;
+        let wish = NameCommand::WaitFor { name, timeout: limit };
         let command = Command::Name(wish);
         let request = |reply| DriverRequest::Command { actor, command, reply };
         let asked = self.messages.request_queue().request(request);

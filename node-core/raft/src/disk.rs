@@ -211,7 +211,9 @@ async fn write(
             }
         };
         let Some(first) = first else { return };
-        let (mut batch, mut writes, mut closing) = (Vec::<LogJob>::new(), 0, None);
+        let mut batch = Vec::<LogJob>::new();
+        let mut writes = 0;
+        let mut closing = None;
         let mut next = Some(first);
         while let Some(order) = next {
             match order {

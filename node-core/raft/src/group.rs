@@ -186,10 +186,8 @@ impl RaftGroup {
         let numbers = Arc::new(ProposalNumbers::new()?);
         let leader = follow_leader(&calls.tasks, raft.server_metrics());
         let yields = AtomicBool::new(false);
-        let (writes, reads) = (
-            ProposalBatcher::new(raft.clone(), around.clone(), &calls),
-            ReadIndexBatcher::new(raft.clone(), &calls),
-        );
+        let writes = ProposalBatcher::new(raft.clone(), around.clone(), &calls);
+        let reads = ReadIndexBatcher::new(raft.clone(), &calls);
         let group = Arc::new(Self {
             me,
             id,
@@ -326,7 +324,8 @@ impl RaftGroup {
             return Err(ProposeError::Forbidden);
         }
         let key = key.map(|key| RequestKey::new(key, self.me, agent, &proposal));
-        let (agent, id) = (agent.cloned(), Some(number.id));
+        let agent = agent.cloned();
+        let id = Some(number.id);
         let entry = ProposalEntry {
             agent,
             id,

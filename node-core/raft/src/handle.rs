@@ -116,7 +116,8 @@ impl ConsensusHandle {
     /// [`ProposeError::NoLeader`] if its store cannot be used, if the node stops, or after
     /// five seconds.
     pub async fn open_group(&self) -> Result<Arc<RaftGroup>, ProposeError> {
-        let (mut opened, mut fault) = (self.subscribe(), self.fault());
+        let mut opened = self.subscribe();
+        let mut fault = self.fault();
         let group = async {
             loop {
                 opened.mark_unchanged();

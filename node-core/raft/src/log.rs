@@ -167,7 +167,8 @@ impl RaftLogStorage<Types> for RaftLog {
         I: IntoIterator<Item = LogEntry> + Send,
         I::IntoIter: Send,
     {
-        let (mut writes, mut leads) = (Vec::new(), false);
+        let mut writes = Vec::new();
+        let mut leads = false;
         for entry in entries {
             let index = entry.log_id.index;
             leads |= entry.log_id.leader_id.node_id == self.id;

@@ -53,7 +53,8 @@ impl RaftNetworkFactory<Types> for RaftLinks {
     type Network = RaftPeer;
 
     async fn new_client(&mut self, target: RaftId, peer: &RaftNode) -> RaftPeer {
-        let (calls, disk) = (Arc::clone(&self.calls), self.disk.clone());
+        let calls = Arc::clone(&self.calls);
+        let disk = self.disk.clone();
         let telling = ReplicationStream::new(Arc::clone(&calls), *peer, target);
         RaftPeer { calls, disk, target, peer: *peer, last_ack: None, stream: telling }
     }

@@ -116,7 +116,8 @@ impl Primitives {
         limit: Duration,
     ) -> Result<CoordinationResponse, ProposeError> {
         act.check_for_user()?;
-        let (group, limit) = (self.open_group().await?, limit.max(PROPOSE_TIMEOUT));
+        let group = self.open_group().await?;
+        let limit = limit.max(PROPOSE_TIMEOUT);
         let granted =
             group.propose_as(&group.number(), self.agent.as_ref(), act.into(), key, limit).await?;
         if let ApplyResponse::Coordination(done) = granted {

@@ -89,8 +89,9 @@ impl ReplicationStream {
             std::mem::replace(&mut late.is_scheduled, true)
         };
         if !minded {
-            let (calls, (peer, id), waiting) =
-                (Arc::clone(&self.calls), self.target, self.waiting.clone());
+            let calls = Arc::clone(&self.calls);
+            let (peer, id) = self.target;
+            let waiting = self.waiting.clone();
             self.calls.tasks.spawn(async move {
                 if let Some(append) = waiting.wait_until_deadline().await {
                     calls.send_one_way(peer.node(), id, append);

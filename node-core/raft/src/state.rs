@@ -236,7 +236,8 @@ impl RaftStateMachine<Types> for StateMachine {
         lasts.map_err(|error| failed(ErrorSubject::Logs, &error))?;
         let mut kept = self.stored.write();
         let before = kept.state.clock();
-        let (mut answers, mut changed) = (Vec::new(), Vec::new());
+        let mut answers = Vec::new();
+        let mut changed = Vec::new();
         for entry in entries {
             kept.applied = Some(entry.log_id);
             answers.push(AppliedResults(match entry.payload {

@@ -109,7 +109,8 @@ impl Timing {
     /// Records a message of the leader `node`. A pause counts as the election timeout at most, so
     /// that a single outage does not slow the next failover down by much.
     pub(super) fn record_leader(&self, node: NodeId, vote: Vote) {
-        let (now, most) = (Instant::now(), self.election_timeout());
+        let now = Instant::now();
+        let most = self.election_timeout();
         let mut measured = self.0.lock();
         if let Some((before, at)) = measured.leaders.insert(node, (vote, now))
             && before == vote

@@ -192,7 +192,8 @@ fn read(row: &SqliteRow) -> Option<EventRecord> {
         None => None,
     };
     let fact = EventKind::from_json(row.try_get(5).ok()?).ok()?;
-    let (wall, counter) = (Wall(number(2)?), u32::try_from(number(3)?).ok()?);
+    let wall = Wall(number(2)?);
+    let counter = u32::try_from(number(3)?).ok()?;
     let stamp = Stamp { wall, counter, node: origin };
     Some(EventRecord { origin, seq: number(1)?, stamp, actor, fact })
 }

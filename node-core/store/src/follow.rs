@@ -50,8 +50,8 @@ impl FromStr for FollowPosition {
     type Err = FollowPositionError;
 
     fn from_str(text: &str) -> Result<Self, FollowPositionError> {
-        let bytes = URL_SAFE_NO_PAD.decode(text).ok().ok_or(FollowPositionError)?;
-        let lasts: Vec<(NodeId, u64)> = wire::decode(&bytes).ok().ok_or(FollowPositionError)?;
+        let bytes = URL_SAFE_NO_PAD.decode(text).map_err(|_| FollowPositionError)?;
+        let lasts: Vec<(NodeId, u64)> = wire::decode(&bytes).map_err(|_| FollowPositionError)?;
         Ok(lasts.into_iter().collect())
     }
 }
@@ -180,7 +180,8 @@ async fn after(
     sql.push(" ORDER BY e.seq LIMIT ").push_bind(i64::from(limit) + 1);
     let query = sql.build();
     let mut rows = query.fetch(from);
-    let (mut events, mut size) = (Vec::new(), 0);
+    let mut events = Vec::new();
+    let mut size = 0;
     while let Some(row) = rows.try_next().await?
         && size <= MAX_SIZE
     {

@@ -26,7 +26,8 @@ pub(super) async fn check_all_but_events(
             .await
             .map_err(|source| StoreError::at(path, source))?;
         if let Some(fault) = said.into_iter().find(|line| line != "ok") {
-            let (path, source) = (path.to_owned(), Damage::Page(fault));
+            let path = path.to_owned();
+            let source = Damage::Page(fault);
             return Err(StoreError::Damaged { path, source });
         }
     }

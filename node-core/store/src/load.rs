@@ -141,7 +141,8 @@ async fn load_recent(from: &mut SqliteConnection) -> LoadedRows<Vec<Arc<EventRec
     sql.push_bind(i64::try_from(EventStore::RECENT_CAPACITY).unwrap_or(i64::MAX));
     let query = sql.build();
     let mut stored = query.fetch(from);
-    let (mut events, mut size) = (Vec::new(), 0);
+    let mut events = Vec::new();
+    let mut size = 0;
     while let Some(row) = stored.try_next().await?
         && size <= RECENT_SIZE
     {

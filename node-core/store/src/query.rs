@@ -123,7 +123,9 @@ pub(super) async fn load(
     sql.push(" ORDER BY e.seq LIMIT ").push_bind(i64::from(limit));
     let query = sql.build();
     let mut rows = query.fetch(from);
-    let (mut events, mut size, mut next) = (Vec::new(), 0, first);
+    let mut events = Vec::new();
+    let mut size = 0;
+    let mut next = first;
     while let Some(row) = rows.try_next().await? {
         let event = event_of(&row)?;
         size += event.weight();
@@ -167,7 +169,9 @@ pub(super) async fn page(
     sql.push(" LIMIT ").push_bind(wanted);
     let built = sql.build().persistent(false);
     let mut rows = built.fetch(from);
-    let (mut events, mut size, mut more) = (Vec::new(), 0, false);
+    let mut events = Vec::new();
+    let mut size = 0;
+    let mut more = false;
     while let Some(row) = rows.try_next().await? {
         let event = event_of(&row)?;
         size += event.weight();
@@ -242,7 +246,8 @@ fn select(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery, kinds: &[i64]
     let places = [(query.before, "<=", "<"), (query.after, ">=", ">")];
     for (place, at, beyond) in places {
         let Some(place) = place else { continue };
-        let (wall, counter) = (column(place.wall.0), i64::from(place.counter));
+        let wall = column(place.wall.0);
+        let counter = i64::from(place.counter);
         // The first condition finds the position in the index, the second separates equal stamps.
         sql.push(format!(" AND (e.wall, e.counter) {at} ("));
         sql.push_bind(wall).push(", ").push_bind(counter);

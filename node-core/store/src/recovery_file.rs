@@ -209,7 +209,8 @@ impl RecoveryFileWriter {
         if self.expects_newer_data(loaded.incarnation, &loaded.event_extents) {
             return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Older });
         }
-        let (kept, held) = (&self.content, self.held_of(&loaded.event_extents));
+        let kept = &self.content;
+        let held = self.held_of(&loaded.event_extents);
         self.last_event = held;
         let members = loaded.shared.iter().filter(|(key, ..)| rows::is_in_recovery_file(key));
         self.content = RecoveryFile {
@@ -292,7 +293,8 @@ impl RecoveryFileWriter {
     }
 
     async fn save(&mut self, next: RecoveryFile) -> io::Result<()> {
-        let (path, written) = (self.path.clone(), next.clone());
+        let path = self.path.clone();
+        let written = next.clone();
         let saved = spawn_blocking(move || written.write(&path)).await;
         saved.map_err(io::Error::other)??;
         self.content = next;

@@ -228,7 +228,8 @@ async fn write_shared(
 }
 
 fn shared_row(key: &SharedKey, stamp: &Stamp, value: &SharedValue) -> (Vec<u8>, StampAndValue) {
-    let (key, stamp) = (wire::encode(key), wire::encode(stamp));
+    let key = wire::encode(key);
+    let stamp = wire::encode(stamp);
     let value = seal(&[&key, &stamp], wire::encode(value));
     (key, (stamp, value))
 }
@@ -256,7 +257,8 @@ async fn write_events(
     ids: &mut Ids,
     to: &mut SqliteConnection,
 ) -> Result<u64, sql::Error> {
-    let (mut size, mut lasts) = (0, BTreeMap::new());
+    let mut size = 0;
+    let mut lasts = BTreeMap::new();
     let mut parts = events.chunks(ROWS_PER_INSERT);
     let mut next = parts.next().map(encoded).transpose()?;
     while let Some(events) = next {

@@ -131,7 +131,9 @@ impl StoreWriter {
         fault: watch::Sender<Option<StoreFault>>,
     ) -> Self {
         let grown = (Retention::default().bytes, 0);
-        let (unsaid, unwritten, damage) = (VecDeque::new(), None, None);
+        let unsaid = VecDeque::new();
+        let unwritten = None;
+        let damage = None;
         Self {
             file,
             jobs,
@@ -271,7 +273,8 @@ impl StoreWriter {
             match self.write(&batch).await {
                 Ok(size) => self.on_written(size, &batch),
                 Err(error) => {
-                    let (reason, retry_at) = (self.refused(&error).await, Instant::now());
+                    let reason = self.refused(&error).await;
+                    let retry_at = Instant::now();
                     let unwritten =
                         UnwrittenRecords { tickets: Vec::new(), batch, reason, retry_at };
                     self.defer_records(unwritten, tickets);

@@ -204,7 +204,8 @@ impl Certificate {
         if self.links.is_empty() || self.links.len() > Self::MAX_LINKS {
             return Err(CertificateError::Length(self.links.len()));
         }
-        let (mut issuer, mut holder) = (cluster.0, None);
+        let mut issuer = cluster.0;
+        let mut holder = None;
         for link in &self.links {
             if link.issuer != issuer {
                 return Err(CertificateError::BrokenChain);

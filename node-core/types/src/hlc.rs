@@ -180,7 +180,8 @@ mod tests {
 
     #[test]
     fn later_of_two_concurrent_writes_wins_after_a_wrong_clock() {
-        let (mut one, mut other) = (Clock::new(NODE, Wall(0)), Clock::new(OTHER, Wall(0)));
+        let mut one = Clock::new(NODE, Wall(0));
+        let mut other = Clock::new(OTHER, Wall(0));
         let wrong = one.stamp(at(0, HOUR));
         assert!(other.observe(at(1, 0), wrong));
 

@@ -169,7 +169,8 @@ impl Metric {
     /// name belongs to a metric that agents report.
     #[must_use]
     pub fn find(name: &str, of: MetricSubject) -> Option<Self> {
-        let (mut all, full) = (Self::ALL.iter().copied(), format!("agent_{name}"));
+        let mut all = Self::ALL.iter().copied();
+        let full = format!("agent_{name}");
         let is_own = of == MetricSubject::Agent && all.clone().all(|metric| metric.name() != name);
         let measured =
             all.find(|metric| metric.of() == of && [name, &full].contains(&metric.name()));

@@ -32,7 +32,8 @@ impl NameClaimRecord {
     /// Creates a claim of this node without metadata.
     #[must_use]
     pub fn without_metadata(since: (Wall, u32)) -> Self {
-        let (revision, metadata) = (since.0.0, Metadata::new());
+        let revision = since.0.0;
+        let metadata = Metadata::new();
         Self { epoch: Epoch(0), since, revision, metadata, holder: None, offer: None }
     }
 }

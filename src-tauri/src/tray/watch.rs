@@ -216,7 +216,8 @@ fn message(subject: Subject, title: String, text: &str, place: &str) -> News {
 pub(crate) fn follow(app: &AppHandle, core: &Core) -> Result<[Watching; 2], Box<ApiError>> {
     let last: Arc<Mutex<Option<Status>>> = Arc::default();
     let status = {
-        let (app, last) = (app.clone(), Arc::clone(&last));
+        let app = app.clone();
+        let last = Arc::clone(&last);
         let mut picture = TopicView::default();
         core.local().subscribe(0, "status", json!({}), move |frame| {
             on_frame(&app, &last, row(&mut picture, frame), |before, row| {
@@ -226,7 +227,8 @@ pub(crate) fn follow(app: &AppHandle, core: &Core) -> Result<[Watching; 2], Box<
         })?
     };
     let pairing = {
-        let (app, last) = (app.clone(), Arc::clone(&last));
+        let app = app.clone();
+        let last = Arc::clone(&last);
         let mut picture = TopicView::default();
         core.local().subscribe(0, "pairing", json!({}), move |frame| {
             on_frame(&app, &last, row(&mut picture, frame), |before, row| {
@@ -331,8 +333,10 @@ mod tests {
 
     #[test]
     fn problem_is_notified_once_when_raised_and_not_at_start() {
-        let (open, alerted) = (crashing("photos", None), crashing("photos", Some(7)));
-        let (again, second) = (crashing("photos", Some(9)), crashing("mail", Some(9)));
+        let open = crashing("photos", None);
+        let alerted = crashing("photos", Some(7));
+        let again = crashing("photos", Some(9));
+        let second = crashing("mail", Some(9));
 
         let told = told(&[&[], &[&open], &[&alerted], &[], &[&alerted], &[&again, &second]]);
 
@@ -358,7 +362,8 @@ mod tests {
 
     /// Returns the notifications for a series of lists, each with the index of its list.
     fn told(lists: &[&[&Value]]) -> Vec<String> {
-        let (mut last, mut told) = (None, Vec::new());
+        let mut last = None;
+        let mut told = Vec::new();
         for (index, problems) in lists.iter().enumerate() {
             let now = Status::read(&json!({ "problems": problems }), last.as_ref()).unwrap();
             for News { title, text, .. } in now.news_since(last.as_ref()) {

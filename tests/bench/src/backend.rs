@@ -99,7 +99,8 @@ async fn answer(request: Request<Incoming>) -> Result<Answer, hyper::Error> {
             pending().await
         }
         "/waits" => {
-            let (waits, end) = (WAITS.load(Ordering::SeqCst), LAST_END.load(Ordering::SeqCst));
+            let waits = WAITS.load(Ordering::SeqCst);
+            let end = LAST_END.load(Ordering::SeqCst);
             Ok(text(format!("{waits} {end}")))
         }
         "/v1/models" => {

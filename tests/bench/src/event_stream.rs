@@ -69,7 +69,8 @@ impl EventStreamClient {
         self.sender.ready().await.map_err(io::Error::other)?;
         let answer = self.sender.send_request(self.request.clone()).await;
         let (head, mut body) = answer.map_err(io::Error::other)?.into_parts();
-        let (mut first, mut text) = (None, Vec::new());
+        let mut first = None;
+        let mut text = Vec::new();
         while let Some(frame) = body.frame().await {
             if let Ok(data) = frame.map_err(io::Error::other)?.into_data() {
                 first.get_or_insert_with(|| sent.elapsed());

@@ -61,7 +61,8 @@ impl Node {
         place: Place,
     ) -> Result<Self, BenchError> {
         let data = site.data(name, company)?;
-        let (name, id) = (name.to_owned(), String::new());
+        let name = name.to_owned();
+        let id = String::new();
         Ok(Self { name, data, place, process: None, endpoint: None, id })
     }
 

@@ -45,7 +45,8 @@ impl Site {
         let data = self.path().join(node);
         let meeting = format!("same_machine = {:?}", self.path().join("meeting"));
         let loopback = "mdns = false\nlisten = [\"127.0.0.1\"]";
-        let (apart, key) = ("same_machine = false", "join_key = \"key-of-the-bench\"");
+        let apart = "same_machine = false";
+        let key = "join_key = \"key-of-the-bench\"";
         let company = match company {
             Company::Alone => format!("{loopback}\n{apart}"),
             Company::Asking => format!("{loopback}\n{meeting}"),

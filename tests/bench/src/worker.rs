@@ -185,7 +185,7 @@ pub(crate) async fn serve(data: PathBuf) -> Result<(), BenchError> {
     println!("{}", machine::shared_now().as_nanos());
     while let Some(order) = next_order().await? {
         let words: Vec<&str> = order.split(' ').collect();
-        let count = |count: &str| count.parse().ok().ok_or_else(|| refused("worker", count));
+        let count = |count: &str| count.parse().map_err(|_| refused("worker", count));
         let done = match words.as_slice() {
             ["claim", prefix, number] => {
                 if let Err(error) = claim(&node, &names(prefix, count(number)?)?).await {
@@ -197,7 +197,7 @@ pub(crate) async fn serve(data: PathBuf) -> Result<(), BenchError> {
             }
             ["find", prefix, number] => look(&node, names(prefix, count(number)?)?, None).await?,
             ["resolve", prefix, number, lost] => {
-                let lost = lost.parse().ok().ok_or_else(|| refused("worker", lost))?;
+                let lost = lost.parse().map_err(|_| refused("worker", lost))?;
                 look(&node, names(prefix, count(number)?)?, Some(lost)).await?
             }
             _ => return Err(refused("worker", &order)),
@@ -234,7 +234,8 @@ pub(crate) fn resolve(
     for name in names {
         while node.lookup(name).is_none_or(|route| Some(route.node) == lost) {
             if begun.elapsed() > PATIENCE {
-                let (what, state) = (format!("{name} is found"), "it is not".to_owned());
+                let what = format!("{name} is found");
+                let state = "it is not".to_owned();
                 return Err(BenchError::Late { what, within: PATIENCE, state });
             }
             thread::sleep(CHECK_INTERVAL);

@@ -51,7 +51,8 @@ impl Tap {
         let wanted = Arc::new(AtomicBool::new(true));
         let goes_on = Arc::clone(&wanted);
         let thread = thread::spawn(move || {
-            let (mut heard, mut frame) = (Vec::new(), vec![0_u8; FRAME]);
+            let mut heard = Vec::new();
+            let mut frame = vec![0_u8; FRAME];
             loop {
                 match recv(&socket, &mut frame[..], RecvFlags::empty()) {
                     Ok((length, _)) => heard.extend(frame.iter().take(length)),

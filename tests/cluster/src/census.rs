@@ -67,6 +67,7 @@ fn leads_its_group(process: &Path) -> bool {
     let Ok(stat) = fs::read_to_string(process.join("stat")) else { return false };
     // The name, in parentheses, may contain any character; then: state, parent, group.
     let Some((before, after)) = stat.rsplit_once(") ") else { return false };
-    let (state, group) = (after.split(' ').next(), after.split(' ').nth(2));
+    let state = after.split(' ').next();
+    let group = after.split(' ').nth(2);
     state != Some("Z") && group.is_some() && group == before.split(' ').next()
 }

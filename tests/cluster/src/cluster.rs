@@ -130,7 +130,8 @@ fn pair_as(role: &str, joiner: &Node, host: &Node) {
     drop(joiner.get("pairing.request", &json!({ "node": host.id() })));
     let what = format!("{} and {} show one code", joiner.name(), host.name());
     eventually(&what, PATIENCE, || {
-        let (asked, asks) = (pairing(host), pairing(joiner));
+        let asked = pairing(host);
+        let asks = pairing(joiner);
         let state = || format!("asked: {asked}; asks: {asks}");
         let request = of(asked.get("requests"), joiner.id()).ok_or_else(state)?;
         let shown = asks.pointer("/own_request/phase/kind").is_some_and(|phase| phase == "waiting");

@@ -271,7 +271,8 @@ fn drop_packets(namespace: &str, received: &[&str], sent: &[&str]) {
     let chain = |name: &str, rules: &[&str]| {
         format!("chain {name} {{\ntype filter hook {name} priority 0\n{}}}\n", drops(rules))
     };
-    let (input, output) = (chain("input", received), chain("output", sent));
+    let input = chain("input", received);
+    let output = chain("output", sent);
     let table = "table inet shut";
     filter(namespace, &format!("{table}\ndelete {table}\n{table} {{\n{input}{output}}}\n"));
 }

@@ -31,7 +31,8 @@ impl Panel {
         command.arg(script).arg(node.panel()).stdin(Stdio::piped()).stdout(Stdio::piped());
         let browser = node.lan().inside(node.host(), || command.spawn());
         let mut browser = browser.unwrap_or_else(|error| panic!("node does not run: {error}"));
-        let (asks, answers) = (browser.stdin.take(), browser.stdout.take());
+        let asks = browser.stdin.take();
+        let answers = browser.stdout.take();
         let answers = answers.unwrap_or_else(|| panic!("the browser has no output"));
         Self { browser, asks, answers: BufReader::new(answers) }
     }

@@ -59,7 +59,8 @@ impl Bazaar {
                 let open = self.truth.economics().auctions().open().map(|(number, _)| number);
                 let open: Vec<u64> = open.collect();
                 let Some(auction) = self.dice.pick(&open).copied() else { return };
-                let (seller, reason) = (Party::Owner, String::new());
+                let seller = Party::Owner;
+                let reason = String::new();
                 self.want(by, auction::AuctionCommand::Cancel { auction, seller, reason }.into());
             }
             _ => {

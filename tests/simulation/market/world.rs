@@ -412,7 +412,8 @@ impl Bazaar {
         id: Option<ProposalId>,
         act: EconomicsCommand,
     ) -> ApplyResult {
-        let (actor, at) = (self.nodes[node].id, Wall(self.now / MILLISECOND));
+        let actor = self.nodes[node].id;
+        let at = Wall(self.now / MILLISECOND);
         let entry = ProposalEntry { id, clock: self.now, ..ProposalEntry::new(actor, at, act) };
         let outcome = self.truth.apply(entry.clone());
         // A repeated response has no effect.

@@ -65,7 +65,8 @@ fn differing_views_are_shown_with_their_reporters() {
 
         world.run_for(Duration::from_secs(8));
 
-        let (mine, theirs) = (world.sees(0, 2).unwrap(), world.sees(1, 2).unwrap());
+        let mine = world.sees(0, 2).unwrap();
+        let theirs = world.sees(1, 2).unwrap();
         assert_eq!((mine.state, theirs.state), (NodeState::Down, NodeState::Alive), "{seed}");
         let say = |index: usize, other: usize| {
             let views = world.sees(index, other).unwrap().seen_by;

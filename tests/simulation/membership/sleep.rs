@@ -84,13 +84,15 @@ fn sleep_and_wake(seed: u64, span: Duration) -> Result<(), Violation> {
         run_agent(&mut world, 0, agent);
     }
     let sleeper = Dice::new(seed, 8).index(3);
-    let (told, stood) = (seed.is_multiple_of(2), (seed / 2).is_multiple_of(2));
+    let told = seed.is_multiple_of(2);
+    let stood = (seed / 2).is_multiple_of(2);
 
     world.sleep(sleeper, told);
     world.run_for(span);
     world.wake_up(sleeper, stood);
 
-    let (resumed, claim) = (world.now(), name("claim"));
+    let resumed = world.now();
+    let claim = name("claim");
     let ticket = world.command(sleeper, register(&claim));
     let others: Vec<usize> = (0..3).filter(|index| *index != sleeper).collect();
     while world.now() < resumed + GRACE {

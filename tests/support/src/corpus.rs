@@ -53,7 +53,8 @@ type Enum = (&'static str, &'static [&'static str]);
 
 /// Returns a value and a name for each variant of each nested enum.
 fn every_kind<T>(make: impl Fn(&mut Maker<'_>) -> Result<T, Unfit>) -> Vec<(&'static str, T)> {
-    let (mut values, mut known) = (Vec::new(), BTreeSet::<Enum>::new());
+    let mut values = Vec::new();
+    let mut known = BTreeSet::<Enum>::new();
     let mut scripts = VecDeque::from([(None, Vec::new())]);
     while let Some((kind, script)) = scripts.pop_front() {
         let (value, met) = make_by(&script, &make);

@@ -59,7 +59,8 @@ impl Dice {
     /// Returns a duration from `least` to `most` with a uniform order of magnitude, in
     /// microseconds.
     pub fn log_micros(&mut self, least: u64, most: u64) -> u64 {
-        let (low, high) = (least.max(1).ilog2(), most.max(1).ilog2());
+        let low = least.max(1).ilog2();
+        let high = most.max(1).ilog2();
         let bits = low + u32::try_from(self.below(u64::from(high - low) + 1)).unwrap_or(0);
         let floor = 1_u64 << bits;
         (floor + self.below(floor)).clamp(least, most)

@@ -143,7 +143,9 @@ impl Disk {
             let Some(oldest) = oldest.min_by_key(|event| event.stamp) else {
                 return (firsts.into_iter().collect(), false);
             };
-            let (origin, seq, size) = (oldest.origin, oldest.seq, size(oldest));
+            let origin = oldest.origin;
+            let seq = oldest.seq;
+            let size = size(oldest);
             self.events.retain(|event| event.origin != origin || event.seq != seq);
             self.event_bytes = self.event_bytes.saturating_sub(size);
             self.event_extents.entry(origin).or_default().first = seq + 1;

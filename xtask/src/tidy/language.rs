@@ -208,7 +208,8 @@ impl Comments {
             out.extend(self.vague.iter().cloned());
         }
         if self.pronouns * 1_000 > self.words * MOST_PRONOUNS {
-            let (pronouns, words) = (self.pronouns, self.words);
+            let pronouns = self.pronouns;
+            let words = self.words;
             out.push(format!(
                 "{pronouns} of {words} words in comments are pronouns: name the things"
             ));

@@ -53,7 +53,8 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
 /// Returns the context of a new trace.
 fn new_trace() -> CliResult<TraceContext> {
     let failed = |error: EntropyError| CliError::Failed(error.to_string());
-    let (trace, span) = (entropy::bytes().map_err(failed)?, entropy::bytes().map_err(failed)?);
+    let trace = entropy::bytes().map_err(failed)?;
+    let span = entropy::bytes().map_err(failed)?;
     Ok(TraceContext { trace: TraceId(trace), span: SpanId(span), sampled: true })
 }
 
@@ -152,7 +153,8 @@ pub(crate) async fn topic(client: &Client, out: &Out, verb: TopicVerb) -> CliRes
                 });
                 format!("delivered to {} subscribers{}", done.delivered, failed.collect::<String>())
             });
-            let (failed, delivered) = (done.failed.len(), done.delivered);
+            let failed = done.failed.len();
+            let delivered = done.delivered;
             let delivered = usize::try_from(delivered).unwrap_or(usize::MAX);
             check_all_reached(failed, delivered.saturating_add(failed))?;
         }

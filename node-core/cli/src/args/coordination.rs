@@ -303,6 +303,6 @@ fn parse_fence(text: &str) -> Result<Fence, String> {
     let wrong = || "expected a lock and its token, like backup:17".to_owned();
     let (lock, token) = text.rsplit_once(':').ok_or_else(wrong)?;
     let lock = Name::new(lock).map_err(|error| error.to_string())?;
-    let token = token.parse().ok().ok_or_else(wrong)?;
+    let token = token.parse().map_err(|_| wrong())?;
     Ok(Fence { lock: LockKey::lock(lock), token })
 }

@@ -138,7 +138,8 @@ fn outcome_text(outcome: &AuctionOutcome, names: &NodeNameTable) -> String {
             PaymentReason::Refund => "refund",
             PaymentReason::Forfeit => "forfeit: not revealed",
         };
-        let (from, to) = (account(&flow.from, names), account(&flow.to, names));
+        let from = account(&flow.from, names);
+        let to = account(&flow.to, names);
         vec![cause.to_owned(), from, to, flow.amount.to_string()]
     };
     if !outcome.payments.is_empty() {

@@ -84,18 +84,21 @@ fn barrier(view: &BarrierView) -> Vec<String> {
 }
 
 fn counter(view: &CounterView) -> Vec<String> {
-    let (scope, version) = (view.scope.to_string(), view.version.to_string());
+    let scope = view.scope.to_string();
+    let version = view.version.to_string();
     vec![view.name.to_string(), scope, view.value.clone(), version]
 }
 
 fn variable(view: &VariableRow, names: &NodeNameTable) -> Vec<String> {
-    let (bytes, version) = (view.bytes.to_string(), view.version.to_string());
+    let bytes = view.bytes.to_string();
+    let version = view.version.to_string();
     let strategy = view.strategy.map_or_else(|| "–".to_owned(), |strategy| strategy.to_string());
     let merged = match view.writes {
         1 => strategy,
         writes => format!("{strategy}, {writes} concurrent writes"),
     };
-    let (name, scope) = (view.name.to_string(), view.scope.to_string());
+    let name = view.name.to_string();
+    let scope = view.scope.to_string();
     vec![name, scope, merged, bytes, version, names.of(view.by)]
 }
 

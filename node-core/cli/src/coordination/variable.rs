@@ -28,7 +28,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
             let named = find::named(&nodes);
             let writers: CliResult<_> =
                 writers.iter().map(|text| find::node(text, &named)).collect();
-            let (rule, writers) = (rule.rule(), writers?);
+            let rule = rule.rule();
+            let writers = writers?;
             let asked =
                 RegisterVariable { variable, value, scope, strategy, rule, writers, key: None };
             client.show(out, &asked, |set| set.version.to_string()).await?;
@@ -63,7 +64,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
 async fn watch(client: &Client, out: &Out, variable: Name, since: u64) -> CliResult<()> {
     let mut known = since;
     while !out.closed() {
-        let (variable, wait_ms) = (variable.clone(), text::millis(WATCH));
+        let variable = variable.clone();
+        let wait_ms = text::millis(WATCH);
         let asked = WatchVariable { variable, scope: None, known, wait_ms };
         let found = client.request_within(&asked, WATCH.saturating_add(ANSWER_TIMEOUT)).await?;
         if !found.complete {

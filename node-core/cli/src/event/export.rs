@@ -22,7 +22,8 @@ pub(super) async fn run(
     format: EventExportFormat,
     filter: FilterArgs,
 ) -> CliResult<()> {
-    let (order, limit) = (Some(EventOrder::Oldest), Some(EventQuery::MAX_LIMIT));
+    let order = Some(EventOrder::Oldest);
+    let limit = Some(EventQuery::MAX_LIMIT);
     let mut query = EventQuery { order, limit, ..super::read(client, filter).await? };
     if format == EventExportFormat::Csv {
         out.text(HEAD);

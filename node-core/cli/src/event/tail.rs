@@ -81,7 +81,7 @@ async fn watch(client: &Client, out: &Out, lines: usize) -> CliResult<()> {
                 out.json_line(&row);
                 continue;
             }
-            let event: EventView = serde_json::from_value(row).ok().ok_or(CliError::Garbled)?;
+            let event: EventView = serde_json::from_value(row).map_err(|_| CliError::Garbled)?;
             if !event.fact.is_cluster_change() && !names.0.contains_key(&event.origin) {
                 names = node::names(client).await?;
             }

@@ -64,7 +64,8 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     let home = environment.get("HOME").cloned().unwrap_or_default();
     environment.insert("userHome".to_owned(), home);
     let mut variables = Variables::new(environment, "")?;
-    let (mut agents, mut notes) = (Vec::new(), ImportNotes::default());
+    let mut agents = Vec::new();
+    let mut notes = ImportNotes::default();
     for (name, mut server) in servers {
         if let Some(url) = &server.url {
             let note = format!("it runs at {url} already; keep its entry in the configuration");
@@ -95,7 +96,8 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
         }
         spec.secrets = secrets;
         spec.check().map_err(|error| format!("{name}: {error}"))?;
-        let (after, taken_over) = (Vec::new(), BTreeSet::new());
+        let after = Vec::new();
+        let taken_over = BTreeSet::new();
         agents.push(ImportedAgent { service: name, spec, after, ends_first: false, taken_over });
     }
     for name in variables.unset() {

@@ -62,7 +62,9 @@ pub(super) async fn start(
                 let list = |names: &[&str]| {
                     if names.is_empty() { "none".to_owned() } else { names.join(", ") }
                 };
-                let (name, done, rest) = (&agent.spec.name, list(&done), list(&rest));
+                let name = &agent.spec.name;
+                let done = list(&done);
+                let rest = list(&rest);
                 out.note(&format!("started: {done}; failed: {name}; not started: {rest}"));
                 return Err(error);
             }
@@ -85,7 +87,8 @@ async fn start_one(
     let agents = client.request(&ListAgents {}).await?;
     let is_pinned = spec.placement.strategy == PlacementStrategy::Pinned;
     let pin = if is_pinned { Some(client.request(&GetStatus {}).await?.node) } else { None };
-    let (replace, wait_for_quorum_ms) = (Some(replace), None);
+    let replace = Some(replace);
+    let wait_for_quorum_ms = None;
     client.request(&StartAgent { spec: spec.clone(), pin, replace, wait_for_quorum_ms }).await?;
     let is_done = |view: &AgentView| match view.phase {
         Some(AgentPhase::Finished) => {

@@ -38,8 +38,8 @@ fn plan_states_every_difference_from_the_file() {
         if file.ends_with("ml") {
             assert_complete(&plan, &format!("{folder}/{file}"));
         }
-        let (text, expected) =
-            (plan.text().replace(folder, "FOLDER") + "\n", format!("{folder}/plan.txt"));
+        let text = plan.text().replace(folder, "FOLDER") + "\n";
+        let expected = format!("{folder}/plan.txt");
         if env::var_os("COVEY_WRITE_PLANS").is_some() {
             fs::write(&expected, &text).unwrap();
         }

@@ -152,7 +152,8 @@ fn split_name(text: &str) -> (&str, &str) {
 
 /// Returns the position of the brace that ends a reference; references may contain others.
 fn closing_brace(text: &str) -> Option<usize> {
-    let (mut depth, mut before) = (0_usize, ' ');
+    let mut depth = 0_usize;
+    let mut before = ' ';
     for (position, c) in text.char_indices() {
         match c {
             '{' if before == '$' => depth += 1,

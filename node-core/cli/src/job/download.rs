@@ -86,9 +86,11 @@ impl Downloads {
         for folder in patterns.iter().map(|pattern| &pattern.folder).collect::<BTreeSet<_>>() {
             let stage = tempfile::tempdir_in(folder).map_err(failed)?;
             client.fetch_files(&format!("content/tree/{id}"), stage.path(), false).await?;
-            let (all, has_succeeded) = (self.clone(), result.exit.is_success());
+            let all = self.clone();
+            let has_succeeded = result.exit.is_success();
             let download = JobDownload { all, job: view.job, has_succeeded, conflicts };
-            let (patterns, folder) = (patterns.to_vec(), folder.clone());
+            let patterns = patterns.to_vec();
+            let folder = folder.clone();
             let moved = spawn_blocking(move || download.move_all(stage.path(), &folder, &patterns));
             conflicts = moved.await.map_err(io::Error::other).flatten().map_err(failed)?;
         }
@@ -127,7 +129,9 @@ impl JobDownload {
             && !is_same(from, to)
         {
             let other = free_name(to, self.job);
-            let (job, kept, beside) = (self.job, to.display(), other.display());
+            let job = self.job;
+            let kept = to.display();
+            let beside = other.display();
             self.conflicts.push(format!("{kept} is kept, as {reason}; job {job} wrote {beside}"));
             return self.move_entry(from, &other);
         }
@@ -177,10 +181,11 @@ fn is_same(one: &Path, other: &Path) -> bool {
 }
 
 fn has_same_bytes(one: &Path, other: &Path) -> io::Result<bool> {
-    let (mut one, mut other) =
-        (BufReader::new(File::open(one)?), BufReader::new(File::open(other)?));
+    let mut one = BufReader::new(File::open(one)?);
+    let mut other = BufReader::new(File::open(other)?);
     loop {
-        let (first, second) = (one.fill_buf()?, other.fill_buf()?);
+        let first = one.fill_buf()?;
+        let second = other.fill_buf()?;
         let length = first.len().min(second.len());
         if length == 0 || first.get(..length) != second.get(..length) {
             return Ok(first == second);
@@ -239,7 +244,8 @@ mod tests {
 
     #[test]
     fn fetched_file_does_not_pass_through_a_link() {
-        let (folder, elsewhere) = (folder_with(&[]), folder_with(&[("a", "private")]));
+        let folder = folder_with(&[]);
+        let elsewhere = folder_with(&[("a", "private")]);
         symlink(elsewhere.path(), folder.path().join("out")).unwrap();
 
         deliver(download(&begun_later(), 1), "new", folder.path());

@@ -31,7 +31,8 @@ pub(crate) async fn send(client: &Client, paths: Vec<PathBuf>) -> CliResult<Opti
             |error| CliError::Usage(format!("cannot read {}: {error}", path.display()));
         fs::metadata(path).map_err(unreadable)?;
         if let Some(other) = names.insert(sent_name(path), path).filter(|other| *other != path) {
-            let (one, other) = (other.display(), path.display());
+            let one = other.display();
+            let other = path.display();
             return Err(CliError::Usage(format!(
                 "{one} and {other} would have one name in the job"
             )));
@@ -126,7 +127,8 @@ fn add_entry(
     if metadata.is_symlink() {
         archive.append_path_with_name(path, name)?;
     } else if metadata.is_file() {
-        let (mut file, mut header) = (File::open(path).map_err(at)?, Header::new_gnu());
+        let mut file = File::open(path).map_err(at)?;
+        let mut header = Header::new_gnu();
         header.set_metadata(metadata);
         // The archive states the length first, and others may write to the file, such as a log.
         archive.append_data(&mut header, name, file.by_ref().take(metadata.len())).map_err(at)?;
@@ -139,7 +141,8 @@ fn add_entry(
         }
         for entry in fs::read_dir(path).map_err(at)? {
             let entry = entry.map_err(at)?;
-            let (path, name) = (entry.path(), name.join(entry.file_name()));
+            let path = entry.path();
+            let name = name.join(entry.file_name());
             let found = entry.metadata();
             match found.and_then(|found| add_entry(archive, &path, &found, &name)) {
                 Err(error) if error.kind() == ErrorKind::NotFound => {}
@@ -216,7 +219,8 @@ mod tests {
             let entry = entry.unwrap();
             found.insert(entry.path().unwrap().into_owned(), entry.header().entry_type());
         }
-        let (file, link) = (tar::EntryType::Regular, tar::EntryType::Symlink);
+        let file = tar::EntryType::Regular;
+        let link = tar::EntryType::Symlink;
         let expected = [
             ("file", file),
             ("sent", tar::EntryType::Directory),

@@ -159,7 +159,9 @@ fn ready_batch(
     first: CliResult<JobSpec>,
     mut next: impl FnMut() -> Option<CliResult<JobSpec>>,
 ) -> (Vec<JobSpec>, Option<CliError>) {
-    let (mut size, mut batch, mut ready) = (0, Vec::new(), Some(first));
+    let mut size = 0;
+    let mut batch = Vec::new();
+    let mut ready = Some(first);
     while let Some(spec) = ready {
         match spec {
             Ok(spec) => {
@@ -194,7 +196,8 @@ async fn await_room<T, S: Future<Output = CliResult<T>>>(
     open: &watch::Receiver<Option<usize>>,
     mut send: impl FnMut() -> S,
 ) -> CliResult<T> {
-    let ((interval, max_idle), mut idle) = (ROOM_ATTEMPTS, 0);
+    let (interval, max_idle) = ROOM_ATTEMPTS;
+    let mut idle = 0;
     loop {
         let sent = send().await;
         let is_full = matches!(
@@ -238,7 +241,8 @@ impl JobSeries<'_> {
     async fn submit(&mut self, jobs: Vec<JobSpec>) -> CliResult<()> {
         let first = self.next_place();
         self.submitted.push_back((first..first + jobs.len()).collect());
-        let (name, attempts) = (self.name.clone(), Some(ATTEMPTS));
+        let name = self.name.clone();
+        let attempts = Some(ATTEMPTS);
         self.socket.run(RunJobs { jobs, name, attempts, parent: parent() }).await
     }
 

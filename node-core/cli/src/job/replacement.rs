@@ -49,7 +49,8 @@ impl Template {
     /// Reads the strings `{}`, `{.}`, `{/}`, `{//}`, `{/.}` and `{#}`, and those with the number of
     /// one of the `lists` of arguments, such as `{2}` and `{1/.}`. `${1}` and `${#}` are text.
     pub(super) fn parse(text: &str, lists: usize) -> CliResult<Self> {
-        let (mut template, mut rest) = (Self::default(), text);
+        let mut template = Self::default();
+        let mut rest = text;
         while let Some((before, after)) = rest.split_once('{') {
             template.push_text(before);
             let (inside, behind) = after.split_once('}').unwrap_or(("{", ""));

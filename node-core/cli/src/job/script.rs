@@ -73,7 +73,8 @@ pub(super) fn parse_command(words: &[String], lists: usize) -> CliResult<Vec<Tem
 /// Returns the place of the code after the options of an interpreter, which begin at `first`;
 /// `None` unless an option has one of the `letters`.
 fn find_code(words: &[String], first: usize, letters: &str) -> Option<usize> {
-    let (mut rest, mut has_code) = (words.iter().enumerate().skip(first), false);
+    let mut rest = words.iter().enumerate().skip(first);
+    let mut has_code = false;
     while let Some((place, word)) = rest.next() {
         let Some(flags) = word.strip_prefix(['-', '+']) else { return has_code.then_some(place) };
         let is_short = flags.chars().all(|c| c.is_ascii_alphanumeric());
@@ -89,8 +90,9 @@ fn find_code(words: &[String], first: usize, letters: &str) -> Option<usize> {
 
 /// Returns a script whose arguments are in variables.
 fn protect(script: &Template) -> CliResult<Template> {
-    let (mut scanner, mut body, mut variables) =
-        (ScriptScanner::default(), Template::default(), Vec::new());
+    let mut scanner = ScriptScanner::default();
+    let mut body = Template::default();
+    let mut variables = Vec::new();
     for part in &script.0 {
         let TemplatePart::Value(placeholder) = *part else {
             if let TemplatePart::Text(text) = part {

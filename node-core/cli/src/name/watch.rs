@@ -16,7 +16,7 @@ pub(super) async fn run(client: &Client, out: &Out, prefix: String) -> CliResult
                 out.json_line(&row);
                 continue;
             }
-            let change: ChangeView = serde_json::from_value(row).ok().ok_or(CliError::Garbled)?;
+            let change: ChangeView = serde_json::from_value(row).map_err(|_| CliError::Garbled)?;
             out.line(&line(&change, &names));
         }
     }

@@ -21,7 +21,8 @@ const JOIN_KEY: &str = "COVEY_JOIN_KEY";
 pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) -> CliResult<()> {
     logging::to_stderr();
     apply(&mut options, args)?;
-    let (data, address) = (options.data_dir.clone(), options.control);
+    let data = options.data_dir.clone();
+    let address = options.control;
     let handle = covey_node::start(options).await?;
     let control = Control::new(handle.clone());
     let opened = HttpEndpoint::open_in(control.clone(), address, &data).await;

@@ -70,7 +70,8 @@ pub(crate) fn extended(path: &Path) -> io::Result<Vec<(Bytes, Bytes)>> {
     if matches!(rustix::fs::llistxattr(path, &mut [0_u8; 0][..]), Ok(0) | Err(Errno::NOTSUP)) {
         return Ok(Vec::new());
     }
-    let (mut names, mut value) = (vec![0_u8; MAX_ATTRIBUTE_LEN], vec![0_u8; MAX_ATTRIBUTE_LEN]);
+    let mut names = vec![0_u8; MAX_ATTRIBUTE_LEN];
+    let mut value = vec![0_u8; MAX_ATTRIBUTE_LEN];
     let length = rustix::fs::llistxattr(path, &mut names[..])?;
     names.truncate(length);
     let mut found = Vec::new();

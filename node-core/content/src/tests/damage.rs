@@ -24,7 +24,8 @@ fn flipped_byte_is_refused_and_damaged_chunk_is_missing() {
 #[test]
 fn damaged_tree_is_not_restored_but_salvaged() {
     let (_folder, store) = store(AMPLE);
-    let (source, target) = (tempdir().unwrap(), tempdir().unwrap());
+    let source = tempdir().unwrap();
+    let target = tempdir().unwrap();
     (1..).zip(["a", "b", "c"]).for_each(|(seed, name)| write(&source, name, bytes(seed, 10_000)));
     let id = store.put_tree(source.path()).unwrap();
     fs::write(store.path(&chunks(&store, id, "b")[0]), "damaged").unwrap();
@@ -41,7 +42,8 @@ fn damaged_tree_is_not_restored_but_salvaged() {
 
 #[test]
 fn lost_leaf_costs_only_its_files() {
-    let ((_folder, store), target) = (store(AMPLE), tempdir().unwrap());
+    let (_folder, store) = store(AMPLE);
+    let target = tempdir().unwrap();
     let id = many_files(&store, 100, |number| Some(bytes(number, 2_000)));
     let leaves = store.leaves(&store.root(id).unwrap()).unwrap();
     let lost = store.entries(&leaves[0]).unwrap().unwrap().len() - 1;
@@ -56,7 +58,8 @@ fn lost_leaf_costs_only_its_files() {
 
 #[test]
 fn verification_finds_the_damaged_snapshots_of_an_owner() {
-    let ((folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    let (folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
     let history = [1, 2].map(|seed| {
         write(&source, "db", bytes(seed, 10_000));
         snapshot(&store, source.path()).content
@@ -81,7 +84,8 @@ fn verification_finds_the_damaged_snapshots_of_an_owner() {
 
 #[test]
 fn chunks_below_a_lost_page_await_its_repair() {
-    let ((folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    let (folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
     write(&source, "db", bytes(1, 300_000));
     let id = snapshot(&store, source.path()).content;
     store.keep("data/db", &[id]).unwrap();
@@ -99,7 +103,8 @@ fn chunks_below_a_lost_page_await_its_repair() {
 
 #[test]
 fn next_snapshot_repairs_a_chunk_from_the_folder() {
-    let ((_folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    let (_folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
     write(&source, "db", bytes(1, 10_000));
     let id = snapshot(&store, source.path()).content;
     store.keep("data/db", &[id]).unwrap();

@@ -50,9 +50,11 @@ pub(super) fn varied_folder() -> TempDir {
 
 #[test]
 fn names_links_modes_and_extended_attributes_survive() {
-    let ((_folder, store), source) = (store(AMPLE), varied_folder());
+    let (_folder, store) = store(AMPLE);
+    let source = varied_folder();
     let stored = snapshot(&store, source.path());
-    let (restored, updated) = (tempdir().unwrap(), tempdir().unwrap());
+    let restored = tempdir().unwrap();
+    let updated = tempdir().unwrap();
 
     store.restore(stored.content, restored.path()).unwrap();
     store.update_folder(stored.content, updated.path()).unwrap();
@@ -75,8 +77,10 @@ fn names_links_modes_and_extended_attributes_survive() {
 
 #[test]
 fn archive_contains_its_whole_tree() {
-    let ((_folder, store), source) = (store(AMPLE), varied_folder());
-    let (id, mut archive) = (store.put_tree(source.path()).unwrap(), Vec::new());
+    let (_folder, store) = store(AMPLE);
+    let source = varied_folder();
+    let id = store.put_tree(source.path()).unwrap();
+    let mut archive = Vec::new();
 
     store.write_archive(id, &mut archive).unwrap();
 
@@ -86,8 +90,10 @@ fn archive_contains_its_whole_tree() {
 
 #[test]
 fn archive_of_a_path_has_only_the_files_below_it() {
-    let ((_folder, store), source) = (store(AMPLE), varied_folder());
-    let (id, mut archive) = (store.put_tree(source.path()).unwrap(), Vec::new());
+    let (_folder, store) = store(AMPLE);
+    let source = varied_folder();
+    let id = store.put_tree(source.path()).unwrap();
+    let mut archive = Vec::new();
 
     store.archive_path(id, "bin".as_ref(), &mut archive).unwrap();
 
@@ -103,7 +109,8 @@ fn archive_of_a_path_has_only_the_files_below_it() {
 #[test]
 fn pipe_in_an_archive_is_refused() {
     let (_folder, store) = store(AMPLE);
-    let (mut archive, mut header) = (tar::Builder::new(Vec::new()), tar::Header::new_gnu());
+    let mut archive = tar::Builder::new(Vec::new());
+    let mut header = tar::Header::new_gnu();
     header.set_entry_type(tar::EntryType::Fifo);
     header.set_mode(0o600);
     header.set_size(0);
@@ -116,7 +123,8 @@ fn pipe_in_an_archive_is_refused() {
 
 #[test]
 fn digest_covers_content_and_no_attributes() {
-    let ((_folder, store), source) = (store(AMPLE), varied_folder());
+    let (_folder, store) = store(AMPLE);
+    let source = varied_folder();
     let first = snapshot(&store, source.path());
 
     set_modified(&source.path().join("again"), 5);
@@ -133,7 +141,8 @@ fn digest_covers_content_and_no_attributes() {
 
 #[test]
 fn patterns_exclude_names_that_are_not_unicode() {
-    let ((_folder, store), source) = (store(AMPLE), varied_folder());
+    let (_folder, store) = store(AMPLE);
+    let source = varied_folder();
     let exclude = ["caf*".to_owned(), "bin/**".to_owned()];
 
     let stored = store.put_data(&agent(), source.path(), &exclude, None).unwrap();
@@ -145,7 +154,8 @@ fn patterns_exclude_names_that_are_not_unicode() {
 
 #[test]
 fn files_that_vanish_during_a_scan_are_left_out() {
-    let ((_folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    let (_folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
     let path = |name: &str| source.path().join(name);
     for name in ["gone", "folder/file", "replaced", "stays"] {
         write(&source, name, "text");
@@ -164,7 +174,8 @@ fn files_that_vanish_during_a_scan_are_left_out() {
 
 #[test]
 fn folder_that_vanishes_during_a_scan_is_not_empty() {
-    let ((_folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    let (_folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
     write(&source, "data/file", "text");
     let scan = Scan::new(&store, &source.path().join("data"), Some(&agent()), &[], None).unwrap();
     fs::rename(source.path().join("data"), source.path().join("moved")).unwrap();
@@ -174,7 +185,8 @@ fn folder_that_vanishes_during_a_scan_is_not_empty() {
 
 #[test]
 fn changed_file_gets_the_same_chunks_as_a_new_one() {
-    let ((_folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    let (_folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
     let old = bytes(1, 5 << 20);
     write(&source, "file", &old);
     let base = snapshot(&store, source.path()).content;
@@ -204,7 +216,8 @@ fn changed_file_gets_the_same_chunks_as_a_new_one() {
 #[cfg(target_os = "linux")]
 #[test]
 fn scan_reads_only_changed_files() {
-    let ((_folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    let (_folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
     (0..300).for_each(|number| write(&source, &format!("{number}"), bytes(number, 2_000)));
     write(&source, "150-large", bytes(1, 1 << 20));
     let scan = |last| {
@@ -224,7 +237,8 @@ fn scan_reads_only_changed_files() {
 #[cfg(target_os = "linux")]
 #[test]
 fn large_file_is_not_read_again_after_its_neighbour_was_touched() {
-    let ((_folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    let (_folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
     write(&source, "film", bytes(1, 4 << 20));
     write(&source, "lock", "");
     let scan = |last| {
@@ -260,7 +274,8 @@ print(flush=True)
 sys.stdin.read()
 memory[0] = 2";
     const TMPFS: u32 = 0x0102_1994;
-    let ((_folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    let (_folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
     let path = source.path().join("db");
     write(&source, "db", bytes(1, 8_192));
     let is_in_memory = i128::from(rustix::fs::statfs(&path).unwrap().f_type) == i128::from(TMPFS);
@@ -286,7 +301,8 @@ memory[0] = 2";
 /// The temporary folder has reflinks only on some machines.
 #[test]
 fn frozen_folder_is_snapshotted_at_one_instant() {
-    let ((folder, store), source) = (store(AMPLE), tempdir().unwrap());
+    let (folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
     write(&source, "database", bytes(1, 5 << 20));
     write(&source, "log", "first");
     let database = File::open(source.path().join("database")).unwrap();
@@ -303,7 +319,8 @@ fn frozen_folder_is_snapshotted_at_one_instant() {
 #[test]
 fn restored_file_has_holes_in_place_of_zeros() {
     let (_folder, store) = store(AMPLE);
-    let (source, restored) = (tempdir().unwrap(), tempdir().unwrap());
+    let source = tempdir().unwrap();
+    let restored = tempdir().unwrap();
     let [image, copy] = [&source, &restored].map(|folder| folder.path().join("image"));
     let file = File::create(&image).unwrap();
     (0..64).for_each(|place| file.write_all_at(b"block", place << 17).unwrap());
@@ -319,7 +336,8 @@ fn restored_file_has_holes_in_place_of_zeros() {
 
 #[test]
 fn path_that_leaves_the_folder_is_refused() {
-    let ((_folder, store), outside) = (store(AMPLE), tempdir().unwrap());
+    let (_folder, store) = store(AMPLE);
+    let outside = tempdir().unwrap();
     let path = |names: &[&str]| {
         names.iter().fold(TreePath::default(), |path, name| path.join(name.as_ref()))
     };
@@ -334,7 +352,8 @@ fn path_that_leaves_the_folder_is_refused() {
     ] {
         let mut tree = TreeBuilder::new(&store, Class::Cached);
         entries.into_iter().for_each(|entry| tree.push(entry, None).unwrap());
-        let (id, target) = (tree.finish(None, None).unwrap().0.content, tempdir().unwrap());
+        let id = tree.finish(None, None).unwrap().0.content;
+        let target = tempdir().unwrap();
 
         let restored = store.restore(id, target.path());
         assert_eq!(fs::read_dir(target.path()).unwrap().count(), 0);
@@ -352,7 +371,8 @@ fn path_that_leaves_the_folder_is_refused() {
 #[test]
 fn files_of_a_data_folder_keep_their_owner() {
     let (_folder, store) = store(AMPLE);
-    let (source, restored) = (tempdir().unwrap(), tempdir().unwrap());
+    let source = tempdir().unwrap();
+    let restored = tempdir().unwrap();
     write(&source, "database", "rows");
     for name in ["", "database"] {
         drop(chown(source.path().join(name), Some(1_234), Some(5_678)));
@@ -368,7 +388,8 @@ fn files_of_a_data_folder_keep_their_owner() {
 
 #[test]
 fn only_the_root_of_a_data_folder_names_its_agent() {
-    let ((_folder, store), source) = (store(AMPLE), varied_folder());
+    let (_folder, store) = store(AMPLE);
+    let source = varied_folder();
     let files = store.put_tree(source.path()).unwrap();
 
     let trees = [snapshot(&store, source.path()), store.put_as_data(&agent(), files).unwrap()];

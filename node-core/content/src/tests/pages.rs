@@ -27,7 +27,8 @@ pub(super) fn many_files(
 
 #[test]
 fn changed_line_among_50_000_files_sends_less_than_100_kb() {
-    let ((_one, holder), (_other, standby)) = (store(AMPLE), store(AMPLE));
+    let (_one, holder) = store(AMPLE);
+    let (_other, standby) = store(AMPLE);
     let first = many_files(&holder, 50_000, |number| Some(bytes(number, 200)));
     transfer(first, &holder, &standby);
     let longer = |number| Some(bytes(number, if number == 25_000 { 280 } else { 200 }));
@@ -77,7 +78,8 @@ fn changed_chunk_of_a_huge_file_changes_few_pages() {
 
 #[test]
 fn versions_of_a_file_share_most_chunks() {
-    let ((_one, holder), (_other, standby)) = (store(AMPLE), store(AMPLE));
+    let (_one, holder) = store(AMPLE);
+    let (_other, standby) = store(AMPLE);
     let content = bytes(1, 4 << 20);
     transfer(holder.put_bytes("a", &content).unwrap(), &holder, &standby);
     let content = [&content[..1_000_000], b"an insertion", &content[1_000_000..]].concat();

@@ -9,7 +9,8 @@ struct Disk(PathBuf);
 
 #[test]
 fn kept_trees_and_updated_folders_survive_a_power_cut() {
-    let (place, source) = (tempdir().unwrap(), tempdir().unwrap());
+    let place = tempdir().unwrap();
+    let source = tempdir().unwrap();
     let image = place.path().join("image");
     File::create(&image).unwrap().set_len(128 << 20).unwrap();
     let is_made = succeeds(Command::new("mkfs.ext4").arg("-q").arg(&image));

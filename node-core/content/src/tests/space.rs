@@ -39,7 +39,8 @@ fn content_in_use_is_evicted_once_it_is_free() {
 
 #[test]
 fn chunks_of_old_snapshots_are_freed_and_the_cache_stays() {
-    let ((one, holder), (other, standby)) = (store(AMPLE), store(AMPLE));
+    let (one, holder) = store(AMPLE);
+    let (other, standby) = store(AMPLE);
     let source = tempdir().unwrap();
     let input = holder.put_bytes("input", &bytes(0, 300_000)).unwrap();
     transfer(input, &holder, &standby);
@@ -81,7 +82,8 @@ fn guard_protects_what_a_new_tree_shares_with_a_released_one() {
 
 #[test]
 fn released_history_makes_room_under_a_guard() {
-    let ((_folder, store), source) = (store(1 << 20), tempdir().unwrap());
+    let (_folder, store) = store(1 << 20);
+    let source = tempdir().unwrap();
     let put = |seed| {
         write(&source, "db", bytes(seed, 400_000));
         store.put_data(&agent(), source.path(), &[], None).map(|stored| stored.content)
@@ -119,7 +121,8 @@ fn last_tenth_of_the_disk_stays_free() {
 
 #[test]
 fn incomplete_tree_gets_no_owner() {
-    let ((_one, holder), (_other, standby)) = (store(AMPLE), store(AMPLE));
+    let (_one, holder) = store(AMPLE);
+    let (_other, standby) = store(AMPLE);
     let [first, second] = [1, 2].map(|seed| holder.put_bytes("a", &bytes(seed, 10_000)).unwrap());
     transfer(first, &holder, &standby);
     standby.keep("data/db", &[first]).unwrap();

@@ -11,7 +11,9 @@ use super::{files::varied_folder, *};
 #[test]
 fn folder_equals_each_tree_of_a_random_history() {
     let (_folder, store) = store(AMPLE);
-    let (source, standby, outside) = (varied_folder(), tempdir().unwrap(), tempdir().unwrap());
+    let source = varied_folder();
+    let standby = tempdir().unwrap();
+    let outside = tempdir().unwrap();
     let names = ["a", "a/b", "a/b/c", "a-", "again", "bin", "bin/run", "d", "d/e", "z"];
     let mut last = None;
     for step in 0..150 {
@@ -48,7 +50,9 @@ fn folder_equals_each_tree_of_a_random_history() {
 #[cfg(target_os = "linux")]
 #[test]
 fn update_reads_and_writes_only_the_change() {
-    let ((_folder, store), source, place) = (store(AMPLE), tempdir().unwrap(), tempdir().unwrap());
+    let (_folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
+    let place = tempdir().unwrap();
     let [standby, live] = ["standby", "live"].map(|name| place.path().join(name));
     (0..300).for_each(|number| write(&source, &format!("mail/{number}"), bytes(number, 2_000)));
     write(&source, "db", bytes(1, 3 << 20));
@@ -71,7 +75,9 @@ fn update_reads_and_writes_only_the_change() {
 #[cfg(target_os = "linux")]
 #[test]
 fn interrupted_update_is_completed_after_a_restart() {
-    let ((folder, store), source, standby) = (store(AMPLE), tempdir().unwrap(), tempdir().unwrap());
+    let (folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
+    let standby = tempdir().unwrap();
     (1..).zip(["a", "b", "c"]).for_each(|(seed, name)| write(&source, name, bytes(seed, 1 << 20)));
     let stored = snapshot(&store, source.path());
     store.update_folder(stored.content, standby.path()).unwrap();
@@ -88,7 +94,9 @@ fn interrupted_update_is_completed_after_a_restart() {
 
 #[test]
 fn update_punches_holes_and_spares_outside_links() {
-    let ((_folder, store), source, place) = (store(AMPLE), tempdir().unwrap(), tempdir().unwrap());
+    let (_folder, store) = store(AMPLE);
+    let source = tempdir().unwrap();
+    let place = tempdir().unwrap();
     let standby = place.path().join("standby");
     for name in ["image", "linked"] {
         write(&source, name, bytes(1, 2 << 20));

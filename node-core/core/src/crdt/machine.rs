@@ -181,7 +181,8 @@ impl CrdtState {
         let erased = value.is_none();
         let writer = self.writer(now, out);
         let stamp = out.stamp(now);
-        let (at, clock) = ((stamp.wall, stamp.counter), words.clock(writer));
+        let at = (stamp.wall, stamp.counter);
+        let clock = words.clock(writer);
         let said = VariableEntry::Write(CrdtWrite { value, clock, at, merge });
         self.write(now, SharedKey::Variable(variable.clone(), writer), variable_of(said), out);
         if erased {

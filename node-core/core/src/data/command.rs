@@ -72,7 +72,8 @@ impl DataService {
     ///
     /// The agent has no folder, has not stopped, or its present state is in no reachable snapshot.
     pub fn base(name: &Name, tables: Tables<'_>) -> Result<DataStart, DataError> {
-        let (lineage, owned) = (Lineage::of(name, tables), || name.clone());
+        let lineage = Lineage::of(name, tables);
+        let owned = || name.clone();
         let start = lineage.start().ok_or_else(|| DataError::NoFolder { name: owned() })?;
         let runs_on = |node| {
             let status = status_of(tables.gossip, node, name);

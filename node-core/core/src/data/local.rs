@@ -41,7 +41,8 @@ impl LocalData {
     const REFUSAL_TIME: Duration = Duration::from_mins(2);
 
     pub(super) fn new(now: Instant, catalog: Arc<Catalog>) -> Self {
-        let (holder, is_standby) = (catalog.holder.clone(), !catalog.snapshots.is_empty());
+        let holder = catalog.holder.clone();
+        let is_standby = !catalog.snapshots.is_empty();
         Self { catalog, holder, is_standby, fetch_at: Some(now), ..Self::default() }
     }
 

@@ -184,7 +184,9 @@ impl DataService {
             let Some(local) = self.agents.get_mut(&name) else { continue };
             let wanted = desired_state(tables.gossip, &name).filter(|it| it.spec.data.is_some());
             let lineage = Lineage::of(&name, tables);
-            let (me, name, candidates) = (self.me, &name, &candidates[..]);
+            let me = self.me;
+            let name = &name;
+            let candidates = &candidates[..];
             let holder = lineage.holder().map(|holder| holder.node);
             let is_informed = holder.is_some_and(|node| self.synced.contains(&node));
             unsynced.extend(holder.filter(|it| is_sweeping && !is_informed && *it != me));
@@ -247,7 +249,8 @@ impl DataService {
     /// Returns the state of an agent's data; `None` if no member reports any.
     #[must_use]
     pub fn status(&self, name: &Name, tables: Tables<'_>) -> Option<DataStatus> {
-        let (local, lineage) = (self.agents.get(name)?, Lineage::of(name, tables));
+        let local = self.agents.get(name)?;
+        let lineage = Lineage::of(name, tables);
         let mut status = DataStatus::of(&lineage);
         let lasts =
             |since: Option<Instant>, time| since.is_some_and(|it| tables.now.at.since(it) >= time);
@@ -282,7 +285,8 @@ impl DataService {
 impl Evaluation<'_> {
     /// Adopts the latest holder, and measures the waits.
     fn follow(&self, local: &mut LocalData) {
-        let (now, lineage) = (self.tables.now.at, &self.lineage);
+        let now = self.tables.now.at;
+        let lineage = &self.lineage;
         let folder = self.wanted.as_ref().and_then(|wanted| wanted.spec.data.as_ref());
         local.expire(now, folder.map(DataFolder::max_loss).unwrap_or_default());
         if let Some(latest) = lineage.holder()
@@ -325,7 +329,8 @@ impl Evaluation<'_> {
 
     /// Requests the operations that the host has to perform.
     fn operate(&self, local: &mut LocalData, supervision: &Supervision, out: &mut Outbox) {
-        let (now, catalog) = (self.tables.now, Arc::clone(&local.catalog));
+        let now = self.tables.now;
+        let catalog = Arc::clone(&local.catalog);
         let is_unused = self.phase().is_none_or(|it| !it.is_active() && it != AgentPhase::Arriving);
         let mut operations = Vec::new();
         if let Some(holder) =
@@ -352,7 +357,8 @@ impl Evaluation<'_> {
             let has_folder = catalog.folder.is_some() || local.is_fetching();
             if local.is_standby && !is_keeper && is_unused && !has_folder {
                 local.is_standby = false;
-                let (name, operation) = (self.name.clone(), DataOperation::EndStandby);
+                let name = self.name.clone();
+                let operation = DataOperation::EndStandby;
                 out.effect(Effect::Data { name, operation });
             }
         }
@@ -360,7 +366,8 @@ impl Evaluation<'_> {
             if let DataOperation::Retire(version) = &operation
                 && let Some(conflict) = self.lineage.conflicts().find(|it| it.version == *version)
             {
-                let (name, snapshot) = (self.name.clone(), conflict.id());
+                let name = self.name.clone();
+                let snapshot = conflict.id();
                 out.fact(EventKind::DataConflicted { name, snapshot });
             }
             out.effect(Effect::Data { name: self.name.clone(), operation });
@@ -371,7 +378,8 @@ impl Evaluation<'_> {
     /// should store the head.
     fn fetch(&self, local: &mut LocalData, out: &mut Outbox) -> bool {
         let Some(wanted) = &self.wanted else { return false };
-        let (lineage, head) = (&self.lineage, self.lineage.head());
+        let lineage = &self.lineage;
+        let head = self.lineage.head();
         let mut is_keeper = false;
         for tip in head.into_iter().chain(lineage.conflicts()) {
             if !keepers(tip, wanted, lineage, self.candidates, self.tables).contains(&self.me) {
@@ -382,7 +390,8 @@ impl Evaluation<'_> {
             let is_stored = local.catalog.tips().any(|own| own.version.descends_from(&tip.version));
             if !is_stored && local.begin_fetch(self.tables.now.at) {
                 local.is_standby |= is_standby;
-                let (snapshot, sources) = (tip.clone(), lineage.sources(&tip.version));
+                let snapshot = tip.clone();
+                let sources = lineage.sources(&tip.version);
                 let operation = DataOperation::Fetch { snapshot, sources, is_standby };
                 out.effect(Effect::Data { name: self.name.clone(), operation });
             }

@@ -31,7 +31,8 @@ pub(super) fn verdict(
     evidence: LossEvidence,
     tables: Tables<'_>,
 ) -> Option<HolderState> {
-    let (holder, folder) = (lineage.holder()?, wanted.spec.data.as_ref()?);
+    let holder = lineage.holder()?;
+    let folder = wanted.spec.data.as_ref()?;
     let is_unattended = folder.unattended && evidence.waited >= Membership::RETURN_TIME;
     if is_unattended || wanted.spec.class == PartitionClass::AnyPartition {
         return lineage.head().map(|head| HolderState::Lost(head.version.clone()));

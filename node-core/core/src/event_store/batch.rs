@@ -18,8 +18,9 @@ pub(super) fn split_into_messages(
     count: usize,
     bytes: usize,
 ) -> Vec<Vec<Arc<EventRecord>>> {
-    let (mut pieces, mut piece, mut size): (Vec<Vec<_>>, Vec<Arc<EventRecord>>, _) =
-        (Vec::new(), Vec::new(), 0);
+    let mut pieces: Vec<Vec<_>> = Vec::new();
+    let mut piece: Vec<Arc<EventRecord>> = Vec::new();
+    let mut size = 0;
     for batch in batches(events) {
         let weight = weight(&batch);
         if !piece.is_empty() && (piece.len() + batch.len() > count || size + weight > bytes) {
@@ -41,7 +42,8 @@ pub(super) fn weight(events: &[Arc<EventRecord>]) -> usize {
 }
 
 fn batches(events: Vec<Arc<EventRecord>>) -> Vec<Vec<Arc<EventRecord>>> {
-    let (mut batches, mut batch) = (Vec::new(), Vec::new());
+    let mut batches = Vec::new();
+    let mut batch = Vec::new();
     for event in events {
         let ends = event.ends_batch();
         batch.push(event);

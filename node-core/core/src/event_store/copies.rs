@@ -145,7 +145,8 @@ impl EventCopies {
         if self.waiters.is_empty() {
             return;
         }
-        let (durable, others) = (self.durable(me), others());
+        let durable = self.durable(me);
+        let others = others();
         let acked = &self.acked;
         self.waiters.retain(|wait| {
             if wait.last() > durable {

@@ -352,7 +352,8 @@ fn retention_deletes_own_events_only_if_replicated() {
 #[test]
 fn changed_retention_applies_at_once() {
     let mut store = Store::new();
-    let (age, bytes) = (Duration::from_secs(5), 1_000);
+    let age = Duration::from_secs(5);
+    let bytes = 1_000;
 
     store.events.on_retention(store.now, Retention { age, bytes });
     store.settle(StoreContext::Single);
@@ -473,7 +474,8 @@ impl Store {
 
 fn report() -> AppEvent {
     let kind = EventType::new("shop.order").unwrap();
-    let (body, class) = (EventBody::default(), EventClass::Local);
+    let body = EventBody::default();
+    let class = EventClass::Local;
     AppEvent { kind, body, correlation: None, parent: None, class, batch: None, source: None }
 }
 

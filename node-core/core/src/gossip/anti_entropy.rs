@@ -295,7 +295,8 @@ impl GossipState {
     pub(super) fn digest_of(&self, groups: Vec<u8>, events: &SeqRanges) -> Digest {
         let mut digest = Digest { groups, ..Digest::default() };
         for group in &digest.groups {
-            let (first, last) = (lowest_of_group(*group), last(*group));
+            let first = lowest_of_group(*group);
+            let last = last(*group);
             let holdings = self.holdings.range(first..=last);
             digest.holdings.extend(holdings.filter_map(|(_, held)| held.digest()));
             let counts = events.range(first..=last);

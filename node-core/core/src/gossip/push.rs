@@ -22,7 +22,8 @@ impl GossipState {
                 *pushed = shard.digest().version;
             }
         }
-        let (mut hints, mut entries) = (Vec::new(), Vec::new());
+        let mut hints = Vec::new();
+        let mut entries = Vec::new();
         for key in std::mem::take(&mut self.unpushed) {
             let Some((stamp, value)) = self.shared.entry(&key) else { continue };
             if wire::encode(value).len() > PUSH_SIZE {
@@ -49,7 +50,9 @@ pub(super) fn split_into_batches<T: serde::Serialize>(
     items: impl Iterator<Item = T>,
     size: usize,
 ) -> Vec<Vec<T>> {
-    let (mut done, mut piece, mut used) = (Vec::new(), Vec::new(), 0);
+    let mut done = Vec::new();
+    let mut piece = Vec::new();
+    let mut used = 0;
     for item in items {
         let length = wire::encode(&item).len();
         if used + length > size && !piece.is_empty() {

@@ -102,8 +102,11 @@ impl Shard {
         if from > 0 && from < self.floor {
             return vec![self.full_copy()];
         }
-        let (mut pieces, mut changes, mut used, mut start, mut last) =
-            (Vec::new(), Vec::new(), 0, from, from);
+        let mut pieces = Vec::new();
+        let mut changes = Vec::new();
+        let mut used = 0;
+        let mut start = from;
+        let mut last = from;
         let piece = |from, to, changes| self.delta(from, to, false, changes);
         for (version, key) in self.changes.range((Bound::Excluded(from), Bound::Unbounded)) {
             let change = (*version, key.clone(), self.whole_value(key).cloned());

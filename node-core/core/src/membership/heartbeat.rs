@@ -21,7 +21,9 @@ impl Membership {
     const ECHO_EVERY: u64 = 2;
 
     pub(super) fn send_heartbeat(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
-        let (sign, seq, waking) = (self.sign, self.seq, self.is_resuming(self.me));
+        let sign = self.sign;
+        let seq = self.seq;
+        let waking = self.is_resuming(self.me);
         if let Some(peer) = self.peers.get_mut(&node)
             && seq.is_multiple_of(Self::ECHO_EVERY)
         {

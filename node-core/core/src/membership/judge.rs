@@ -35,7 +35,9 @@ impl Membership {
         }
         let doubted = *peer.doubtful_since.get_or_insert(now.at);
         let silence = peer.silence(now.at);
-        let (state, confirmed, life) = (peer.state, peer.accusers.len(), peer.sign.incarnation);
+        let state = peer.state;
+        let confirmed = peer.accusers.len();
+        let life = peer.sign.incarnation;
         let asks = peer.probe_at <= now.at;
         if asks {
             peer.probe_at = now.at + Self::PROBE_INTERVAL;

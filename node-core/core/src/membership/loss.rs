@@ -126,7 +126,8 @@ impl Membership {
     pub(super) fn watch_uplink(&mut self, now: Now, out: &mut Outbox) {
         let mut rate = if self.peers.is_empty() { ProbeRate::Alone } else { ProbeRate::Resting };
         for peer in self.peers.values_mut() {
-            let (is_refusing, is_present) = (is_refusing(peer, now.at), peer.state.is_present());
+            let is_refusing = is_refusing(peer, now.at);
+            let is_present = peer.state.is_present();
             if peer.doubtful_since.is_some() {
                 rate = ProbeRate::Urgent;
             }

@@ -259,7 +259,8 @@ impl SnapshotCopies {
                 ChunkResult::Part(bytes) => send(from, MigrationMessage::Got { id, bytes }, out),
                 ChunkResult::TooLong => drop(self.incoming.remove(&(from, id))),
                 ChunkResult::Whole(state) => {
-                    let (name, kept) = (name.clone(), *kept);
+                    let name = name.clone();
+                    let kept = *kept;
                     self.incoming.remove(&(from, id));
                     send(from, MigrationMessage::Got { id, bytes: chunk.total }, out);
                     let snapshot = Snapshot { kept, state };
@@ -284,7 +285,8 @@ impl SnapshotCopies {
                 fetching.last_message = Instant(0);
             }
             ChunkResult::Whole(state) => {
-                let (name, epoch) = (name.clone(), fetching.epoch);
+                let name = name.clone();
+                let epoch = fetching.epoch;
                 self.fetching.remove(&name);
                 fetch::restore(&name, epoch, from, state, out);
             }

@@ -204,7 +204,9 @@ impl IncomingHandOffs {
             ChunkResult::Whole(state) => {
                 incoming.stage = IncomingStage::Restoring;
                 let IncomingHandOff { name, epoch, generation, .. } = &*incoming;
-                let (name, epoch, generation) = (name.clone(), *epoch, *generation);
+                let name = name.clone();
+                let epoch = *epoch;
+                let generation = *generation;
                 out.internal_event(InternalEvent::Arrived(name.clone(), epoch));
                 if !incoming.restores_state {
                     return (true, None);

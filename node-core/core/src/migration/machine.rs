@@ -217,7 +217,8 @@ impl Migration {
             self.pinned_elsewhere.remove(name);
             return;
         };
-        let (spec, intent) = (wanted.spec, &wanted.intent);
+        let spec = wanted.spec;
+        let intent = &wanted.intent;
         if let Some(pin) = intent.pin {
             self.outgoing.on_pinned(name, pin, out);
         }
@@ -470,7 +471,8 @@ impl Migration {
     }
 
     fn start_requested_moves(&mut self, now: Now, tables: Tables<'_>, out: &mut Outbox) {
-        let (me, outgoing) = (self.me, &self.outgoing);
+        let me = self.me;
+        let outgoing = &self.outgoing;
         let is_free = |name: &Name, to: NodeId| {
             !tables.membership.is_present(to) || status_of(tables.gossip, to, name).is_none()
         };

@@ -158,7 +158,8 @@ fn next(
         let able = full.movable.iter().filter(|name| excluded(name, &to, tables).is_none());
         let name =
             able.max_by_key(|name| placement::score(name.as_str(), to.node, to.weight()))?.clone();
-        let (full, empty) = (full.agents, to.agents);
+        let full = full.agents;
+        let empty = to.agents;
         let reason = format!("{} has {full} agents, {} has {empty}", from.title(), to.title());
         Some(PlannedMove { name, from: from.node, to: to.node, reason })
     })

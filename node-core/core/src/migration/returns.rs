@@ -88,7 +88,8 @@ impl Returns {
         context: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
-        let (me, tables) = (self.me, context.tables);
+        let me = self.me;
+        let tables = context.tables;
         for (node, returned) in self.returned.extract_if(.., |_, returned| returned.due <= now.at) {
             let held = tables.gossip.agents_of(me).map(|(name, _)| name);
             let displaced = held.filter(|name| is_displaced(name, node, &returned, tables));

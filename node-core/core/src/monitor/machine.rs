@@ -268,7 +268,8 @@ impl AlertMonitor {
 fn raise(inputs: Tables<'_>, (rule, subject): AlertKey, found: Evidence, out: &mut Outbox) {
     let Evidence { episode, value } = found;
     let severity = rule.severity();
-    let (raised, cleared) = (inputs.now.wall, None);
+    let raised = inputs.now.wall;
+    let cleared = None;
     let before = alert(inputs.gossip, rule, &subject);
     let times = before.map_or(1, |before| before.times_with(episode, raised));
     let notified = before.and_then(|before| before.notified_of(episode));
@@ -282,7 +283,8 @@ fn clear(inputs: Tables<'_>, (rule, subject): AlertKey, alert: &Alert, out: &mut
     let cleared = Alert { cleared: Some(inputs.now.wall), ..alert.clone() };
     let key = SharedKey::Alert(rule, subject.clone());
     out.write_shared(key, SharedValue::Alert(Arc::new(cleared)));
-    let (raised, episode) = (alert.raised, alert.episode);
+    let raised = alert.raised;
+    let episode = alert.episode;
     out.fact(EventKind::AlertCleared { rule, subject, raised, episode });
 }
 

@@ -127,7 +127,8 @@ impl Recorder {
     #[must_use]
     pub fn readings(&self, rules: &MetricRules) -> Vec<(AlertRule, Subject, Option<f32>)> {
         let of = |rule: &MetricRule| {
-            let (name, metric) = (AlertRule::Own(rule.name), rule.metric()?);
+            let name = AlertRule::Own(rule.name);
+            let metric = rule.metric()?;
             let subjects = self.subjects().filter(|subject| rule.covers(subject));
             let reading =
                 |subject: &Subject| (name, subject.clone(), self.reading(subject, metric));
@@ -163,7 +164,8 @@ impl Recorder {
     }
 
     fn minute(&self, at: u64) -> NodeMinute {
-        let (from, to) = (at * SubjectMinute::SECONDS, (at + 1) * SubjectMinute::SECONDS);
+        let from = at * SubjectMinute::SECONDS;
+        let to = (at + 1) * SubjectMinute::SECONDS;
         let of = self.series.iter().filter_map(|(subject, kept)| {
             let points = kept.values.iter();
             let points = points.filter_map(|(metric, live)| Some((*metric, live.point(from, to)?)));
@@ -279,7 +281,8 @@ impl LiveSeries {
 }
 
 fn spans(read: &SeriesQuery) -> impl Iterator<Item = (u64, u64)> {
-    let (from, step) = (read.from, u64::from(read.step.max(1)));
+    let from = read.from;
+    let step = u64::from(read.step.max(1));
     (0..u64::from(read.count)).map(move |place| {
         let begin = from.saturating_add(place * step);
         (begin, begin.saturating_add(step))

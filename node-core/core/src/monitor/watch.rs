@@ -56,7 +56,8 @@ impl AlertThresholds {
 
     /// Returns the thresholds of problems, whose value is 1 while they are open.
     pub(crate) fn of_problems(values: &Values) -> Self {
-        let (raise_after, clear_after) = (values.alert_after, values.alert_clear_after);
+        let raise_after = values.alert_after;
+        let clear_after = values.alert_clear_after;
         Self { raise: 1.0, raise_after, clear: 1.0, clear_after, inverted: false }
     }
 

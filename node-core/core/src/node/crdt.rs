@@ -29,7 +29,8 @@ impl Node {
                 ChangedValue::Variable(variable.clone(), *reach, there)
             }
         };
-        let (merged, gossip) = (&mut self.crdt, &self.gossip);
+        let merged = &mut self.crdt;
+        let gossip = &self.gossip;
         let done = merged.on_command(now, actor, command, gossip, &mut self.out)?;
         if let Some((name, fact)) = self.changed(concerned, done) {
             self.record_limited(now, Some(actor), name, fact);
@@ -58,7 +59,8 @@ impl Node {
                     Some(Excerpt::of(&value))
                 };
                 let new = excerpt(self.crdt_variable(&variable, reach));
-                let (name, old) = (variable.clone(), excerpt(there));
+                let name = variable.clone();
+                let old = excerpt(there);
                 Some((name, EventKind::VariableWritten { variable, scope, old, new, removed }))
             }
             (ChangedValue::Counter(..), _) => None,

@@ -147,7 +147,8 @@ impl Node {
 
     /// Returns the agents of this node's user, and the names of the remaining agents.
     fn split_agents(&self) -> (ImportedAgents, Vec<Name>) {
-        let (mut own, mut foreign) = (ImportedAgents::new(), Vec::new());
+        let mut own = ImportedAgents::new();
+        let mut foreign = Vec::new();
         for (key, value) in self.gossip.shared().iter() {
             let (SharedKey::Intent(name), SharedValue::Intent(intent)) = (key, value) else {
                 continue;

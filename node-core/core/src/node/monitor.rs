@@ -19,10 +19,12 @@ impl Node {
     pub(super) fn on_measured(&mut self, now: Now, mut found: Vec<Breach>) {
         if self.supervision.is_settled() {
             found.retain(|breach| self.is_covered(breach));
-            let (voters, cluster) = (self.supervision.voters(), self.cluster());
+            let voters = self.supervision.voters();
+            let cluster = self.cluster();
             found.extend(self.problem_watch.quorum(now, voters, cluster));
             if self.problem_watch.is_due(now.at) {
-                let (problems, alerts) = (self.problems(), self.alerts(now.wall));
+                let problems = self.problems();
+                let alerts = self.alerts(now.wall);
                 self.problem_watch.evaluate(now, &problems, &alerts, &self.settings);
             }
             found.extend(self.problem_watch.breaches());

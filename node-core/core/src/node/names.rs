@@ -40,7 +40,8 @@ impl Node {
         actor: NodeId,
         command: NameCommand,
     ) -> Result<Option<CommandOutcome>, CommandError> {
-        let (registry, out) = (&mut self.registry, &mut self.out);
+        let registry = &mut self.registry;
+        let out = &mut self.out;
         match command {
             NameCommand::RegisterFor { holder, names } => {
                 self.refuse_if_draining()?;

@@ -278,9 +278,11 @@ impl Alone {
     /// Restores a node whose new events are numbered from `events_from` on.
     fn from_disk(incarnation: u64, at_ms: u64, disk: Vec<StoreRecord>, events_from: u64) -> Self {
         let mut shared = BTreeMap::new();
-        let (mut snapshots, mut locals, mut writes_since) =
-            (BTreeMap::new(), BTreeMap::new(), None);
-        let (mut profile, mut event_extents) = (None, BTreeMap::new());
+        let mut snapshots = BTreeMap::new();
+        let mut locals = BTreeMap::new();
+        let mut writes_since = None;
+        let mut profile = None;
+        let mut event_extents = BTreeMap::new();
         for record in &disk {
             match record.clone() {
                 StoreRecord::Shared { key, stamp, value } => {

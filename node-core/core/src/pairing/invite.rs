@@ -38,7 +38,8 @@ impl Invites {
     pub(super) fn add(&mut self, now: Now, secret: [u8; 16], role: Role, ttl: Duration) -> String {
         let secret = PairingSecret::of_invite(secret);
         let id = secret.id();
-        let (expires, expires_wall) = (now.at + ttl, later(now.wall, ttl));
+        let expires = now.at + ttl;
+        let expires_wall = later(now.wall, ttl);
         self.invites.insert(id, Invite { secret, role, expires, expires_wall });
         name(id)
     }

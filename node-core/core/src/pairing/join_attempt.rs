@@ -405,7 +405,8 @@ impl Pairing {
     /// Sends the next step of a pending join request, or starts a request without a user.
     pub(super) fn advance_join_request(&mut self, now: Now) {
         self.start_automatic_join(now);
-        let (me, hello) = (self.me, self.hello.clone());
+        let me = self.me;
+        let hello = self.hello.clone();
         let Some(ask) = self.attempt.as_ref().filter(|ask| ask.is_live()) else { return };
         if ask.deadline <= now.at {
             let phase = match ask.step {

@@ -85,7 +85,8 @@ impl JoinRequests {
         self.close(node);
         self.issued.remove(&node);
         let expires = now.at + Self::REVEAL_TIMEOUT;
-        let (asked, expires_wall) = (now.at, now.wall);
+        let asked = now.at;
+        let expires_wall = now.wall;
         let stage = RequestStage::Sealed(seal);
         let request =
             JoinRequest { hello, host_nonce, stage, requested_at: asked, expires, expires_wall };
@@ -188,7 +189,8 @@ impl JoinRequests {
         for node in expired {
             self.close(node);
             let count = self.refusals.get(&node).map_or(0, |refused| refused.count);
-            let (why, forgotten) = (Refusal::Expired, at + Self::MAX_BACK_OFF);
+            let why = Refusal::Expired;
+            let forgotten = at + Self::MAX_BACK_OFF;
             self.add_refusal(
                 node,
                 RefusedRequest { reason: why, count, until: at, expires: forgotten },

@@ -46,7 +46,8 @@ pub enum RemedyAction {
 impl Remedy {
     /// Creates a remedy for the command line alone; `line` follows `covey`.
     fn command(label: impl Into<String>, line: &str) -> Self {
-        let (label, line) = (label.into(), format!("covey {line}"));
+        let label = label.into();
+        let line = format!("covey {line}");
         Self { label, line, action: None, warning: None, snapshot_taken: None }
     }
 

@@ -79,14 +79,17 @@ impl ProblemWatch {
     /// Returns the breach of a lost majority, which begins and ends without delay.
     pub fn quorum(&mut self, now: Now, voters: Voters, cluster: ClusterId) -> Option<Breach> {
         self.quorum_lost = voters.is_lost().then(|| self.quorum_lost.unwrap_or(now.wall));
-        let (rule, subject) = (AlertRule::NoQuorum, Subject::Cluster(cluster));
+        let rule = AlertRule::NoQuorum;
+        let subject = Subject::Cluster(cluster);
         Some(Breach { rule, subject, since: self.quorum_lost?, value: voters.have.into() })
     }
 
     /// Returns the breaches of lasting problems.
     pub fn breaches(&self) -> impl Iterator<Item = Breach> {
         self.watches.iter().filter_map(|((rule, subject), (_, since))| {
-            let (rule, subject, value) = (*rule, subject.clone(), Breach::UNMEASURED);
+            let rule = *rule;
+            let subject = subject.clone();
+            let value = Breach::UNMEASURED;
             Some(Breach { rule, subject, since: (*since)?, value })
         })
     }

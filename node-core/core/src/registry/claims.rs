@@ -210,7 +210,8 @@ impl Registry {
             return Err(CommandError::NotRegistered { name });
         };
         if let (None, Some(held)) = (self.unleased_claim(&name), self.grants.grant_of(&name)) {
-            let (token, revision) = (held.token, self.next_revision(now.wall));
+            let token = held.token;
+            let revision = self.next_revision(now.wall);
             let act = NameLeaseCommand::Tell { name, token, expected, revision, metadata };
             return self.request_metadata_change(now, ticket, act, out).map(|()| None);
         }

@@ -57,7 +57,9 @@ pub struct NameIndex {
 
 impl IndexEntry {
     pub(super) fn owner(&self) -> Option<NameOwner> {
-        let (node, epoch, token) = (self.node, self.claim.epoch, self.token);
+        let node = self.node;
+        let epoch = self.claim.epoch;
+        let token = self.token;
         self.state.is_live().then_some(NameOwner { node, epoch, token })
     }
 

@@ -53,7 +53,7 @@ struct LeaseRequest {
     act: NameLeaseCommand,
     /// Command behind the request, and the positions of the names in it; `None` for a background
     /// request.
-    command: Option<(Ticket, Vec<usize>)>,
+    origin: Option<(Ticket, Vec<usize>)>,
     /// `true` after a retry, because the first lease had expired.
     is_retry: bool,
 }
@@ -95,7 +95,7 @@ impl LeaseRequests {
     const RETRY: Duration = Duration::from_secs(1);
 
     fn has_background_requests(&self) -> bool {
-        self.queue.iter().chain(self.sent.values()).any(|request| request.command.is_none())
+        self.queue.iter().chain(self.sent.values()).any(|request| request.origin.is_none())
     }
 
     pub(super) fn take_answers(&mut self) -> Vec<WaitReply> {
@@ -186,7 +186,7 @@ impl Registry {
             self.submit(now, request, out);
             return;
         }
-        if let (NameLeaseCommand::Release { names }, Some(_)) = (&request.act, &request.command)
+        if let (NameLeaseCommand::Release { names }, Some(_)) = (&request.act, &request.origin)
             && matches!(result, Err(NameCommandError::NoQuorum(_) | NameCommandError::NoLeader))
         {
             for (name, token) in names {
@@ -230,7 +230,9 @@ impl Registry {
         steps: Vec<(Name, Result<NameStep, CommandError>)>,
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
-        let (mut names, mut claims, mut releases) = (Vec::new(), Vec::new(), Vec::new());
+        let mut names = Vec::new();
+        let mut claims = Vec::new();
+        let mut releases = Vec::new();
         for (place, (name, step)) in steps.into_iter().enumerate() {
             let known = match step {
                 Ok(NameStep::Done) => Some(Ok(())),
@@ -281,7 +283,7 @@ impl Registry {
         self.lease_requests.commands.insert(ticket, command);
         self.submit(
             now,
-            LeaseRequest { act, command: Some((ticket, vec![0])), is_retry: false },
+            LeaseRequest { act, origin: Some((ticket, vec![0])), is_retry: false },
             out,
         );
         Ok(())
@@ -306,8 +308,8 @@ impl Registry {
             let (places, names) = part.into_iter().unzip();
             acts.push((of(places), NameLeaseCommand::Release { names }));
         }
-        for (of, act) in acts {
-            self.submit(now, LeaseRequest { act, command: of, is_retry: false }, out);
+        for (origin, act) in acts {
+            self.submit(now, LeaseRequest { act, origin, is_retry: false }, out);
         }
     }
 
@@ -318,7 +320,8 @@ impl Registry {
         }
         self.lease_requests.queue.push_back(request);
         if !self.grants.is_requested() {
-            let (lock, claim) = (LockKey::names(self.me), out.epoch(now));
+            let lock = LockKey::names(self.me);
+            let claim = out.epoch(now);
             self.grants.begin_claim(claim);
             out.effect(Effect::Claim { lock, claim, lease: NameGrants::LEASE });
         }
@@ -399,7 +402,7 @@ impl Registry {
         request: LeaseRequest,
         result: Result<NameLeaseResponse, NameCommandError>,
     ) {
-        let Some((ticket, places)) = request.command else { return };
+        let Some((ticket, places)) = request.origin else { return };
         let Some(command) = self.lease_requests.commands.get_mut(&ticket) else { return };
         let mut refused: BTreeMap<usize, NameLeaseError> = BTreeMap::new();
         if let Ok(done) = &result {
@@ -487,7 +490,9 @@ impl PendingCommand {
 
 /// Splits items into batches that fit one request each.
 fn portions<T>(all: Vec<Positioned<T>>, size: impl Fn(&T) -> usize) -> Vec<Vec<Positioned<T>>> {
-    let (mut parts, mut part, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut part = Vec::new();
+    let mut bytes = 0;
     for (place, one) in all {
         let more = size(&one);
         let full =

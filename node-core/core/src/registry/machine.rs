@@ -376,7 +376,8 @@ impl Registry {
         let after = self.own_claim(name).map(|claim| claim.holder.clone());
         self.own_count =
             self.own_count + usize::from(after.is_some()) - usize::from(before.is_some());
-        let (old, new) = (before.flatten(), after.flatten());
+        let old = before.flatten();
+        let new = after.flatten();
         if old == new {
             return;
         }
@@ -404,7 +405,8 @@ impl Registry {
 }
 
 pub(super) fn offer(spec: &AgentSpec) -> Arc<NodeOffer> {
-    let (kind, capabilities) = (spec.runtime.kind(), spec.capabilities.clone());
+    let kind = spec.runtime.kind();
+    let capabilities = spec.capabilities.clone();
     Arc::new(NodeOffer { kind, capabilities })
 }
 

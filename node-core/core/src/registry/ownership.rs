@@ -97,7 +97,8 @@ impl Registry {
         out: &mut Outbox,
     ) {
         let live = |row: Option<IndexEntry>| row.filter(|row| row.state.is_live());
-        let (before, after) = (live(before), live(after));
+        let before = live(before);
+        let after = live(after);
         let owner = after.as_ref().and_then(IndexEntry::owner);
         if owner != before.as_ref().and_then(IndexEntry::owner) {
             out.internal_event(InternalEvent::OwnerChanged(name.clone(), owner));
@@ -133,7 +134,8 @@ impl Registry {
             let Some(winner) = owner.filter(|winner| winner.0 != rival.0) else { continue };
             rivals.insert(rival.0);
             if !told.contains(&rival.0) && !told.contains(&winner.0) {
-                let (winner, loser) = (winner.clone(), rival.clone());
+                let winner = winner.clone();
+                let loser = rival.clone();
                 self.changes.push(name, ChangedItem::Conflict { winner, loser });
             }
         }
@@ -197,7 +199,8 @@ impl Registry {
             offer: spec.map(|spec| offer(spec)),
             ..NameClaimRecord::without_metadata((status.since, 0))
         };
-        let (state, claim) = (status.phase.into(), Arc::new(claim));
+        let state = status.phase.into();
+        let claim = Arc::new(claim);
         Some(IndexEntry { node: *node, state, claim, token: None })
     }
 }

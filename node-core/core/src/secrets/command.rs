@@ -79,7 +79,8 @@ pub fn seal(
     readers: impl Iterator<Item = NodeId>,
     out: &mut Outbox,
 ) -> Vec<(SharedKey, SharedValue)> {
-    let (key, version) = (out.seed(), out.random_below(u64::MAX));
+    let key = out.seed();
+    let version = out.random_below(u64::MAX);
     let sealed = cipher::encrypt(key, &cipher::label(name, version), value.reveal().as_bytes());
     let secret = SealedSecret { owner, at, version, sealed };
     let secret = (SharedKey::Secret(name.clone()), SharedValue::Secret(Arc::new(secret)));

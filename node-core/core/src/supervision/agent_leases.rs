@@ -169,7 +169,8 @@ mod tests {
 
     #[test]
     fn lease_update_of_another_claim_changes_nothing() {
-        let (mut agent_leases, name) = (granted(7, 60_000), spec().name);
+        let mut agent_leases = granted(7, 60_000);
+        let name = spec().name;
 
         let stale =
             agent_leases.on_lease_update(&name, Epoch(2), LeaseUpdate::Over { holder: None });
@@ -180,7 +181,8 @@ mod tests {
 
     #[test]
     fn refusal_is_remembered_until_the_lease_is_granted_or_released() {
-        let (mut agent_leases, name) = (granted(7, 60_000), spec().name);
+        let mut agent_leases = granted(7, 60_000);
+        let name = spec().name;
         let holder = Some(NodeId([9; 32]));
 
         assert!(agent_leases.on_lease_update(&name, CLAIM, LeaseUpdate::Over { holder }));
@@ -203,7 +205,8 @@ mod tests {
     /// After a clock pause, only a renewal proves that a lease is still valid.
     #[test]
     fn grants_are_void_after_a_clock_pause() {
-        let (mut agent_leases, name) = (granted(7, 60_000), spec().name);
+        let mut agent_leases = granted(7, 60_000);
+        let name = spec().name;
 
         agent_leases.invalidate();
 

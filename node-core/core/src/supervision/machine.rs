@@ -356,7 +356,8 @@ impl Supervision {
             Decision::Claim(spec) => {
                 self.waiting.insert(name.clone());
                 if !self.agent_leases.has_claim(name) {
-                    let (claim, lease) = (out.epoch(now), AgentLeases::lease(&spec));
+                    let claim = out.epoch(now);
+                    let lease = AgentLeases::lease(&spec);
                     self.agent_leases.add_claim(&spec, claim);
                     let lock = LockKey::agent(name.clone());
                     out.effect(Effect::Claim { lock, claim, lease });

@@ -57,7 +57,8 @@ impl DecisionInputs<'_> {
 
     /// Returns the wait for the return of an absent member; `None` once its time has passed.
     fn return_wait(&self, node: NodeId) -> Option<HoldReason> {
-        let (now, membership) = (self.tables.now, self.tables.membership);
+        let now = self.tables.now;
+        let membership = self.tables.membership;
         if membership.is_refusing(now, node) {
             return None;
         }

@@ -36,14 +36,17 @@ fn placement_is_the_same_on_every_node_in_any_order() {
 /// A fifth member takes a fifth of the agents, and no other agent moves.
 #[test]
 fn node_that_joins_takes_its_share_and_no_other_agent_moves() {
-    let (four, five) = (summaries(4), summaries(5));
-    let (before, after) = (candidates(&four), candidates(&five));
+    let four = summaries(4);
+    let five = summaries(5);
+    let before = candidates(&four);
+    let after = candidates(&five);
     let newcomer = after[4].node;
     let mut moved = 0;
 
     for n in 0..1_000 {
         let spec = spec(&format!("agent-{n}"));
-        let (old, new) = (choose(&spec, &before), choose(&spec, &after));
+        let old = choose(&spec, &before);
+        let new = choose(&spec, &after);
         if old != new {
             assert_eq!(new, Some(newcomer));
             moved += 1;
@@ -77,11 +80,13 @@ fn greater_weight_moves_agents_to_its_node_alone() {
     let before = summaries(4);
     let mut after = before.clone();
     after[2].1.weight = 30;
-    let (before, after) = (candidates(&before), candidates(&after));
+    let before = candidates(&before);
+    let after = candidates(&after);
 
     for n in 0..1_000 {
         let spec = spec(&format!("agent-{n}"));
-        let (old, new) = (choose(&spec, &before), choose(&spec, &after));
+        let old = choose(&spec, &before);
+        let new = choose(&spec, &after);
         assert!(old == new || new == Some(after[2].node));
     }
 }
@@ -197,7 +202,8 @@ fn exit_before_the_window_is_forgotten() {
     let after =
         |ms: u64| ExitConsequence::of(&mut vec![Wall(5_000)], Wall(5_000 + ms), &rule, &crash);
 
-    let (inside, outside) = (after(999), after(1_000));
+    let inside = after(999);
+    let outside = after(1_000);
 
     assert_eq!(inside, ExitConsequence::Park);
     assert!(matches!(outside, ExitConsequence::Restart(_)));
@@ -223,7 +229,8 @@ fn summaries(count: u8) -> Vec<(NodeId, NodeSummary)> {
     (1..=count)
         .map(|n| {
             let node = NodeId([n; 32]);
-            let (os, arch) = ("linux".to_owned(), "x86_64".to_owned());
+            let os = "linux".to_owned();
+            let arch = "x86_64".to_owned();
             (
                 node,
                 NodeSummary {

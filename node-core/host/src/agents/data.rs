@@ -38,7 +38,8 @@ impl Host {
 
     /// Performs an operation on the data of an agent, and emits [`HostEvent::Data`](crate::HostEvent::Data).
     pub async fn operate_on_data(&self, name: Name, operation: DataOperation) {
-        let (host, agent) = (&self.0, name.clone());
+        let host = &self.0;
+        let agent = name.clone();
         let done = match operation {
             DataOperation::Fetch { snapshot, sources, is_standby } => {
                 return host.fetch(&name, &snapshot, &sources, is_standby).await;

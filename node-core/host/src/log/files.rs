@@ -187,7 +187,8 @@ mod tests {
 
     /// Writes the line `seq` with a text of this length.
     fn write(files: &LogFiles, name: &Name, node: NodeId, seq: u64, len: usize) {
-        let (stream, text) = (LogStream::Stdout, "x".repeat(len));
+        let stream = LogStream::Stdout;
+        let text = "x".repeat(len);
         let line = LogLine { seq, at: Wall(seq), stream, text, times: 1, node: None };
         let mut text = serde_json::to_vec(&line).unwrap();
         text.push(b'\n');
@@ -203,7 +204,8 @@ mod tests {
     fn log_keeps_two_segments_and_all_nodes_of_an_agent_with_any_name() {
         let (files, _folder) = files();
         let half = usize::try_from(SEGMENT_LEN / 2).unwrap();
-        let (web, other) = (name("shop/web.1"), name("shop"));
+        let web = name("shop/web.1");
+        let other = name("shop");
         for seq in 1..=4 {
             write(&files, &web, A, seq, half);
         }

@@ -93,7 +93,9 @@ impl InstanceLog {
                 // An unterminated line ends here, and a count is complete.
                 self.save(&mut ring);
                 ring.last += 1;
-                let (seq, at, node) = (ring.last, (self.wall)(), Some(self.node));
+                let seq = ring.last;
+                let at = (self.wall)();
+                let node = Some(self.node);
                 ring.lines.push_back(LogLine { seq, at, stream, text, times: 1, node });
                 ring.current += 1;
                 ring.shrink(most);

@@ -127,9 +127,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let files = LogFiles::new(folder.path().join("logs"));
         let writer = LogWriter::start(files.clone());
-        let (name, node) = (Name::new("shop/web.1").unwrap(), NodeId([1; 32]));
+        let name = Name::new("shop/web.1").unwrap();
+        let node = NodeId([1; 32]);
         for (seq, dropped) in [(1, 0), (5, 3)] {
-            let (stream, text) = (LogStream::Stdout, format!("line {seq}"));
+            let stream = LogStream::Stdout;
+            let text = format!("line {seq}");
             let line = LogLine { seq, at: Wall(seq), stream, text, times: 1, node: Some(node) };
             assert!(writer.write(QueuedLine { log: (name.clone(), node), dropped, line }));
         }

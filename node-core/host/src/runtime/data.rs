@@ -139,7 +139,9 @@ impl InstanceFolder {
         start: DataStart,
     ) -> Result<DataOutcome, FetchError> {
         let open = || {
-            let (name, start, exclude) = (name.clone(), start.clone(), self.folder.exclude.clone());
+            let name = name.clone();
+            let start = start.clone();
+            let exclude = self.folder.exclude.clone();
             host.on_disk(move |folders| folders.open(&name, &start, &exclude))
         };
         let mut opened = open().await;
@@ -157,11 +159,13 @@ impl InstanceFolder {
         *has_ended = true;
         let is_killed = matches!(reason, ExitReason::StopTimeout { .. });
         let cause = if is_killed { SnapshotCause::Killed } else { SnapshotCause::Stopped };
-        let (name, occasion) = (instance.name.clone(), self.occasion(cause, None));
+        let name = instance.name.clone();
+        let occasion = self.occasion(cause, None);
         let closed = host.on_disk(move |folders| folders.close(&name, occasion)).await;
         self.report(host, &instance.name, &closed).await;
         if self.is_moving.load(Ordering::Acquire) {
-            let (name, epoch) = (instance.name.clone(), instance.epoch);
+            let name = instance.name.clone();
+            let epoch = instance.epoch;
             let successor = host.programs.folders.catalog(&name).successor_start();
             let result = closed
                 .and_then(|()| successor.ok_or_else(|| io::Error::other("the folder is gone")))
@@ -207,21 +211,26 @@ impl InstanceFolder {
     /// is that of one instant, as after a power failure. Returns `false` if the folder has changed while
     /// no program can be paused.
     async fn snapshot(&self, host: &HostInner, name: &Name) -> io::Result<bool> {
-        let (agent, _guard) = (name.clone(), host.programs.folders.guard());
+        let agent = name.clone();
+        let _guard = host.programs.folders.guard();
         let scanned = host.on_disk(move |folders| folders.scan(&agent)).await?;
-        let (mut files, mut pause) = (scanned, (host.programs.folders.now(), Duration::ZERO));
+        let mut files = scanned;
+        let mut pause = (host.programs.folders.now(), Duration::ZERO);
         if !host.programs.folders.catalog(name).is_unchanged(&files) {
-            let (taken, begun) = (host.programs.folders.now(), Instant::now());
+            let taken = host.programs.folders.now();
+            let begun = Instant::now();
             let Some(others) = self.pause().await? else { return Ok(false) };
             let agent = name.clone();
             let frozen = host.on_disk(move |folders| folders.freeze(&agent)).await;
             drop(others);
             self.resume().await;
             pause = (taken, begun.elapsed());
-            let (agent, frozen) = (name.clone(), frozen?);
+            let agent = name.clone();
+            let frozen = frozen?;
             files = host.on_disk(move |folders| folders.store_frozen(&agent, frozen)).await?;
         }
-        let (name, occasion) = (name.clone(), self.occasion(SnapshotCause::Running, Some(pause)));
+        let name = name.clone();
+        let occasion = self.occasion(SnapshotCause::Running, Some(pause));
         host.on_disk(move |folders| folders.record(&name, files, occasion)).await.map(|()| true)
     }
 
@@ -280,7 +289,8 @@ impl Instance {
 
 /// Waits for the data with which an instance begins, and stores its files.
 async fn receive(host: &HostInner, instance: &Instance) -> Result<DataStart, FetchError> {
-    let (name, epoch) = (&instance.name, instance.epoch);
+    let name = &instance.name;
+    let epoch = instance.epoch;
     let no_state = || FetchError::Unavailable("the node has stated no data".to_owned());
     let handoff = instance.handoff.as_ref().ok_or_else(no_state)?;
     // A moving agent runs on its node until most of its files are here.
@@ -324,7 +334,8 @@ pub(crate) async fn follow_folder(
     folder: &InstanceFolder,
     handoff: &HandOffState,
 ) {
-    let (name, started) = (&instance.name, Notify::new());
+    let name = &instance.name;
+    let started = Notify::new();
     folder.opened.notified().await;
     let report_start = async {
         handoff.ready().await;

@@ -274,7 +274,8 @@ pub(crate) async fn suspend(host: Arc<HostInner>, instance: Arc<Instance>) {
     }
     let Some(handoff) = &instance.handoff else { return };
     if let Some(result) = handoff.suspend(&instance).await {
-        let (name, epoch) = (instance.name.clone(), instance.epoch);
+        let name = instance.name.clone();
+        let epoch = instance.epoch;
         host.emit(HostEvent::Suspended { name, epoch, result }).await;
     }
 }
@@ -309,7 +310,8 @@ pub(crate) async fn stop(host: Arc<HostInner>, instance: Arc<Instance>, grace: D
         && *handoff.intake.borrow() == CallIntake::Open
         && let Ok(Some(Ok(state))) = timeout_at(deadline, handoff.suspend(&instance)).await
     {
-        let (name, epoch) = (instance.name.clone(), instance.epoch);
+        let name = instance.name.clone();
+        let epoch = instance.epoch;
         host.emit(HostEvent::Snapshot { name, epoch, state }).await;
     }
     instance.stop(deadline.saturating_duration_since(Instant::now()));
@@ -329,7 +331,8 @@ async fn restore_and_checkpoint(host: &HostInner, instance: &Arc<Instance>) {
     if let Some(folder) = &instance.folder {
         return super::data::follow_folder(host, instance, folder, handoff).await;
     }
-    let (name, epoch) = (instance.name.clone(), instance.epoch);
+    let name = instance.name.clone();
+    let epoch = instance.epoch;
     handoff.ready().await;
     host.emit(HostEvent::Warm { name: name.clone(), epoch }).await;
     if let Some(state) = handoff.given_state().await

@@ -121,7 +121,8 @@ impl Instance {
 
     /// Returns the identity under which the agent calls its node.
     pub(crate) fn identity(&self) -> AgentIdentity {
-        let (name, capabilities) = (self.name.clone(), Arc::clone(&self.capabilities));
+        let name = self.name.clone();
+        let capabilities = Arc::clone(&self.capabilities);
         AgentIdentity { name, epoch: self.epoch, capabilities }
     }
 

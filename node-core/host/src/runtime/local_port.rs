@@ -225,7 +225,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn check_with_a_path_waits_for_its_timeout() {
         let busy = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-        let (path, timeout_ms) = (Some("/".to_owned()), Some(600_000));
+        let path = Some("/".to_owned());
+        let timeout_ms = Some(600_000);
         let health = HealthCheck { path, timeout_ms, ..HealthCheck::default() };
         let number = busy.local_addr().unwrap().port();
         let port = LocalPort::new(&Port { health, ..Port::default() }, number);

@@ -174,7 +174,7 @@ pub(crate) async fn call_tool(
     let Some(server) = &instance.mcp else { return Err(LocalCallError::Unknown) };
     let arguments: &[u8] = if call.params.is_empty() { b"{}" } else { &call.params };
     let arguments: Box<RawValue> =
-        serde_json::from_slice(arguments).ok().ok_or(LocalCallError::NotJson)?;
+        serde_json::from_slice(arguments).map_err(|_| LocalCallError::NotJson)?;
     let params = mcp::object([("name", mcp::encode(&*call.method)), ("arguments", arguments)]);
     let progress = mpsc::channel(1).0;
     let request = McpRequest { method: "tools/call", params: params.get().as_bytes(), progress };

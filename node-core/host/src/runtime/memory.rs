@@ -114,7 +114,8 @@ mod tests {
         let group = Pid::from_child(&program);
 
         let id = group.as_raw_pid();
-        let (all, once) = (used(&BTreeSet::from([id])).unwrap()[&id].kib, without_duplicates(id));
+        let all = used(&BTreeSet::from([id])).unwrap()[&id].kib;
+        let once = without_duplicates(id);
         kill_process_group(group, Signal::KILL).unwrap();
         program.wait().unwrap();
 

@@ -76,7 +76,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let logs = AgentLogStore::new(NodeId([7; 32]), || Wall(7), folder.path().join("logs"));
         let name = Name::new("a").unwrap();
-        let (log, mut output) = (logs.open(&name), UnfinishedLine::new(LogStream::Stderr));
+        let log = logs.open(&name);
+        let mut output = UnfinishedLine::new(LogStream::Stderr);
         let mut shown = |written: &str| {
             output.append(written.as_bytes(), &log);
             logs.recent(&name, 10).into_iter().map(|line| line.text).collect::<Vec<_>>()

@@ -45,7 +45,8 @@ impl PendingDial {
     /// attempts at all other addresses, and the other node may always be the fastest.
     pub(super) fn remaining_addresses(mut self, error: &DialError) -> Vec<Multiaddr> {
         let DialError::WrongPeerId { address, .. } = error else { return Vec::new() };
-        let (wrong, count) = (address::without_peer(address), self.addresses.len());
+        let wrong = address::without_peer(address);
+        let count = self.addresses.len();
         self.addresses.retain(|address| *address != wrong);
         // Each further dial has fewer addresses, so that the last one ends.
         if self.addresses.len() < count { self.addresses } else { Vec::new() }
@@ -169,7 +170,8 @@ mod tests {
     #[test]
     fn address_of_another_node_is_left_out_of_the_next_dial() {
         let address = |text: &str| text.parse::<Multiaddr>().unwrap();
-        let (former, current) = (address("/ip4/10.0.0.1/tcp/1"), address("/ip4/10.0.0.2/tcp/1"));
+        let former = address("/ip4/10.0.0.1/tcp/1");
+        let current = address("/ip4/10.0.0.2/tcp/1");
         let remaining = |addresses: &[&Multiaddr], error: &DialError| {
             let addresses = addresses.iter().copied().cloned().collect();
             PendingDial::new(NodeId([1; 32]), addresses, Instant::now()).remaining_addresses(error)

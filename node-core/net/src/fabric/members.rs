@@ -151,7 +151,8 @@ impl ConnectedMembers {
         let Some(member) = self.members.get_mut(&node) else { return };
         let reader = LaneReader::new(stream, lane, member.activity_flag(id));
         let Some(standing) = &mut member.streams else { return };
-        let (events, sink) = (self.events.clone(), Arc::clone(&self.sink));
+        let events = self.events.clone();
+        let sink = Arc::clone(&self.sink);
         standing.replace_reader(lane, |before| match lane {
             Lane::Detect | Lane::Repair | Lane::Move => {
                 streams::spawn_messages(reader, node, events, before)

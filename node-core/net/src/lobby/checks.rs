@@ -407,12 +407,15 @@ mod tests {
         let ip = |text: &str| text.parse::<IpAddr>().unwrap();
         let addresses = |asked: &[&str], announced: &[&str]| {
             let ips = |texts: &[&str]| texts.iter().map(|text| ip(text)).collect();
-            let (asked_at, announced_at) = (ips(asked), ips(announced));
+            let asked_at = ips(asked);
+            let announced_at = ips(announced);
             let node = NodeId([1; 32]);
             PendingCheck { node, addresses: asked_at, announced_at, sent: Instant::now() }
                 .addresses()
         };
-        let (bridge, lan, link) = ("172.17.0.1", "10.0.0.2", "fe80::2");
+        let bridge = "172.17.0.1";
+        let lan = "10.0.0.2";
+        let link = "fe80::2";
 
         assert_eq!(addresses(&[bridge, link, lan], &[lan, link]), (Some(ip(lan)), Some(ip(lan))));
         assert_eq!(addresses(&[bridge], &[lan, link]), (Some(ip(bridge)), Some(ip(lan))));

@@ -158,7 +158,8 @@ mod tests {
 
     #[test]
     fn node_that_was_not_reached_is_reported_again_sooner() {
-        let (node, now) = (NodeId([1; 32]), Instant::now());
+        let node = NodeId([1; 32]);
+        let now = Instant::now();
         let mut discovery = Discovery::default();
         assert!(discovery.due(node, now) && !discovery.due(node, now + UNREACHED_INTERVAL));
 

@@ -208,7 +208,8 @@ mod tests {
         let start = Instant::now();
         let mut targets = Targets::default();
         targets.add(SearchPlace::Book(NODE), start);
-        let (mut now, mut pauses) = (start, Vec::new());
+        let mut now = start;
+        let mut pauses = Vec::new();
 
         for _ in 0..7 {
             let (id, ..) = targets.due(now, |_| false)[0];

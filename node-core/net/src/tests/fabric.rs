@@ -44,7 +44,8 @@ async fn publication_reaches_the_member() {
 #[tokio::test]
 async fn announced_content_is_found_at_the_member() {
     let (a, b) = connected_pair().await;
-    let (content, until) = (ContentId([7; 32]), Instant::now() + PATIENCE);
+    let content = ContentId([7; 32]);
+    let until = Instant::now() + PATIENCE;
     a.net.provide(content);
 
     // The routing tables know the member a moment after the connection.
@@ -81,7 +82,8 @@ async fn longest_frame_passes_and_a_longer_one_does_not() {
 
 #[tokio::test]
 async fn frame_to_a_non_member_fails_as_not_connected() {
-    let (a, b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
+    let a = Peer::start(config(1)).await;
+    let b = Peer::start(config(2)).await;
 
     let result = a.net.send_frame(b.node(), Bytes::new());
 
@@ -91,7 +93,8 @@ async fn frame_to_a_non_member_fails_as_not_connected() {
 #[tokio::test]
 async fn gone_process_disconnects_and_refuses() {
     let (mut a, b) = connected_pair().await;
-    let (node, addresses) = (b.node(), b.fabric.clone());
+    let node = b.node();
+    let addresses = b.fabric.clone();
 
     b.net.stop().await;
 
@@ -104,7 +107,8 @@ async fn gone_process_disconnects_and_refuses() {
 
 #[tokio::test]
 async fn silent_address_is_unreachable_and_not_refused() {
-    let (mut a, b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
+    let mut a = Peer::start(config(1)).await;
+    let b = Peer::start(config(2)).await;
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("/ip4/127.0.0.1/tcp/{}", silent.local_addr().unwrap().port());
     a.allow(&[b.node()]).await;
@@ -118,7 +122,8 @@ async fn silent_address_is_unreachable_and_not_refused() {
 
 #[tokio::test]
 async fn member_that_does_not_know_us_denies() {
-    let (mut a, b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
+    let mut a = Peer::start(config(1)).await;
+    let b = Peer::start(config(2)).await;
     a.allow(&[b.node()]).await;
 
     a.net.dial(b.node(), b.fabric.clone()).await;
@@ -132,7 +137,8 @@ async fn member_that_does_not_know_us_denies() {
 
 #[tokio::test]
 async fn other_node_at_the_address_is_denied() {
-    let (mut a, b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
+    let mut a = Peer::start(config(1)).await;
+    let b = Peer::start(config(2)).await;
     let c = Peer::start(config(3)).await;
     a.allow(&[b.node()]).await;
 
@@ -143,7 +149,8 @@ async fn other_node_at_the_address_is_denied() {
 
 #[tokio::test]
 async fn member_is_reached_although_another_node_has_its_former_address() {
-    let (mut a, b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
+    let mut a = Peer::start(config(1)).await;
+    let b = Peer::start(config(2)).await;
     let c = Peer::start(config(3)).await;
     a.allow(&[b.node()]).await;
     b.allow(&[a.node()]).await;

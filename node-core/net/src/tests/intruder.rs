@@ -60,7 +60,8 @@ async fn intruder_reaches_no_protocol_of_the_fabric() {
     });
 
     // Collects all events until shortly after the connection is closed.
-    let (mut reached, mut closed) = (false, false);
+    let mut reached = false;
+    let mut closed = false;
     let until = tokio::time::Instant::now() + Duration::from_secs(3);
     while let Ok(event) = tokio::time::timeout_at(until, stranger.select_next_some()).await {
         match event {
@@ -178,7 +179,8 @@ async fn half_open_connections_leave_memory_bounded_and_members_unaffected() {
 /// Alternates garbage and oversized requests, each on a new stream, until the lobby has accepted
 /// [`FLOOD`] streams.
 async fn flood(mut control: libp2p_stream::Control, to: PeerId, taken: Arc<AtomicUsize>) {
-    let (garbage, oversized) = (vec![wire::VERSION; 200], vec![wire::VERSION; 64 * 1024]);
+    let garbage = vec![wire::VERSION; 200];
+    let oversized = vec![wire::VERSION; 64 * 1024];
     while taken.load(Ordering::Relaxed) < FLOOD {
         let protocol = StreamProtocol::new("/covey/lobby/1");
         let Ok(mut stream) = control.open_stream(to, protocol).await else {

@@ -34,7 +34,8 @@ async fn hello_makes_the_round_trip_to_a_static_address() {
 
 #[tokio::test]
 async fn request_to_an_unknown_node_is_unreachable() {
-    let (mut a, b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
+    let mut a = Peer::start(config(1)).await;
+    let b = Peer::start(config(2)).await;
 
     a.net.lobby_request(Ticket(1), b.node(), LobbyRequest::Wait).await;
 
@@ -43,7 +44,8 @@ async fn request_to_an_unknown_node_is_unreachable() {
 
 #[tokio::test]
 async fn unanswered_request_times_out() {
-    let (mut a, b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
+    let mut a = Peer::start(config(1)).await;
+    let b = Peer::start(config(2)).await;
     a.net.lobby_dial(&b.lobby[0]).await.unwrap();
 
     a.net.lobby_request(Ticket(1), b.node(), LobbyRequest::Wait).await;
@@ -53,7 +55,8 @@ async fn unanswered_request_times_out() {
 
 #[tokio::test]
 async fn typed_address_leads_to_the_node() {
-    let (mut a, mut b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
+    let mut a = Peer::start(config(1)).await;
+    let mut b = Peer::start(config(2)).await;
     a.net.set_hello(hello("asker")).await;
     let address = format!("localhost:{}", b.lobby_port());
 

@@ -210,7 +210,8 @@ async fn dns_server(port: u16) -> SocketAddr {
 
 fn answer(question: &Message, port: u16) -> Message {
     let query = question.queries.first().unwrap().clone();
-    let (name, kind) = (query.name.clone(), query.query_type);
+    let name = query.name.clone();
+    let kind = query.query_type;
     let text = name.to_utf8().to_lowercase();
     let data = match (text.as_str(), kind) {
         ("_covey._tcp.nodes.test.", RecordType::SRV) => {

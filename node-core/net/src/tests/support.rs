@@ -161,7 +161,8 @@ impl Peer {
 
 /// Two members that are connected; the first dialled.
 pub(super) async fn connected_pair() -> (Peer, Peer) {
-    let (mut a, mut b) = (Peer::start(config(1)).await, Peer::start(config(2)).await);
+    let mut a = Peer::start(config(1)).await;
+    let mut b = Peer::start(config(2)).await;
     a.allow(&[b.node()]).await;
     b.allow(&[a.node()]).await;
     a.net.dial(b.node(), b.fabric.clone()).await;

@@ -140,7 +140,8 @@ impl StartOptions {
         let mut table: toml::Table = text.parse().map_err(parse)?;
         let unusable = Self::take_unusable(&mut table);
         let states = |key| table.contains_key(key);
-        let (lobby_stated, fabric_stated) = (states("lobby_port"), states("fabric_port"));
+        let lobby_stated = states("lobby_port");
+        let fabric_stated = states("fabric_port");
         // Parsed from the text if possible, because errors then contain the line.
         let mut options: Self = if unusable.is_empty() {
             toml::from_str(&text).map_err(parse)?
@@ -183,7 +184,8 @@ impl StartOptions {
     /// Returns the retention of events.
     #[must_use]
     pub fn retention(&self) -> Retention {
-        let (days, mib) = (self.event_days.get(), self.event_mib.get());
+        let days = self.event_days.get();
+        let mib = self.event_mib.get();
         Retention {
             age: Duration::from_secs(u64::from(days) * 24 * 60 * 60),
             bytes: u64::from(mib) << 20,
@@ -202,7 +204,8 @@ impl StartOptions {
         state("placement.weight", self.weight != default.weight, self.weight.to_string());
         let most = self.max_agents;
         state("placement.max_agents", most != default.max_agents, most.to_string());
-        let (days, mib) = (self.event_days, self.event_mib);
+        let days = self.event_days;
+        let mib = self.event_mib;
         state("events.age", days != default.event_days, format!("{days}d"));
         state("events.size", mib != default.event_mib, mib.to_string());
         stated
@@ -289,7 +292,8 @@ pub fn node_name(text: &str) -> Result<String, String> {
 ///
 /// The violated rule.
 pub fn node_labels(labels: BTreeMap<String, String>) -> Result<BTreeMap<String, String>, String> {
-    let (count, length) = (Node::MAX_LABELS, Node::MAX_NAME_LEN);
+    let count = Node::MAX_LABELS;
+    let length = Node::MAX_NAME_LEN;
     let fit = Node::are_valid_labels(&labels);
     fit.then_some(labels).ok_or_else(|| {
         format!("a node has {count} labels at most, with keys and values of {length} characters")

@@ -113,7 +113,7 @@ impl RequestQueue {
     ) -> Result<T, AskError> {
         let (reply, answer) = oneshot::channel();
         self.send(request(reply)).await.ok_or(AskError::Stopped)?;
-        answer.await.ok().ok_or(AskError::Stopped)
+        answer.await.map_err(|_| AskError::Stopped)
     }
 
     /// Sends a request to the node; `None` if the node has stopped.

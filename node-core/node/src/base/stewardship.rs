@@ -36,7 +36,8 @@ impl Stewardship {
         consensus: ConsensusHandle,
         inputs: mpsc::Sender<Input>,
     ) -> Self {
-        let (opened, membership) = (consensus.subscribe(), consensus.membership());
+        let opened = consensus.subscribe();
+        let membership = consensus.membership();
         let mut new = Self { me, part, consensus, opened, membership, group: None, inputs };
         new.find_group();
         new

@@ -78,7 +78,8 @@ impl Missing {
 
     /// Takes the next objects for a holder; `next` is its position in the order.
     fn take(&self, next: &mut usize, lacking: &BTreeSet<ObjectId>) -> BTreeSet<ObjectId> {
-        let (mut open, mut batch) = (self.open.lock(), BTreeSet::new());
+        let mut open = self.open.lock();
+        let mut batch = BTreeSet::new();
         while batch.len() < BATCH
             && let Some(object) = self.order.get(*next)
         {
@@ -112,7 +113,8 @@ impl Content {
         let _guard = self.store.guard();
         let mut holders: BTreeMap<NodeId, ContentHolder> =
             holders.iter().map(|node| (*node, ContentHolder::default())).collect();
-        let (mut idle_rounds, mut is_announced) = (0, false);
+        let mut idle_rounds = 0;
+        let mut is_announced = false;
         loop {
             let objects = self.run(missing.clone()).await?;
             if objects.is_empty() {
@@ -229,7 +231,8 @@ async fn receive(
     let mut requested = batch.clone().into_iter().peekable();
     while is_open && !holder.is_faulty && requested.peek().is_some() {
         // Small objects share the change to a thread that may block.
-        let (mut arrived, mut size) = (Vec::new(), 0);
+        let mut arrived = Vec::new();
+        let mut size = 0;
         while size < ContentStore::MAX_OBJECT_LEN
             && is_open
             && !holder.is_faulty
@@ -290,8 +293,9 @@ mod tests {
         let [FileChunk::Object(chunk)] = chunks[..] else { panic!("{chunks:?}") };
         let requested = BTreeSet::from([id.into(), chunk]);
         let (near, mut far) = tokio::io::duplex(1 << 10);
-        let (mut near, mut batch, mut holder): (Tunnel, _, _) =
-            (Box::new(near), requested.clone(), ContentHolder::default());
+        let mut near: Tunnel = Box::new(near);
+        let mut batch = requested.clone();
+        let mut holder = ContentHolder::default();
         let sending = async {
             let ids: Vec<ObjectId> = tunnel::read(&mut far).await.unwrap();
             for (place, id) in ids.iter().enumerate() {
@@ -317,8 +321,9 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let target = ContentStore::open(folder.path().to_owned(), 1 << 20).unwrap();
         let (near, mut far) = tokio::io::duplex(1 << 10);
-        let (mut near, mut batch, mut holder): (Tunnel, _, _) =
-            (Box::new(near), BTreeSet::from([ObjectId([1; 32])]), ContentHolder::default());
+        let mut near: Tunnel = Box::new(near);
+        let mut batch = BTreeSet::from([ObjectId([1; 32])]);
+        let mut holder = ContentHolder::default();
         far.write_u32(u32::MAX).await.unwrap();
 
         let received = receive(&target, &mut near, &mut batch, &mut holder).await;

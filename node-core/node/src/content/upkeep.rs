@@ -28,7 +28,8 @@ const REPAIR_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Deletes unused objects, until the node stops.
 pub(super) async fn trim(base: Base, content: Content) {
-    let (mut ticks, mut cache_due) = (Ticks::new(INTERVAL, &base.inputs), Instant::now());
+    let mut ticks = Ticks::new(INTERVAL, &base.inputs);
+    let mut cache_due = Instant::now();
     while ticks.next().await {
         let mut trimmed = content.run(ContentStore::trim).await;
         if cache_due <= Instant::now() {
@@ -66,8 +67,9 @@ pub(super) async fn verify(content: Content) {
 /// Fetches the objects that kept trees lack, and records the trees that stay damaged.
 pub(super) async fn repair(base: Base, content: Content) {
     let membership = base.consensus.membership();
-    let (mut ticks, mut due, mut asked) =
-        (Ticks::new(INTERVAL, &base.inputs), Instant::now(), Vec::new());
+    let mut ticks = Ticks::new(INTERVAL, &base.inputs);
+    let mut due = Instant::now();
+    let mut asked = Vec::new();
     while ticks.next().await {
         let members: Vec<NodeId> = membership
             .borrow()

@@ -118,7 +118,8 @@ impl AgentApi {
 }
 
 fn node_api_error(error: &ApiError) -> NodeApiError {
-    let (message, data) = (error.to_string(), super::to_json(error).to_string().into());
+    let message = error.to_string();
+    let data = super::to_json(error).to_string().into();
     if matches!(error.cause, ErrorCode::BadArguments { .. }) {
         return NodeApiError { data, ..NodeApiError::invalid_params(&message) };
     }

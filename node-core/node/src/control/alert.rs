@@ -236,7 +236,10 @@ fn episode_of(
     raised: Wall,
 ) -> AlertEpisode {
     let sentence = alert_raised(rule, subject, None);
-    let (subject, value, cleared, times) = (subject.clone(), None, None, 1);
+    let subject = subject.clone();
+    let value = None;
+    let cleared = None;
+    let times = 1;
     AlertEpisode { rule, subject, severity, value, raised, cleared, times, sentence }
 }
 
@@ -266,7 +269,8 @@ mod tests {
     fn episode_reported_by_two_nodes_is_merged() {
         let subject = Subject::Node(NodeId([7; 32]));
         let raised = |wall| {
-            let (rule, severity) = (AlertRule::NodeLost, Severity::Critical);
+            let rule = AlertRule::NodeLost;
+            let severity = Severity::Critical;
             let subject = subject.clone();
             event(wall, EventKind::AlertRaised { rule, subject, severity, value: None, episode: 3 })
         };

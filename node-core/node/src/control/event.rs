@@ -227,7 +227,9 @@ pub(super) async fn append(caller: &Caller, request: AppendEvents) -> ApiResult<
     let source = caller.agent().map(|agent| agent.name.clone());
     let report = |new: NewEvent| {
         let NewEvent { kind, body, correlation, parent } = new;
-        let (body, class, source) = (body.into(), EventClass::Local, source.clone());
+        let body = body.into();
+        let class = EventClass::Local;
+        let source = source.clone();
         AppEvent { kind, body, correlation, parent, class, batch: None, source }
     };
     let reports = request.events.into_iter().map(report).collect();

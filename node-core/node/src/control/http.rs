@@ -312,7 +312,7 @@ async fn command(
     Path(name): Path<String>,
     body: Result<Bytes, BytesRejection>,
 ) -> ApiResult<Json<Value>> {
-    let body = body.ok().ok_or(ErrorCode::RequestTooLarge { max: MAX_BODY_LEN })?;
+    let body = body.map_err(|_| ErrorCode::RequestTooLarge { max: MAX_BODY_LEN })?;
     let arguments = if body.is_empty() { Ok(Value::Null) } else { serde_json::from_slice(&body) };
     let arguments = arguments.map_err(|error: serde_json::Error| ErrorCode::BadArguments {
         reason: error.to_string(),

@@ -66,9 +66,9 @@ impl FromStr for InviteLink {
     fn from_str(text: &str) -> Result<Self, LinkError> {
         let rest = text.trim().strip_prefix(Self::START).ok_or(LinkError::Scheme)?;
         let (key, query) = rest.split_once('?').ok_or(LinkError::NoAddress)?;
-        let key = URL_SAFE_NO_PAD.decode(key).ok().ok_or(LinkError::Key)?;
+        let key = URL_SAFE_NO_PAD.decode(key).map_err(|_| LinkError::Key)?;
         let (host, secret) = key.split_first_chunk().ok_or(LinkError::Key)?;
-        let secret: [u8; 16] = secret.try_into().ok().ok_or(LinkError::Key)?;
+        let secret: [u8; 16] = secret.try_into().map_err(|_| LinkError::Key)?;
         let mut addresses = Vec::new();
         for part in query.split('&') {
             match part.split_once('=') {

@@ -159,7 +159,8 @@ pub(super) async fn output(control: &Control, request: GetJobOutput) -> ApiResul
     let reading =
         Task::spawn(async move { jobs.read(request.job, OutputPart::End, &frames).await });
     let max_len = usize::try_from(JobSpool::END_LEN).unwrap_or(usize::MAX);
-    let (mut text, mut is_cut) = (Vec::new(), false);
+    let mut text = Vec::new();
+    let mut is_cut = false;
     while let Some(frame) = output.recv().await {
         text.extend(frame.bytes);
         let excess = text.len().saturating_sub(max_len);

@@ -50,7 +50,8 @@ impl CallAgent {
     /// Returns the call that `caller` makes.
     pub(super) fn into_rpc_call(self, caller: &Caller) -> ApiResult<RpcCall> {
         let Self { name, method, params, timeout_ms, session, key, traceparent } = self;
-        let (actor, timeout) = (caller.name(session)?, timeout(timeout_ms, caller)?);
+        let actor = caller.name(session)?;
+        let timeout = timeout(timeout_ms, caller)?;
         let call = RpcCall::new(name, open_method(method)?, encode_params(&params), timeout);
         let trace = traceparent.or(caller.trace);
         Ok(RpcCall { actor, key: key.map(Into::into), trace, ..call })
@@ -171,7 +172,8 @@ pub(super) async fn broadcast(
     request: Broadcast,
 ) -> ApiResult<Vec<TargetOutcome>> {
     let Broadcast { names, capabilities, method, params, timeout_ms, session, notice } = request;
-    let (actor, timeout) = (caller.name(session)?, timeout(timeout_ms, caller)?);
+    let actor = caller.name(session)?;
+    let timeout = timeout(timeout_ms, caller)?;
     let messages = caller.messages();
     let names = match (names, capabilities) {
         (Some(names), None) => names,
@@ -181,7 +183,8 @@ pub(super) async fn broadcast(
             return Err(ErrorCode::BadArguments { reason }.into());
         }
     };
-    let (method, params): (Arc<str>, _) = (open_method(method)?.into(), encode_params(&params));
+    let method: Arc<str> = open_method(method)?.into();
+    let params = encode_params(&params);
     let answered = !notice.unwrap_or(false);
     let call = |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);

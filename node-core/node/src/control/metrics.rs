@@ -242,7 +242,9 @@ pub(super) async fn heat(control: &Control, request: GetHeat) -> ApiResult<HeatV
     };
     let mut rows: Vec<HeatRow> = answers.into_iter().map(row).collect();
     rows.sort_by(|a, b| (&a.name, a.node).cmp(&(&b.name, b.node)));
-    let (from, step_s, steps) = (window.begin(), window.step, window.count);
+    let from = window.begin();
+    let step_s = window.step;
+    let steps = window.count;
     Ok(HeatView { metric, from, step_s, steps, rows })
 }
 

@@ -86,7 +86,8 @@ pub struct ChatMessage {
 const MAX_ANSWER_LEN: usize = 1 << 20;
 
 pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCatalog> {
-    let (me, known) = (control.node.id(), &control.node.parts.models);
+    let me = control.node.id();
+    let known = &control.node.parts.models;
     let reports = known.reports().into_iter().chain([(me, known.report())]);
     let uses = reports.flat_map(|(node, report)| {
         report.uses.into_iter().map(move |(user, usage)| ModelUse { node, user, usage })

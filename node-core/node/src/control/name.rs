@@ -162,7 +162,8 @@ pub(super) async fn deregister(control: &Control, request: Deregister) -> ApiRes
 
 /// Returns the first error, with the number of names that were released in spite of it.
 fn released(outcomes: Vec<Result<(), CommandError>>) -> ApiResult<()> {
-    let (all, done) = (outcomes.len(), outcomes.iter().filter(|outcome| outcome.is_ok()).count());
+    let all = outcomes.len();
+    let done = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
     let Some(error) = outcomes.into_iter().find_map(Result::err) else { return Ok(()) };
     let error = ApiError::from(error);
     if done == 0 {

@@ -183,7 +183,8 @@ pub(super) async fn wake(control: &Control, request: WakeNode) -> ApiResult<()> 
 /// Returns log lines, oldest first.
 pub(super) async fn log(control: &Control, request: ReadNodeLog) -> ApiResult<Vec<String>> {
     let ReadNodeLog { node, lines, search } = request;
-    let (lines, search) = (lines.unwrap_or(u32::MAX), search.unwrap_or_default());
+    let lines = lines.unwrap_or(u32::MAX);
+    let search = search.unwrap_or_default();
     if let Some(lines) = control.node.parts.rpc.query(node, &NodeLogQuery { lines, search }).await {
         return Ok(lines);
     }

@@ -101,7 +101,8 @@ fn table<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
             None => changes.rows.push(row(new)),
             Some(old) if old == new => {}
             Some(old) => {
-                let (before, now) = (row(old), row(new));
+                let before = row(old);
+                let now = row(new);
                 let numbers = numbers_differ(&before, &now);
                 match fields(&before, now) {
                     Ok(changed) if numbers => changes.numbers.push(changed),

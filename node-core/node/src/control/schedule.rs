@@ -101,7 +101,8 @@ pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<Sc
     let AddSchedule { name, cron, zone, missed, overlap, alone, work } = request;
     // A system without a time zone uses UTC.
     let local = || iana_time_zone::get_timezone().unwrap_or_else(|_| "UTC".to_owned());
-    let (zone, now) = (zone.unwrap_or_else(local), clock::wall());
+    let zone = zone.unwrap_or_else(local);
+    let now = clock::wall();
     let next = Calendar::new(&cron, &zone).and_then(|calendar| calendar.next(now));
     let next = next.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
     let task = match work {

@@ -105,7 +105,8 @@ pub(super) async fn list(control: &Control, _: ListSettings) -> ApiResult<Settin
 
 pub(super) async fn change(control: &Control, asked: ChangeSettings) -> ApiResult<SettingsChanged> {
     let ChangeSettings { changes, expected, queue, key } = asked;
-    let (act, key) = (SettingsCommand::Change { changes, expected }, core::key(key)?);
+    let act = SettingsCommand::Change { changes, expected };
+    let key = core::key(key)?;
     Ok(control.node.change_settings(SettingRequest { act, key, queue }).await?)
 }
 

@@ -85,7 +85,8 @@ impl Subscription {
     pub const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
 
     pub(super) fn new(node: NodeHandle, id: u64, topic: Topic) -> Self {
-        let (frames, sight) = (FrameWriter::new(id, &topic), DeferredChanges::new());
+        let frames = FrameWriter::new(id, &topic);
+        let sight = DeferredChanges::new();
         let viewport = sight.viewport();
         let feed = match topic {
             Topic::Logs { name } => TopicFeed::Log(LogFeed::new(frames, name)),
@@ -209,7 +210,9 @@ impl FrameWriter {
         self.seq += 1;
         self.silence_ends = Instant::now() + Subscription::SILENCE_TIMEOUT;
         let RowChanges { rows, removed, is_snapshot: whole, .. } = changes;
-        let (id, seq, topic) = (self.id, self.seq, self.topic.to_owned());
+        let id = self.id;
+        let seq = self.seq;
+        let topic = self.topic.to_owned();
         let rows = FrameRows { id, topic, seq, at: clock::wall(), rows, removed };
         if whole { Frame::Snapshot(rows) } else { Frame::Patch(rows) }
     }

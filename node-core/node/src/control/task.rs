@@ -141,7 +141,8 @@ const LISTED: (u32, u32) = (100, 1_000);
 /// Submits tasks; the caller pays.
 pub(super) async fn submit(caller: &Caller, request: SubmitTasks) -> ApiResult<TasksSubmitted> {
     let SubmitTasks { tasks, session, traceparent } = request;
-    let (session, trace) = (caller.name(session)?, traceparent.or(caller.trace));
+    let session = caller.name(session)?;
+    let trace = traceparent.or(caller.trace);
     // Set after the key, whose repetition may belong to another trace.
     let task = |wish: NewTaskRequest| -> ApiResult<NewTask> {
         Ok(NewTask { trace, ..wish.task(session.clone(), caller)? })
@@ -198,7 +199,8 @@ impl NewTaskRequest {
             pay,
             check,
         } = self;
-        let (agent, key) = (caller.agent(), key.as_ref().map(checked).transpose()?);
+        let agent = caller.agent();
+        let key = key.as_ref().map(checked).transpose()?;
         if capabilities.iter().any(|capability| capability == JobQueue::WORD) {
             // Agents submit tasks, but start no programs.
             let reason = "a task is no job: `job.run` and `schedule.add` run commands".to_owned();

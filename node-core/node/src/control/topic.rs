@@ -77,18 +77,17 @@ impl Topic {
     pub(super) fn read(topic: &str, params: Value) -> ApiResult<Self> {
         let refusal = || ErrorCode::UnknownTopic { topic: topic.to_owned() };
         if topic == "logs" {
-            let LogsParams { name } = serde_json::from_value(params).ok().ok_or_else(refusal)?;
+            let LogsParams { name } = serde_json::from_value(params).map_err(|_| refusal())?;
             return Ok(Self::Logs { name });
         }
         if topic == "names" {
             let params = if params.is_null() { serde_json::json!({}) } else { params };
-            let NamesParams { prefix } = serde_json::from_value(params).ok().ok_or_else(refusal)?;
+            let NamesParams { prefix } = serde_json::from_value(params).map_err(|_| refusal())?;
             return Ok(Self::Names { prefix });
         }
         if topic == "settings" {
             let params = if params.is_null() { serde_json::json!({}) } else { params };
-            let SettingsParams { after } =
-                serde_json::from_value(params).ok().ok_or_else(refusal)?;
+            let SettingsParams { after } = serde_json::from_value(params).map_err(|_| refusal())?;
             return Ok(Self::Settings { after });
         }
         let empty = params.is_null() || params.as_object().is_some_and(serde_json::Map::is_empty);

@@ -106,7 +106,8 @@ const MAX_WAIT: Duration = Duration::from_mins(10);
 
 pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<()> {
     let StartWorkflow { name, steps, key: stated, parent } = request;
-    let (key, level) = (key(stated)?, caller.workload.job_level(parent)?);
+    let key = key(stated)?;
+    let level = caller.workload.job_level(parent)?;
     let names: BTreeSet<String> = steps.keys().cloned().collect();
     let plan = |(step, value): (String, Value)| match step_plan(caller, level, &names, value) {
         Ok(plan) => Ok((step, plan)),

@@ -44,7 +44,8 @@ async fn end_due(stewardship: &Stewardship) -> Duration {
         let open = agreed.questions().iter_open();
         open.map(|question| (question.id, question.deadline)).collect()
     });
-    let (mut pause, mut proposals) = (CHECK_INTERVAL, Vec::new());
+    let mut pause = CHECK_INTERVAL;
+    let mut proposals = Vec::new();
     for (question, deadline) in open.unwrap_or_default() {
         if deadline <= clock {
             pause = pause.min(RETRY_INTERVAL);

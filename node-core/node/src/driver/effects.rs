@@ -46,7 +46,8 @@ impl Driver {
             Effect::Append { ticket, records } => self.append(ticket, records).await,
             Effect::Archive(state) => self.archive(*state).await,
             Effect::LoadEvents { ticket, origin, from, limit } => {
-                let (store, found) = (self.parts.store.clone(), self.results.clone());
+                let store = self.parts.store.clone();
+                let found = self.results.clone();
                 self.parts.tasks.spawn(async move {
                     let events = store.load_events(origin, from, limit).await;
                     let events = events.unwrap_or_else(|error| {

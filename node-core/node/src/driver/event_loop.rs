@@ -153,7 +153,8 @@ impl Driver {
         self.drain().await;
         self.report_networks().await;
         for command in wishes {
-            let (ticket, actor) = (self.ticket(), self.node.id());
+            let ticket = self.ticket();
+            let actor = self.node.id();
             self.profile_commands.insert(ticket);
             self.handle(Input::Command { ticket, actor, command }).await;
         }
@@ -219,7 +220,8 @@ impl Driver {
     /// Passes the current members and their liveness to consensus.
     fn update_membership(&self) {
         let me = self.node.id();
-        let (mut members, mut alive) = (BTreeMap::new(), BTreeSet::new());
+        let mut members = BTreeMap::new();
+        let mut alive = BTreeSet::new();
         for (node, role, state) in self.node.members() {
             members.insert(node, role);
             if node != me && state.is_present() {
@@ -321,8 +323,8 @@ impl Driver {
     async fn release_expired_names(&mut self) {
         if let Some(claim) = self.parts.name_lease.take_expired() {
             self.lease_tasks.release(claim);
-            let (lock, lease_update) =
-                (LockKey::names(self.node.id()), LeaseUpdate::Over { holder: None });
+            let lock = LockKey::names(self.node.id());
+            let lease_update = LeaseUpdate::Over { holder: None };
             self.handle(Input::Lease { lock, claim, lease_update }).await;
         }
     }

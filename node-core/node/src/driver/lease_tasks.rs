@@ -88,7 +88,8 @@ impl LeaseTasks {
         self.claims.lock().insert(asked.claim, give_back);
         let held = Arc::clone(&self.claims);
         let Self { consensus, host, name_lease, .. } = self.clone();
-        let (inputs, until) = (inputs.clone(), Instant::now());
+        let inputs = inputs.clone();
+        let until = Instant::now();
         let task = LeaseTask { claim: asked, consensus, host, name_lease, clock, inputs, until };
         self.tasks.spawn(self.supervisor.critical("lease", async move {
             let claim = task.claim.claim;
@@ -115,7 +116,8 @@ impl LeaseTasks {
         act: name_leases::NameLeaseCommand,
         inputs: &mpsc::Sender<Input>,
     ) {
-        let (consensus, inputs) = (self.consensus.clone(), inputs.clone());
+        let consensus = self.consensus.clone();
+        let inputs = inputs.clone();
         self.tasks.spawn(async move {
             let result = propose_name_command(&consensus, act).await;
             // A closed queue means that the node has stopped.
@@ -209,7 +211,9 @@ impl LeaseTask {
     async fn propose(&mut self, act: CoordinationCommand) -> Result<u64, ProposeError> {
         let lease = self.claim.lease;
         // Read before the proposal: the Raft group counts the lease from no earlier moment.
-        let (asked, at, up) = (Instant::now(), self.clock.now().at, clock::uptime());
+        let asked = Instant::now();
+        let at = self.clock.now().at;
+        let up = clock::uptime();
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
         let granted = group.propose(act, None, Self::TRY_TIMEOUT).await?;
         let ApplyResponse::Coordination(CoordinationResponse::Held { token }) = granted else {

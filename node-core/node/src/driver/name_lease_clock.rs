@@ -60,8 +60,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn lease_counts_from_the_request_and_expires_locally_first() {
-        let (name_lease, claim, lease) =
-            (NameLeaseClock::default(), Epoch(7), Duration::from_secs(6));
+        let name_lease = NameLeaseClock::default();
+        let claim = Epoch(7);
+        let lease = Duration::from_secs(6);
         name_lease.extend_lease(claim, Instant::now(), clock::uptime(), lease);
 
         let believed = lease - Registry::LEASE_MARGIN;
@@ -76,7 +77,8 @@ mod tests {
     /// The monotonic clock paused while the machine slept.
     #[tokio::test(start_paused = true)]
     async fn lease_ends_while_the_machine_sleeps() {
-        let (name_lease, lease) = (NameLeaseClock::default(), Duration::from_secs(6));
+        let name_lease = NameLeaseClock::default();
+        let lease = Duration::from_secs(6);
         let booted = clock::uptime().saturating_sub(Duration::from_secs(10));
 
         name_lease.extend_lease(Epoch(7), Instant::now(), booted, lease);

@@ -52,7 +52,8 @@ impl NameLeaseFollower {
     async fn follow_group(&self, group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
         let Some(group) = group else { return std::future::pending().await };
         let mut changes = group.follow(StatePart::Names);
-        let (mut told, mut ended) = (None, None);
+        let mut told = None;
+        let mut ended = None;
         loop {
             changes.mark_unchanged();
             let (news, _) = group.read_local(|agreed| changes_since(agreed.name_leases(), told));
@@ -83,7 +84,8 @@ impl NameLeaseFollower {
         if ended.replace(hold.token) == Some(hold.token) {
             return;
         }
-        let (group, token) = (Arc::clone(group), hold.token);
+        let group = Arc::clone(group);
+        let token = hold.token;
         self.tasks.spawn(async move {
             let deadline = Instant::now() + Self::END_TIMEOUT;
             while Instant::now() < deadline {

@@ -15,7 +15,8 @@ impl UplinkProbes {
     /// Starts a probe for a node that listens at `listen`; the result goes to `results`.
     pub(super) fn start(&mut self, listen: &Arc<[IpAddr]>, results: &mpsc::Sender<Input>) {
         while self.tasks.try_join_next().is_some() {}
-        let (listen, results) = (Arc::clone(listen), results.clone());
+        let listen = Arc::clone(listen);
+        let results = results.clone();
         self.tasks.spawn(async move {
             let uplink = covey_net::probe_uplink(&listen).await;
             // A closed queue means that the node has stopped.

@@ -306,8 +306,8 @@ impl Guard {
 
 impl Gate {
     fn view(&self, name: Name, now: Instant) -> GateView {
-        let ((succeeded, failed), (running, queued)) =
-            (self.breaker.counts(now), self.bulkhead.counts());
+        let (succeeded, failed) = self.breaker.counts(now);
+        let (running, queued) = self.bulkhead.counts();
         let breaker = match self.breaker.phase(now) {
             BreakerState::Closed => BreakerPhase::Closed,
             BreakerState::Open(OpenPeriod { by, since, until }) => BreakerPhase::Open {

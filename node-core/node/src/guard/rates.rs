@@ -96,9 +96,12 @@ impl Guard {
         actor: Option<&Name>,
         draw: TokenDraw,
     ) {
-        let (guard, rule, actor) = (self.clone(), rule.clone(), actor.cloned());
+        let guard = self.clone();
+        let rule = rule.clone();
+        let actor = actor.cloned();
         self.0.tasks.spawn(async move {
-            let (key, quota) = (rate_key(&rule.operation, actor.as_ref()), rule.quota);
+            let key = rate_key(&rule.operation, actor.as_ref());
+            let quota = rule.quota;
             let portion = QuotaRequest { key, quota, want: draw.want, clock: 0 };
             let drawn = guard.0.tokens.request_tokens(portion, Limiter::TOKEN_GRANT_TTL).await;
             guard.limiter().on_grant(guard.now(), since, &rule, actor.as_ref(), drawn);

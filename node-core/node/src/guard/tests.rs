@@ -70,7 +70,10 @@ async fn call_waits_no_longer_than_the_queue_timeout() {
     let (refused, waited) = timed(guard.clone(), "a").await;
 
     let waited_ms = 1_000;
-    let (running, queued, concurrency, queue) = (1, 0, 1, 5);
+    let running = 1;
+    let queued = 0;
+    let concurrency = 1;
+    let queue = 5;
     let name = name("a");
     let full = GuardError::Bulkhead { name, running, queued, concurrency, queue, waited_ms };
     assert_eq!(refused.unwrap_err(), full);
@@ -129,7 +132,8 @@ async fn nodes_together_keep_the_rate_of_the_cluster() {
     let nodes = [1, 2, 3].map(|id| group.guard(id, "counter.add 100/s burst 20 cluster"));
     let passed: Arc<Mutex<Vec<Instant>>> = Arc::default();
     let asking = nodes.iter().flat_map(|node| std::iter::repeat_n(node, 8)).map(|node| {
-        let (node, passed) = (node.clone(), Arc::clone(&passed));
+        let node = node.clone();
+        let passed = Arc::clone(&passed);
         tokio::spawn(async move {
             for _ in 0..2_000 {
                 if node.admit(None, "counter.add").await.is_ok() {

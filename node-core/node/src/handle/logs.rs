@@ -73,7 +73,7 @@ impl NodeHandle {
 
     /// Returns the node that runs or last ran an agent without a route; this node by default.
     async fn holder(&self, name: &Name) -> Result<NodeId, AgentCallError> {
-        let views = self.view_now().await.ok().ok_or(AgentCallError::NodeStopped)?;
+        let views = self.view_now().await.map_err(|_| AgentCallError::NodeStopped)?;
         let agent = views.agents.iter().find(|agent| agent.id == *name);
         let agent = agent.ok_or_else(|| AgentCallError::Unknown { name: name.clone() })?;
         Ok(agent.node.unwrap_or(self.id))

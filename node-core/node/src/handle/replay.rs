@@ -265,7 +265,8 @@ impl Replay {
             let strategy = strategy.unwrap_or_default();
             return self.merged(name, value, MergeTerms { terms: terms.clone(), strategy }).await;
         }
-        let (variable, text) = (name.clone(), value.clone());
+        let variable = name.clone();
+        let text = value.clone();
         let act = if *terms == VariableTerms::default() {
             CoordinationCommand::Write { variable, value: text, expected: Some(0) }
         } else {
@@ -290,7 +291,8 @@ impl Replay {
         value: String,
         merge: MergeTerms,
     ) -> Result<ReplayOutcome, ReplayError> {
-        let (variable, reach) = (name.clone(), CrdtScope::Global);
+        let variable = name.clone();
+        let reach = CrdtScope::Global;
         if let Some(there) = self.primitives.crdt_variable(variable.clone(), reach).await? {
             return Ok(ReplayOutcome::compare(&value, there.value));
         }

@@ -419,7 +419,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 }
 
 fn head(call: &RpcCall, id: u64, epoch: Epoch, left_ms: u32) -> FrameHead<'_> {
-    let (name, method) = (call.name.as_str(), &*call.method);
+    let name = call.name.as_str();
+    let method = &*call.method;
     let is_plain = call.key.is_none() && call.trace.is_none() && call.answered;
     if is_plain && call.priority == TaskPriority::default() {
         return FrameHead::Call { id, name, epoch, method, left_ms };

@@ -299,7 +299,8 @@ async fn breaker_that_opens_stops_calls_on_the_other_node_too() {
 #[tokio::test(start_paused = true)]
 async fn breaker_closes_after_a_failover_and_not_after_a_restart() {
     let pair = Pair::new();
-    let (rpc, echo) = (&pair.a.comms, name("echo"));
+    let rpc = &pair.a.comms;
+    let echo = name("echo");
     pair.b.agents.run("echo", 1);
     rpc.set_route(&echo, Some(route(B, 1)));
     for _ in 0..Values::default().breaker_failures {
@@ -369,7 +370,8 @@ async fn call_timeout_can_start_when_the_agent_begins() {
         side.agents.run("echo", 1);
         pair.a.comms.routes().set(name("echo"), Some(route(there, 1)));
         let within = async |key, timeout, handling| {
-            let (timeout, handling) = (Duration::from_secs(timeout), Duration::from_secs(handling));
+            let timeout = Duration::from_secs(timeout);
+            let handling = Duration::from_secs(handling);
             let call = RpcCall { timeout, handling: Some(handling), ..keyed("waits", key) };
             pair.a.comms.call(call).await
         };
@@ -453,7 +455,8 @@ async fn response_is_signed_by_the_node_that_runs_the_agent() {
 
     let reply = pair.a.comms.call(call).await.unwrap();
 
-    let (agent, key) = (name("echo"), SigningKey::from_bytes(&B.0).verifying_key());
+    let agent = name("echo");
+    let key = SigningKey::from_bytes(&B.0).verifying_key();
     let answer = Attestation { key: "one", agent: &agent, epoch: Epoch(1), value: &reply.value };
     assert!(answer.is_signed_by(NodeId(key.to_bytes()), &reply.seal.unwrap()));
 }

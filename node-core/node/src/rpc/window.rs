@@ -84,14 +84,16 @@ impl KeyWindow {
         key: &Arc<str>,
         message: &AgentMessage,
     ) -> KeyAdmission {
-        let (id, asked) = ((name.clone(), Arc::clone(key)), digest(message));
+        let id = (name.clone(), Arc::clone(key));
+        let asked = digest(message);
         let mut state = self.0.lock();
         state.forget(Instant::now());
         if let Some(keyed) = state.calls.get(&id) {
             let again = || KeyAdmission::Again(keyed.progress.clone());
             return if keyed.digest == asked { again() } else { KeyAdmission::Reused };
         }
-        let ((told, result), (begins, begun)) = (watch::channel(None), watch::channel(false));
+        let (told, result) = watch::channel(None);
+        let (begins, begun) = watch::channel(false);
         let ending = KeyedProgress { begun, result };
         state.calls.insert(id.clone(), Keyed { digest: asked, progress: ending.clone() });
         drop(state);
@@ -235,8 +237,10 @@ mod tests {
     }
 
     fn message(method: &str) -> AgentMessage {
-        let (priority, begun) = (TaskPriority::default(), None);
-        let (method, params) = (method.into(), Bytes::new());
+        let priority = TaskPriority::default();
+        let begun = None;
+        let method = method.into();
+        let params = Bytes::new();
         AgentMessage { method, params, key: None, answered: true, priority, begun, trace: None }
     }
 

@@ -104,7 +104,8 @@ impl Models {
 
     /// Takes over what the servers of the agents on this node answered.
     fn set_local(&self, servers: Vec<ModelServer>) {
-        let (mut table, now) = (self.table.lock(), Instant::now());
+        let mut table = self.table.lock();
+        let now = Instant::now();
         table.local.extend(servers.into_iter().map(|server| (server.agent, (server.models, now))));
         table.local.retain(|_, (_, answered)| now - *answered < MEMORY);
     }
@@ -195,8 +196,11 @@ impl Models {
 
     /// Counts a request in flight until the returned value is dropped.
     pub(crate) fn begin(&self, agent: &Name, model: &str, program: &str) -> ModelRequest {
-        let (agent, model, program) = (agent.clone(), model.to_owned(), program.to_owned());
-        let (mut table, mut user) = (self.table.lock(), ModelUser { agent, model, program });
+        let agent = agent.clone();
+        let model = model.to_owned();
+        let program = program.to_owned();
+        let mut table = self.table.lock();
+        let mut user = ModelUser { agent, model, program };
         if table.uses.len() >= MAX_USERS && !table.uses.contains_key(&user) {
             user.program.clear();
         }
@@ -222,7 +226,8 @@ impl ModelTable {
         let current = self.reports.values().filter(|(_, arrived)| arrived.elapsed() <= SILENCE);
         let remote =
             current.flat_map(|(report, _)| &report.uses).map(|(user, usage)| (user, usage));
-        let (mut in_flight, mut of_model) = (0_u32, ModelUsage::default());
+        let mut in_flight = 0_u32;
+        let mut of_model = ModelUsage::default();
         for (user, usage) in self.uses.iter().chain(remote).filter(|(user, _)| user.agent == *agent)
         {
             in_flight = in_flight.saturating_add(usage.in_flight);
@@ -300,7 +305,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn request_goes_to_the_least_busy_server_of_the_cluster_that_has_the_model() {
-        let (models, name) = (Models::default(), |text: &str| Name::new(text).unwrap());
+        let models = Models::default();
+        let name = |text: &str| Name::new(text).unwrap();
         models.set_local(vec![server("here", "llama:latest"), server("other", "qwen")]);
         let user =
             ModelUser { agent: name("here"), model: "llama".to_owned(), program: String::new() };
@@ -335,7 +341,8 @@ mod tests {
 
     #[test]
     fn budget_of_a_server_counts_the_tokens_of_all_members() {
-        let (models, agent) = (Models::default(), Name::new("ollama").unwrap());
+        let models = Models::default();
+        let agent = Name::new("ollama").unwrap();
         let member = Models::default();
         for models in [&models, &member] {
             models.begin(&agent, "llama", "curl").count(20, 30, Duration::ZERO);
@@ -349,7 +356,8 @@ mod tests {
 
     #[test]
     fn usage_is_counted_by_program_and_the_number_of_programs_is_bounded() {
-        let (models, agent) = (Models::default(), Name::new("ollama").unwrap());
+        let models = Models::default();
+        let agent = Name::new("ollama").unwrap();
         for program in 0..=MAX_USERS {
             let request = models.begin(&agent, "llama", &program.to_string());
             request.count(3, 10, Duration::from_secs(2));

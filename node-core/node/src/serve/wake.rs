@@ -306,7 +306,8 @@ mod tests {
     async fn computer_gets_no_second_packet_within_the_pause() {
         let (requests, _loop) = mpsc::channel(1);
         let wake = WakeOnLan::new(RequestQueue::new(requests.downgrade()));
-        let (node, other) = (NodeId([1; 32]), NodeId([2; 32]));
+        let node = NodeId([1; 32]);
+        let other = NodeId([2; 32]);
 
         assert_eq!((wake.begin(node), wake.begin(other)), (Ok(()), Ok(())));
         assert_eq!(wake.begin(node), Err(WakeError::TooSoon));

@@ -58,7 +58,8 @@ impl SettingsFile {
     ///
     /// I/O errors; the file is unchanged.
     pub(super) async fn save(&self, kept: &StoredSettings) -> io::Result<()> {
-        let (path, bytes) = (self.0.clone(), wire::encode(kept));
+        let path = self.0.clone();
+        let bytes = wire::encode(kept);
         let written =
             tokio::task::spawn_blocking(move || volume::replace_private(&path, &bytes)).await;
         written.map_err(io::Error::other)?

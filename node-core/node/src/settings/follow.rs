@@ -157,7 +157,8 @@ impl SettingsFollower {
         logging::set_level(level);
         let lines = usize::try_from(values.log_lines).unwrap_or(usize::MAX);
         self.targets.host.logs().set_capacity(lines);
-        let (probation, absence) = (values.voter_probation, values.voter_absence);
+        let probation = values.voter_probation;
+        let absence = values.voter_absence;
         self.targets.guard.set_rules(Rules::from(&*values));
         self.targets.consensus.set_thresholds(VoterThresholds { probation, absence });
         self.targets.content.set_quota(values.content_mib).await;

@@ -175,8 +175,11 @@ impl NodeSettings {
                 Some(held) => state.runtime.insert(key.clone(), held),
                 None => state.runtime.remove(&key),
             };
-            let (layer, node, version) = (SettingLayer::Runtime, Some(me), None);
-            let (old, new) = (old.map(|old| old.value), value);
+            let layer = SettingLayer::Runtime;
+            let node = Some(me);
+            let version = None;
+            let old = old.map(|old| old.value);
+            let new = value;
             if old != new {
                 state.unrecorded.push(EventKind::SettingChanged {
                     key,

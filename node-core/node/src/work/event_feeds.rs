@@ -117,7 +117,8 @@ impl EventFeed {
 /// application's type.
 fn is_selected(kinds: &[String], event: &Value) -> bool {
     let text = |place| event.pointer(place).and_then(Value::as_str);
-    let (kind, of_application) = (text("/fact/kind"), text("/fact/type"));
+    let kind = text("/fact/kind");
+    let of_application = text("/fact/type");
     let begins = |prefix: &str| {
         let rest = of_application.and_then(|name| name.strip_prefix(prefix));
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))

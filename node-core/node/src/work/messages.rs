@@ -137,7 +137,7 @@ impl Messages {
     ///
     /// [`SendMessageError::Busy`], also if no random handle can be generated.
     pub fn submit(&self, call: RpcCall) -> Result<AsyncHandle, SendMessageError> {
-        let handle = AsyncHandle(entropy::bytes().ok().ok_or(SendMessageError::Busy)?);
+        let handle = AsyncHandle(entropy::bytes().map_err(|_| SendMessageError::Busy)?);
         let ends = self.async_calls.begin(handle).ok_or(SendMessageError::Busy)?;
         let messages = self.clone();
         self.tasks.spawn(async move { ends.store(messages.call(call).await) });

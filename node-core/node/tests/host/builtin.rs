@@ -63,7 +63,8 @@ async fn undeliverable_calls_report_the_reason() {
     assert_eq!(world.call("echo", "echo", "{not json").await, Err(LocalCallError::NotJson));
     let long = LocalCall { params: Bytes::from(vec![b'1'; LocalCall::MAX_SIZE + 1]), ..ping() };
     let refused = world.host.call(&name("echo"), Epoch(1), long).await;
-    let (size, max) = (LocalCall::MAX_SIZE + 1, LocalCall::MAX_SIZE);
+    let size = LocalCall::MAX_SIZE + 1;
+    let max = LocalCall::MAX_SIZE;
     assert_eq!(refused, Err(LocalCallError::TooBig { size, max }));
 }
 

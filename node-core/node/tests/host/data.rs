@@ -71,7 +71,8 @@ async fn folder_gets_new_snapshots_after_the_loss_of_the_store() {
     let [(_lost, before), (_new, content)] = [1 << 30; 2].map(store);
     let mut world = computer(1, &before);
     let first = run(&mut world, 1, &empty(), 1).await;
-    let (node, data_dir) = (NodeId([1; 32]), world.folder.path().join("data"));
+    let node = NodeId([1; 32]);
+    let data_dir = world.folder.path().join("data");
     let config = config(world.folder.path().join("restarted/agents"));
     (world.host, world.events) = Host::start(HostConfig { content, node, data_dir, ..config });
     assert!(catalog(&world).snapshots.is_empty());
@@ -90,7 +91,8 @@ fn store(quota: u64) -> (tempfile::TempDir, ContentStore) {
 /// Host with a separate disk, which has received all snapshots.
 fn computer(node: u8, content: &ContentStore) -> World {
     let folder = tempfile::tempdir().unwrap();
-    let (node, data_dir) = (NodeId([node; 32]), folder.path().join("data"));
+    let node = NodeId([node; 32]);
+    let data_dir = folder.path().join("data");
     let config = config(folder.path().join("agents"));
     let (host, events) =
         Host::start(HostConfig { content: content.clone(), node, data_dir, ..config });
@@ -99,7 +101,8 @@ fn computer(node: u8, content: &ContentStore) -> World {
 
 /// Runs an instance until it has counted `lines`, and returns the start of its successor.
 async fn run(world: &mut World, epoch: u64, start: &DataStart, lines: u32) -> DataStart {
-    let (agent, epoch) = (name("notes"), Epoch(epoch));
+    let agent = name("notes");
+    let epoch = Epoch(epoch);
     world.host.start_agent(Arc::new(spec()), epoch);
     world.host.restore_agent(&agent, epoch, Some(AgentState::from(start)));
     let counted = format!("{lines} notes");

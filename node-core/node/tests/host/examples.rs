@@ -70,7 +70,8 @@ async fn bidding_example_bids_what_it_can_pay_and_opens_what_it_committed() {
     assert_eq!(poor, serde_json::json!({ "accept": 12 }));
     assert_eq!(opened["amount"], 70);
     let nonce = covey_types::ids::unhex(opened["nonce"].as_str().unwrap()).unwrap();
-    let (account, amount) = ("agent/collector".parse().unwrap(), covey_types::Credits::new(70));
+    let account = "agent/collector".parse().unwrap();
+    let amount = covey_types::Credits::new(70);
     let said = commitment(7, &account, amount.unwrap(), &nonce);
     assert_eq!(sealed, serde_json::json!({ "commit": covey_types::ids::hex(&said) }));
 }

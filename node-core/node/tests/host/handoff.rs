@@ -95,7 +95,8 @@ async fn stopped_agent_exports_its_final_state() {
     world.stop("counter", PATIENCE);
 
     let copy = world.event().await;
-    let (name, epoch) = (name("counter"), Epoch(1));
+    let name = name("counter");
+    let epoch = Epoch(1);
     assert_eq!(copy, HostEvent::Snapshot { name, epoch, state: state("3") });
     assert_eq!(world.exit().await.reason, ExitReason::Stopped);
 }

@@ -20,8 +20,10 @@ const REFUSAL: (&str, &str) = ("401 Unauthorized", "correct horse is no valid ke
 
 #[tokio::test]
 async fn api_gets_its_key_and_the_client_sees_none() {
-    let (mut world, api) = (World::new(), TcpListener::bind("127.0.0.1:0").await.unwrap());
-    let (list, spec) = (r#"{"object":"list","data":[]}"#, hosted(&api));
+    let mut world = World::new();
+    let api = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let list = r#"{"object":"list","data":[]}"#;
+    let spec = hosted(&api);
     let (asked, ()) = tokio::join!(answer(&api, "\r\n\r\n", ("200 OK", list)), world.run(&spec));
     assert!(asked.starts_with("GET /v1/models HTTP/1.1\r\n"), "{asked}");
     assert!(asked.contains("authorization: Bearer correct horse\r\n"), "{asked}");
@@ -44,7 +46,8 @@ async fn api_gets_its_key_and_the_client_sees_none() {
 
 #[tokio::test]
 async fn refused_key_ends_the_agent_with_the_remedy() {
-    let (mut world, api) = (World::new(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let mut world = World::new();
+    let api = TcpListener::bind("127.0.0.1:0").await.unwrap();
     world.host.start_agent(Arc::new(hosted(&api)), Epoch(1));
 
     let (_, exit) = tokio::join!(answer(&api, "\r\n\r\n", REFUSAL), world.exit());

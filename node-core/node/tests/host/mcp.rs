@@ -54,7 +54,8 @@ async fn clients_with_the_same_ids_get_their_own_answers() {
 async fn client_that_leaves_cancels_its_request_alone() {
     let mut world = World::new();
     world.run(&server()).await;
-    let (mut one, mut other) = (connect(&world).await, connect(&world).await);
+    let mut one = connect(&world).await;
+    let mut other = connect(&world).await;
     request(&mut one, "wait", "one").await;
     request(&mut other, "wait", "other").await;
     let has = |line: &str| world.log("tools").iter().any(|logged| logged == line);

@@ -98,7 +98,9 @@ fn guard_of(parent: u32) -> u64 {
     let told = String::from_utf8(told.stdout).unwrap();
     let guard = told.lines().rev().find_map(|line| {
         let mut words = line.split_whitespace();
-        let (pid, ppid, stat) = (words.next()?, words.next()?, words.next()?);
+        let pid = words.next()?;
+        let ppid = words.next()?;
+        let stat = words.next()?;
         let is_guard = ppid == parent.to_string() && line.contains("__guard watch");
         (is_guard && !stat.starts_with('Z')).then(|| pid.parse().unwrap())
     });

@@ -81,7 +81,8 @@ async fn call_to_a_stopped_agent_reports_it() {
 async fn restarted_node_brings_its_agents_and_its_events_back() {
     let site = Site::new();
     let node = site.start("a").await;
-    let (id, cluster) = (node.id(), node.view_now().await.unwrap().status.cluster);
+    let id = node.id();
+    let cluster = node.view_now().await.unwrap().status.cluster;
     node.command(id, counter("tally")).await.unwrap();
     node.call(call("tally", "get", "null")).await.unwrap();
     let cause = node.stop("test").await;
@@ -149,7 +150,8 @@ async fn damaged_identity_keeps_a_node_from_starting() {
 async fn node_without_its_identity_file_gets_a_new_identity() {
     let site = Site::new();
     let node = site.start("a").await;
-    let (id, cluster) = (node.id(), node.view_now().await.unwrap().status.cluster);
+    let id = node.id();
+    let cluster = node.view_now().await.unwrap().status.cluster;
     node.command(id, echo("hello")).await.unwrap();
     node.call(call("hello", "echo", "1")).await.unwrap();
     node.stop("test").await;
@@ -200,7 +202,8 @@ async fn call_that_waits_ends_when_the_node_stops() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_nodes_meet_pair_and_call_each_other() {
     let site = Site::new();
-    let (a, b) = (site.start("a").await, site.start("b").await);
+    let a = site.start("a").await;
+    let b = site.start("b").await;
 
     join(&b, &a, Role::Operator).await;
     a.command(a.id(), echo("hello")).await.unwrap();
@@ -253,7 +256,8 @@ async fn agent_answers_elsewhere_after_its_node_was_killed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_that_leaves_hands_its_agents_over() {
     let site = Site::new();
-    let (a, b) = (site.start("a").await, site.start("b").await);
+    let a = site.start("a").await;
+    let b = site.start("b").await;
     join(&b, &a, Role::Operator).await;
     for n in 0..10 {
         a.command(a.id(), echo(&format!("agent-{n}"))).await.unwrap();
@@ -274,14 +278,16 @@ async fn node_that_leaves_hands_its_agents_over() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn members_reconnect_after_a_full_shutdown() {
     let site = Site::new();
-    let (a, b) = (site.start("a").await, site.start("b").await);
+    let a = site.start("a").await;
+    let b = site.start("b").await;
     join(&b, &a, Role::Operator).await;
     b.command(b.id(), echo("hello")).await.unwrap();
     until(&a, |views| views.agents.len() == 1).await;
     a.stop("test").await;
     b.stop("test").await;
 
-    let (a, b) = (site.start("a").await, site.start("b").await);
+    let a = site.start("a").await;
+    let b = site.start("b").await;
 
     for node in [&a, &b] {
         until(node, |views| alive(views) == 2).await;

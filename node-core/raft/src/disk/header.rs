@@ -52,7 +52,8 @@ impl OpenStoreHeader {
             bytes => bytes?,
         };
         let mut numbers = bytes.as_chunks().0.iter().map(|number| u64::from_be_bytes(*number));
-        let (id, commits) = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
+        let id = numbers.next().unwrap_or(0);
+        let commits = numbers.next().unwrap_or(0);
         Ok(Some(StoreHeader { id, commits }))
     }
 

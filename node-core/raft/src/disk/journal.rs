@@ -52,7 +52,8 @@ pub(super) fn is_damaged(folder: &Path) -> io::Result<bool> {
 
 /// Returns the end of the last readable commit; `None` if the commit numbers do not grow.
 fn end(journal: &mut BufReader<File>) -> io::Result<Option<u64>> {
-    let (mut last, mut end) = (None, 0);
+    let mut last = None;
+    let mut end = 0;
     loop {
         match commit(journal) {
             Ok(Some(number)) if last.is_none_or(|last| number > last) => {
@@ -108,7 +109,8 @@ fn bytes<const N: usize>(journal: &mut impl Read) -> io::Result<[u8; N]> {
 
 /// Returns `true` if the end of a commit and the start of another follow.
 fn has_more(journal: &mut impl Read) -> io::Result<bool> {
-    let (mut rest, mut piece) = (Vec::new(), vec![0; CHUNK_SIZE]);
+    let mut rest = Vec::new();
+    let mut piece = vec![0; CHUNK_SIZE];
     let zeros = vec![0; CHUNK_SIZE];
     loop {
         let read = journal.take(CHUNK_SIZE as u64).read(&mut piece)?;
@@ -121,8 +123,9 @@ fn has_more(journal: &mut impl Read) -> io::Result<bool> {
     }
     let length = 1 + CHECKSUM + TRAILER.len() + 1;
     Ok(rest.windows(length).any(|there| {
-        let (end, trailer, next) =
-            (there.first(), there.get(1 + CHECKSUM..length - 1), there.last());
+        let end = there.first();
+        let trailer = there.get(1 + CHECKSUM..length - 1);
+        let next = there.last();
         end == Some(&END) && trailer == Some(TRAILER) && next == Some(&START)
     }))
 }

@@ -74,7 +74,8 @@ async fn open_as(
 ) -> Result<(RaftStore, LoadedLog), ConsensusError> {
     let mut tries = 0;
     loop {
-        let (folder, formats) = (path.to_owned(), formats.clone());
+        let folder = path.to_owned();
+        let formats = formats.clone();
         let opened = tokio::task::spawn_blocking(move || RaftStore::open(&folder, &formats)).await;
         let opened = opened.map_err(|error| match error.try_into_panic() {
             Ok(_) => ConsensusError::Senseless { path: path.to_owned() },
@@ -121,8 +122,9 @@ impl RaftStore {
             fs::remove_file(header_path(path)).map_err(fjall::Error::Io).map_err(disk(path))?;
         }
         let tables = RaftTables::open(path).map_err(disk(path))?;
-        let (sum, note, wary_until) =
-            (StoreChecksum::default(), OpenStoreHeader::for_store(path), Instant::now());
+        let sum = StoreChecksum::default();
+        let note = OpenStoreHeader::for_store(path);
+        let wary_until = Instant::now();
         let mut store = Self { tables, id: 0, sum, commits: 0, note, distrusted_until: wary_until };
         let found = store.format(path, formats)?;
         let loaded = store.load(path)?;
@@ -218,7 +220,8 @@ impl RaftStore {
                 Ok(known)
             }
             found => {
-                let (path, found) = (path.to_owned(), found.unwrap_or(1));
+                let path = path.to_owned();
+                let found = found.unwrap_or(1);
                 Err(ConsensusError::Format { path, found, known })
             }
         }

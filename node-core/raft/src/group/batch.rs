@@ -70,7 +70,9 @@ async fn write_all(
     mut proposals: mpsc::Receiver<(ProposalEntry, oneshot::Sender<WriteResult>)>,
 ) {
     while let Some((entry, told)) = proposals.recv().await {
-        let (mut entries, mut waiting, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let mut entries = Vec::new();
+        let mut waiting = Vec::new();
+        let mut bytes = 0;
         let mut next = Some((entry, told));
         while let Some((entry, told)) = next {
             match size_of(&entry) {

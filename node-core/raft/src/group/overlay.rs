@@ -236,7 +236,9 @@ impl RaftGroup {
         let Ok(mut journal) = timeout(limit, self.lock_journal()).await else {
             return Some(Err(ProposeError::NoLeader));
         };
-        let (store, state, entry) = (Arc::clone(&self.overlay), self.state.clone(), entry.clone());
+        let store = Arc::clone(&self.overlay);
+        let state = self.state.clone();
+        let entry = entry.clone();
         let applied = spawn_blocking(move || {
             let outcome = store.apply(&mut journal, entry)?;
             state.notify_overlay();
@@ -269,7 +271,8 @@ impl RaftGroup {
                 self.enter_overlay().await?;
             }
         } else if loss == PeerLoss::Seen && self.voters().is_lost() {
-            let (store, mut journal) = (Arc::clone(&self.overlay), self.lock_journal().await);
+            let store = Arc::clone(&self.overlay);
+            let mut journal = self.lock_journal().await;
             let overlay = Overlay::new(self.me, self.latest_state().0);
             blocking(move || store.replace(&mut journal, overlay, |_| ())).await?;
             self.state.notify_overlay();
@@ -280,7 +283,8 @@ impl RaftGroup {
 
     /// Enters the overlay into the log and deletes it; it stays if the majority is lost meanwhile.
     async fn enter_overlay(&self) -> io::Result<()> {
-        let (store, mut journal) = (Arc::clone(&self.overlay), self.lock_journal().await);
+        let store = Arc::clone(&self.overlay);
+        let mut journal = self.lock_journal().await;
         let Some(overlay) = store.read(|running| running.overlay.clone()) else { return Ok(()) };
         let sealed = blocking(move || {
             let proposals = store.replace(&mut journal, overlay, Overlay::seal)?;

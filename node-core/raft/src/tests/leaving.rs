@@ -58,7 +58,8 @@ async fn last_of_three_commits_alone_after_the_others_left() {
     let mut site = Site::new();
     site.three().await;
     let leader = site.leader().unwrap();
-    let (first, last) = ((leader + 1) % 3, (leader + 2) % 3);
+    let first = (leader + 1) % 3;
+    let last = (leader + 2) % 3;
 
     for leaver in [first, leader] {
         site.group(leaver).leave(PATIENCE).await;

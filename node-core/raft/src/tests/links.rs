@@ -70,7 +70,8 @@ async fn link() -> (Arc<Line>, RaftPeer) {
     let line = Arc::new(Line::default());
     let calls = RaftCalls::new(Arc::clone(&line) as Arc<dyn RaftTransport>, CLUSTER).unwrap();
     let calls = line.calls.get_or_init(|| Arc::new(calls));
-    let (entries, snapshot) = (BTreeMap::new(), None);
+    let entries = BTreeMap::new();
+    let snapshot = None;
     let loaded = LoadedLog { id: 7, vote: None, purged: Some(log_id(9)), entries, snapshot };
     let (disk, serve) = LogDisk::serve(Nothing, &loaded);
     drop(tokio::spawn(serve));

@@ -22,12 +22,14 @@ async fn member_reports_only_on_its_own_agents_and_work() {
     let mut site = Site::new();
     site.three().await;
     let leader = site.leader().unwrap();
-    let (other, victim) = ((leader + 1) % 3, (leader + 2) % 3);
+    let other = (leader + 1) % 3;
+    let victim = (leader + 2) % 3;
     let propose = async |node: usize, proposal: Proposal| {
         site.group(node).propose(proposal, None, PATIENCE).await.unwrap_err()
     };
     let say = || -> Proposal {
-        let (agent, word) = (name(&format!("on-{victim}")), "1".to_owned());
+        let agent = name(&format!("on-{victim}"));
+        let word = "1".to_owned();
         sessions::SessionCommand::Say { session: 1, round: None, agent, epoch: Epoch(9), word }
             .into()
     };
@@ -41,14 +43,17 @@ async fn member_reports_only_on_its_own_agents_and_work() {
     };
 
     let party = || Party::Agent { name: name(&format!("on-{victim}")), epoch: Epoch(u64::MAX) };
-    let (to, amount) = (Account::Owner(id(other)), Credits::MAX);
+    let to = Account::Owner(id(other));
+    let amount = Credits::MAX;
     let spend = || -> Proposal {
-        let (from, to) = (party(), to.clone());
+        let from = party();
+        let to = to.clone();
         economics::EconomicsCommand::from(ledger::LedgerCommand::Transfer { from, to, amount })
             .into()
     };
     let inherit = || -> Proposal {
-        let (agent, owner) = (name(&format!("on-{victim}")), id(other));
+        let agent = name(&format!("on-{victim}"));
+        let owner = id(other);
         economics::EconomicsCommand::Close { agent, owner }.into()
     };
 
@@ -71,7 +76,8 @@ async fn steward_passes_on_no_answer_without_the_signature_of_its_node() {
     let mut site = Site::new();
     site.three().await;
     let leader = site.leader().unwrap();
-    let (steward, other) = ((leader + 1) % 3, (leader + 2) % 3);
+    let steward = (leader + 1) % 3;
+    let other = (leader + 2) % 3;
     let [own, others] = [steward, other].map(|node| name(&format!("on-{node}")));
     let group = site.group(steward);
     let around = site.around[&leader].borrow().clone();
@@ -107,7 +113,8 @@ async fn paid_task_is_assigned_only_to_the_node_that_runs_the_agent() {
     let mut site = Site::new();
     site.three().await;
     let leader = site.leader().unwrap();
-    let (steward, other) = ((leader + 1) % 3, (leader + 2) % 3);
+    let steward = (leader + 1) % 3;
+    let other = (leader + 2) % 3;
     let group = site.group(steward);
     let queue = queue_of(&site, steward);
     let amount = Credits::new(5).unwrap();
@@ -143,7 +150,8 @@ async fn only_the_steward_of_a_queue_settles_its_tasks() {
     let mut site = Site::new();
     site.three().await;
     let leader = site.leader().unwrap();
-    let (steward, other) = ((leader + 1) % 3, (leader + 2) % 3);
+    let steward = (leader + 1) % 3;
+    let other = (leader + 2) % 3;
     let TaskCommand::Submit(mut tasks) = submit() else { panic!("it submits") };
     tasks[0].queue = queue_of(&site, steward);
     let agent = name(&format!("on-{other}"));

@@ -19,7 +19,8 @@ async fn barrier_breaks_when_the_node_of_a_party_dies() {
     let mut site = Site::new();
     site.three().await;
     let leader = site.leader().unwrap();
-    let (dead, other) = ((leader + 1) % 3, (leader + 2) % 3);
+    let dead = (leader + 1) % 3;
+    let other = (leader + 2) % 3;
     let generation = arrive(&site, dead).await;
     assert_eq!(arrive(&site, other).await, generation);
 

@@ -217,7 +217,8 @@ impl Tasks {
         };
         let is_full = !task.wanted.queue.is_job() && self.record(agent).in_flight >= most;
         let holder = task.lease_holder(mark.clock);
-        let (is_held, continues) = (holder.is_some(), holder == Some(agent));
+        let is_held = holder.is_some();
+        let continues = holder == Some(agent);
         if !(ready && next && in_time && fair) || is_full || is_held && !continues {
             return false;
         }
@@ -369,7 +370,8 @@ impl Tasks {
         let Some(task) = self.tasks.get_mut(&id) else { return };
         task.failures += 1;
         let late = matches!(task.prefers, Some(Preference::Same(_)));
-        let (failures, most) = (task.failures, task.wanted.attempts);
+        let failures = task.failures;
+        let most = task.wanted.attempts;
         if failures >= most {
             let failure = TaskFailure::OutOfAttempts { failures, last: shorten(reason) };
             self.fail(id, failure, agent, clock, bills);

@@ -160,7 +160,8 @@ impl Dispatcher {
         there: &BTreeMap<&Name, &TaskCandidate>,
         limits: LoadLimits,
     ) {
-        let (kind, limits) = (tasks.strategy(queue), limits.of(queue));
+        let kind = tasks.strategy(queue);
+        let limits = limits.of(queue);
         let pool = self.pools.entry(queue.clone()).or_insert_with(|| Pool::new(kind, limits));
         pool.set_rules(kind, limits);
         pool.retain(|name| there.contains_key(name));

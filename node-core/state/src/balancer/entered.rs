@@ -97,7 +97,8 @@ impl Tasks {
         let expires = lifetime.map(|lifetime| accepted.saturating_add(lifetime));
         self.expiries.extend(expires.map(|expires| (expires, id)));
         let state = TaskState::Queued { not_before: 0, last: None };
-        let (prefers, held_until) = (None, 0);
+        let prefers = None;
+        let held_until = 0;
         let queued =
             Task { accepted, expires, prefers, held_until, state: state.clone(), ..task.clone() };
         self.bytes.0 += queued.size();

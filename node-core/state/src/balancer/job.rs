@@ -253,7 +253,8 @@ mod tests {
     #[test]
     fn job_takes_no_slot_from_the_jobs_that_it_submits() {
         let spec = JobSpec { command: vec!["true".to_owned()], ..JobSpec::default() };
-        let (agent, places) = (Name::of_node(OWN), Some(1));
+        let agent = Name::of_node(OWN);
+        let places = Some(1);
         let node = TaskCandidate { agent, node: OWN, extra: 0, node_load: None, ask: None, places };
         let mark = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
         let mut tasks = Tasks::default();
@@ -281,7 +282,8 @@ mod tests {
         let job = NewTask::job(&JobSpec::default(), OWN).unwrap();
         let class = JobClass::Scheduled(AloneRule::Run);
         let run = NewTask::job_of_class(&JobSpec::default(), OWN, class).unwrap();
-        let (agent, places) = (Name::of_node(OWN), Some(1));
+        let agent = Name::of_node(OWN);
+        let places = Some(1);
         let node = TaskCandidate { agent, node: OWN, extra: 0, node_load: None, ask: None, places };
         let able = [&job, &run].map(|task| (task.queue.clone(), vec![node.clone()])).into();
         let mark = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
@@ -319,7 +321,8 @@ mod tests {
         let job = NewTask::job(&spec, OWN).unwrap();
         let candidate = |byte| {
             let node = NodeId([byte; 32]);
-            let (agent, places) = (Name::of_node(node), Some(1));
+            let agent = Name::of_node(node);
+            let places = Some(1);
             TaskCandidate { agent, node, extra: 0, node_load: None, ask: None, places }
         };
         let able = [(job.queue.clone(), [1, 2, 3].map(candidate).to_vec())].into();
@@ -328,13 +331,15 @@ mod tests {
             by: OWN,
             at: Wall(1),
         };
-        let (mut tasks, mut tried) = (Tasks::default(), BTreeSet::new());
+        let mut tasks = Tasks::default();
+        let mut tried = BTreeSet::new();
         tasks.apply(mark(0), TaskCommand::Submit(vec![job]), &mut Vec::new()).unwrap();
 
         for attempt in 1..=4 {
             let mark = mark(attempt);
             let round = Dispatcher::new(7).round(&tasks, mark.clock, &able, LoadLimits::default());
-            let (choices, end) = (round.choices, AttemptEnd::Unable { reason: String::new() });
+            let choices = round.choices;
+            let end = AttemptEnd::Unable { reason: String::new() };
             let agent = choices[0].agent.clone();
             let settlement = Settlement { task: 1, attempt, agent: agent.clone(), end };
             let assign = TaskCommand::Assign { choices, most: 1 };
@@ -347,7 +352,8 @@ mod tests {
 
     #[test]
     fn files_are_needed_until_their_jobs_have_ended() {
-        let (mut tasks, files) = (Tasks::default(), [1, 2].map(|byte| ContentId([byte; 32])));
+        let mut tasks = Tasks::default();
+        let files = [1, 2].map(|byte| ContentId([byte; 32]));
         let mark = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
         let job = |file| {
             let command = vec!["true".to_owned()];

@@ -59,7 +59,8 @@ impl Tasks {
         }
         let mut chance = RandomSource::new(u64::from(burst));
         let mut counts: BTreeMap<Name, u32> = BTreeMap::new();
-        let (mut given, mut stuck) = (0, None);
+        let mut given = 0;
+        let mut stuck = None;
         while given < burst {
             match pool.choose(&mut chance) {
                 Ok(agent) => *counts.entry(agent).or_default() += 1,

@@ -232,7 +232,8 @@ impl Tasks {
         }
         task.wanted.check = None;
         task.unable.clear();
-        let (queue, bytes) = (task.wanted.queue.clone(), task.size());
+        let queue = task.wanted.queue.clone();
+        let bytes = task.size();
         self.bytes.1 += bytes;
         let past = self.over.entry(queue.clone()).or_default();
         past.tasks.push_back(id);

@@ -208,7 +208,10 @@ impl TaskView {
     #[must_use]
     pub fn new(id: u64, task: &Task, clock: u64) -> Self {
         let Task { wanted, by, at, accepted, expires, attempt, failures, state, .. } = task;
-        let (mut agent, mut end, mut value, mut reason) = (None, clock, None, None);
+        let mut agent = None;
+        let mut end = clock;
+        let mut value = None;
+        let mut reason = None;
         let phase = match state {
             TaskState::Queued { last, .. } => {
                 reason.clone_from(last);

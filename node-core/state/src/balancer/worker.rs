@@ -57,7 +57,8 @@ impl AgentWorker {
     /// tasks in flight. `None` without a bid, or before the first measurement.
     #[must_use]
     pub fn task_price(&self) -> Option<Cost> {
-        let (bid, pace) = (self.bid?, self.pace_us?);
+        let bid = self.bid?;
+        let pace = self.pace_us?;
         Some(bid.ask.cost_of(pace.saturating_mul(u64::from(self.in_flight) + 1)))
     }
 }

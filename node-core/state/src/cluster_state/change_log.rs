@@ -120,7 +120,8 @@ mod tests {
 
     #[test]
     fn wrong_clock_dates_no_change_of_a_right_one() {
-        let (mut log, today) = (ChangeLog::default(), 1_750_000_000_000);
+        let mut log = ChangeLog::default();
+        let today = 1_750_000_000_000;
         for at in [today + 3_600_000, today, today - 5, 9] {
             log.push(None, Wall(at), EventKind::ClockAhead { node: NodeId([1; 32]) });
         }

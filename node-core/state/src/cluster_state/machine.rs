@@ -52,7 +52,8 @@ impl ClusterState {
         self.revision += 1;
         self.clock = self.clock.max(entry.clock);
         self.change_log.advance(self.clock, entry.at);
-        let (tasks, questions) = (&self.tasks, &self.questions);
+        let tasks = &self.tasks;
+        let questions = &self.questions;
         let is_open = |id: u64| tasks.get(id).is_some_and(|task| !task.is_over());
         let is_needed = |granted: &ApplyResponse| {
             granted.task().is_some_and(is_open)
@@ -216,7 +217,8 @@ impl ClusterState {
                 Ok(ApplyResponse::Names(done))
             }
             Proposal::Economics(act) => {
-                let (number, clock) = (self.revision, self.clock);
+                let number = self.revision;
+                let clock = self.clock;
                 let wished = ProposalOrigin { number, by: entry.actor, at: entry.at, clock };
                 let mut facts = Vec::new();
                 let done = self.economics.apply(&wished, act, &mut facts)?;
@@ -225,7 +227,8 @@ impl ClusterState {
             }
             Proposal::ResetRate(reset) => Ok(ApplyResponse::RateReset(self.quotas.reset(reset)?)),
             Proposal::Sessions(act) => {
-                let (actor, at) = (entry.actor, entry.at);
+                let actor = entry.actor;
+                let at = entry.at;
                 let mark = sessions::SessionContext {
                     revision: self.revision,
                     actor,
@@ -238,7 +241,8 @@ impl ClusterState {
                 Ok(ApplyResponse::Sessions(done))
             }
             Proposal::Tasks(act) => {
-                let (number, clock) = (self.revision, self.clock);
+                let number = self.revision;
+                let clock = self.clock;
                 self.apply_task_command(
                     &ProposalOrigin { number, by: entry.actor, at: entry.at, clock },
                     act,

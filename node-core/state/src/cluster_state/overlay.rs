@@ -53,7 +53,8 @@ impl Overlay {
         state.workflows = Workflows::default();
         let base = state.tasks.next_id() - 1;
         let skipped = state.tasks.skip_ids();
-        let (inherited, schedules) = (open_tasks(&state.tasks), state.schedules.clone());
+        let inherited = open_tasks(&state.tasks);
+        let schedules = state.schedules.clone();
         let (withheld, edited) = Default::default();
         let mut new = Self { node, state, base, skipped, inherited, withheld, schedules, edited };
         new.withhold_open_tasks();
@@ -113,7 +114,8 @@ impl Overlay {
     ///
     /// See [`ClusterState::apply`].
     pub fn apply(&mut self, entry: ProposalEntry) -> ApplyResult {
-        let (mut ending, mut edited) = (Vec::new(), None);
+        let mut ending = Vec::new();
+        let mut edited = None;
         if let Proposal::Tasks(command) = &entry.proposal {
             ending = command.ending_tasks();
         } else if let Proposal::Schedules(
@@ -172,7 +174,8 @@ impl Overlay {
     fn batches(&self, tasks: Vec<(u64, &Task)>) -> Vec<Proposal> {
         /// Size of the numbers and names of a task, in bytes.
         const OTHERS: usize = 256;
-        let (mut batches, mut bytes) = (Vec::<BTreeMap<u64, Task>>::new(), usize::MAX);
+        let mut batches = Vec::<BTreeMap<u64, Task>>::new();
+        let mut bytes = usize::MAX;
         for (id, task) in tasks {
             if bytes > Tasks::MAX_ENTRY {
                 batches.push(BTreeMap::new());
@@ -185,7 +188,8 @@ impl Overlay {
         }
         let last = self.state.tasks.iter().next_back().map_or(0, |(id, _)| id);
         let last = if last > self.base { last } else { 0 };
-        let (base, clock) = (self.base, self.state.clock());
+        let base = self.base;
+        let clock = self.state.clock();
         let enter = |tasks| TaskCommand::Enter(OverlayTasks { base, last, clock, tasks }).into();
         batches.into_iter().map(enter).collect()
     }

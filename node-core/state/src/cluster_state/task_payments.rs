@@ -21,8 +21,10 @@ impl ClusterState {
             entered.tasks.retain(|id, task| self.may_enter(wished.by, *id, task));
         }
         let TaskCommand::Submit(tasks) = act else { return self.apply_and_pay(wished, act) };
-        let (mut next, mut keys) = (self.tasks.next_id(), KeyedResponses::default());
-        let (mut ids, mut new) = (Vec::new(), Vec::new());
+        let mut next = self.tasks.next_id();
+        let mut keys = KeyedResponses::default();
+        let mut ids = Vec::new();
+        let mut new = Vec::new();
         for mut task in tasks {
             let key = task.key.take();
             let there = match &key {
@@ -54,7 +56,8 @@ impl ClusterState {
         let ledger = self.economics.ledger_mut();
         ledger.may_hold_all(wished, &claims).map_err(economics::EconomicsError::from)?;
         let mark = ApplyContext { clock: wished.clock, by: wished.by, at: wished.at };
-        let (mut bills, ending) = (Vec::new(), act.ending_tasks());
+        let mut bills = Vec::new();
+        let ending = act.ending_tasks();
         let done = self.tasks.apply(mark, act, &mut bills)?;
         for bill in bills {
             match bill {

@@ -157,7 +157,8 @@ fn proposal_is_applied_once_and_never_after_it_was_abandoned() {
 #[test]
 fn key_belongs_to_an_agent_wherever_it_runs_and_credits_to_their_owner() {
     let key = |node, party: Party| {
-        let (to, amount) = (Account::Fees, Credits::new(5).unwrap());
+        let to = Account::Fees;
+        let amount = Credits::new(5).unwrap();
         let act = ledger::LedgerCommand::Transfer { from: party, to, amount };
         RequestKey::new(
             IdempotencyKey::new("k").unwrap(),
@@ -176,7 +177,8 @@ fn key_belongs_to_an_agent_wherever_it_runs_and_credits_to_their_owner() {
 fn value_and_entries_round_trip() {
     let mut log = Log::default();
     log.add("one", -1).unwrap();
-    let (id, nothing) = (ProposalId { process: 7, number: 0, oldest: 0 }, Vec::new());
+    let id = ProposalId { process: 7, number: 0, oldest: 0 };
+    let nothing = Vec::new();
     let refused = ProposalEntry::new(ONE, Wall(7), TaskCommand::Submit(nothing));
     log.value.apply(ProposalEntry { id: Some(id), ..refused }).unwrap_err();
 
@@ -190,7 +192,8 @@ impl ClusterState {
     /// Applies an entry, and checks that it changes only the parts that it declares. Watchers of
     /// other parts would not be woken.
     pub(crate) fn apply_its_parts(&mut self, entry: ProposalEntry) -> ApplyResult {
-        let (before, parts) = (self.clone(), entry.proposal.affected_parts());
+        let before = self.clone();
+        let parts = entry.proposal.affected_parts();
         let outcome = self.apply(entry);
         for part in StatePart::ALL {
             let is_same = match part {
@@ -241,7 +244,8 @@ fn entry(key: &str, caller: (NodeId, Option<&Name>), act: CoordinationCommand) -
 }
 
 fn acquire(session: &str) -> CoordinationCommand {
-    let (holder, lease) = (LeaseHolder::session(ONE, name(session)), Duration::from_secs(10));
+    let holder = LeaseHolder::session(ONE, name(session));
+    let lease = Duration::from_secs(10);
     CoordinationCommand::Acquire { lock: door(), holder, permits: 1, lease, wait: true }
 }
 

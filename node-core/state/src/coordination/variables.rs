@@ -126,7 +126,8 @@ impl Variables {
     }
 
     fn space_for(&self, written: &VariableWrite) -> Result<(), CoordinationError> {
-        let (bytes, capacity) = (written.value.len(), Variable::MAX_LEN);
+        let bytes = written.value.len();
+        let capacity = Variable::MAX_LEN;
         if bytes > capacity {
             return Err(CoordinationError::TooLarge { bytes, capacity });
         }

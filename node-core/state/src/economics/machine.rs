@@ -37,7 +37,8 @@ impl Economics {
                 facts,
             )?)),
             EconomicsCommand::Close { agent, owner } => {
-                let (account, heir) = (Account::Agent(agent), Account::Owner(owner));
+                let account = Account::Agent(agent);
+                let heir = Account::Owner(owner);
                 self.ledger.close(wished, &account, &heir)?;
                 self.auctions.change_seller(&account, &heir);
                 Ok(EconomicsResponse::Ledger(ledger::LedgerResponse::Posted {

@@ -78,7 +78,8 @@ impl Log {
 
     /// Checks that the deadline indexes equal a full scan of auctions and holds.
     fn check_schedule(&self) {
-        let (auctions, ledger) = (self.value.auctions(), self.value.ledger());
+        let auctions = self.value.auctions();
+        let ledger = self.value.ledger();
         let end = |(_, hold): (u64, &books::CreditHold)| {
             if let books::CreditHoldEnd::At { clock, .. } = hold.end { Some(clock) } else { None }
         };
@@ -180,7 +181,8 @@ impl Log {
     /// Advances the clock to the end of the auction's phase.
     fn pass(&mut self, auction: u64) -> AuctionPhase {
         let it = self.value.auctions().get(auction).unwrap();
-        let (due, phase) = (it.due(), it.phase);
+        let due = it.due();
+        let phase = it.phase;
         self.clock = self.clock.max(due);
         self.proceed(auction, phase).unwrap()
     }

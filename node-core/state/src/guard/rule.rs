@@ -130,11 +130,11 @@ impl FromStr for RateRule {
             return Err(RuleSyntaxError);
         }
         let rate = words.next().and_then(|rate| rate.split_once('/')).ok_or(RuleSyntaxError)?;
-        let (count, (_, per)) = (
-            number(rate.0)?,
-            SPANS.iter().find(|(unit, _)| *unit == rate.1).ok_or(RuleSyntaxError)?,
-        );
-        let (mut burst, mut scope, mut share) = (count, RateScope::Node, RateSharing::Each);
+        let count = number(rate.0)?;
+        let (_, per) = SPANS.iter().find(|(unit, _)| *unit == rate.1).ok_or(RuleSyntaxError)?;
+        let mut burst = count;
+        let mut scope = RateScope::Node;
+        let mut share = RateSharing::Each;
         while let Some(word) = words.next() {
             match word {
                 "burst" => burst = number(words.next().ok_or(RuleSyntaxError)?)?,
@@ -151,7 +151,7 @@ impl FromStr for RateRule {
 }
 
 fn number(text: &str) -> Result<u32, RuleSyntaxError> {
-    let number = text.replace('_', "").parse().ok().ok_or(RuleSyntaxError)?;
+    let number = text.replace('_', "").parse().map_err(|_| RuleSyntaxError)?;
     if (1..=MOST).contains(&number) { Ok(number) } else { Err(RuleSyntaxError) }
 }
 

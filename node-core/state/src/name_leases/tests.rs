@@ -25,7 +25,8 @@ const LEASE: Duration = Duration::from_secs(6);
 #[test]
 fn name_has_one_holder_until_it_is_released() {
     let mut log = Log::default();
-    let (one, other) = (log.lease(ONE, "a"), log.lease(OTHER, "a"));
+    let one = log.lease(ONE, "a");
+    let other = log.lease(OTHER, "a");
 
     let first = log.claim(ONE, one, "x").unwrap();
     let refused = log.claim(OTHER, other, "x");
@@ -53,7 +54,8 @@ fn name_that_is_claimed_again_keeps_its_token() {
 #[test]
 fn names_end_with_the_lease_and_are_free() {
     let mut log = Log::default();
-    let (one, other) = (log.lease(ONE, "a"), log.lease(OTHER, "a"));
+    let one = log.lease(ONE, "a");
+    let other = log.lease(OTHER, "a");
     for name in ["x", "y"] {
         log.claim(ONE, one, name).unwrap();
     }
@@ -156,7 +158,8 @@ fn revisions_are_never_reused() {
 #[test]
 fn each_name_of_a_batch_is_granted_or_refused_separately() {
     let mut log = Log::default();
-    let (one, other) = (log.lease(ONE, "a"), log.lease(OTHER, "a"));
+    let one = log.lease(ONE, "a");
+    let other = log.lease(OTHER, "a");
     log.claim(ONE, one, "y").unwrap();
 
     let names = ["x", "y", "z"].map(wanted).to_vec();
@@ -192,7 +195,8 @@ fn batch_that_is_too_large_is_refused_whole() {
     let names = (0..=NameLeaseCommand::MOST).map(|number| wanted(&format!("n{number}"))).collect();
     let refused = log.act(ONE, NameLeaseCommand::Claim { lease, names });
 
-    let (count, most) = (NameLeaseCommand::MOST + 1, NameLeaseCommand::MOST);
+    let count = NameLeaseCommand::MOST + 1;
+    let most = NameLeaseCommand::MOST;
     assert_eq!(refused, Err(NameLeaseError::TooMany { count, most }));
     assert_eq!(log.agreed.name_leases().iter().count(), 0);
 }
@@ -281,7 +285,10 @@ impl Log {
 
     fn lease(&mut self, node: NodeId, life: &str) -> u64 {
         let holder = LeaseHolder::session(node, name(life));
-        let (lock, permits, lease, wait) = (LockKey::names(node), 1, LEASE, false);
+        let lock = LockKey::names(node);
+        let permits = 1;
+        let lease = LEASE;
+        let wait = false;
         self.seat(node, Seat::Acquire { lock, holder, permits, lease, wait })
     }
 
@@ -319,7 +326,8 @@ impl Log {
         expected: Option<u64>,
         room: &str,
     ) -> Result<u64, NameLeaseError> {
-        let (name, metadata) = (name(text), Metadata::from([("room".to_owned(), room.into())]));
+        let name = name(text);
+        let metadata = Metadata::from([("room".to_owned(), room.into())]);
         let done =
             self.act(ONE, NameLeaseCommand::Tell { name, token, expected, revision: 0, metadata })?;
         let NameLeaseResponse::Told { revision, .. } = done else { panic!("{done:?}") };

@@ -21,7 +21,8 @@ impl NameLeaseView {
     #[must_use]
     pub fn new(name: &Name, held: &NameLease) -> Self {
         let NameLease { node, token, claim, .. } = held;
-        let (name, holder) = (name.clone(), claim.holder.clone());
+        let name = name.clone();
+        let holder = claim.holder.clone();
         Self { name, node: *node, holder, token: *token }
     }
 }

@@ -108,10 +108,13 @@ impl Questions {
         }
         plan.check()?;
         self.last += 1;
-        let (id, text, agent) = (self.last, Excerpt::of(&plan.text), plan.agent.clone());
+        let id = self.last;
+        let text = Excerpt::of(&plan.text);
+        let agent = plan.agent.clone();
         facts.push(EventKind::PersonAsked { question: id, text, agent });
         let deadline = mark.clock.saturating_add(plan.timeout_ms.saturating_mul(1_000_000));
-        let (by, at) = (mark.by, mark.at);
+        let by = mark.by;
+        let at = mark.at;
         self.open.insert(id, PersonQuestion { id, plan, by, at, deadline, end: None });
         Ok(QuestionResponse::Asked { question: id })
     }

@@ -29,7 +29,8 @@ const MS: u64 = 1_000_000;
 /// Q1, Q2: answers from two nodes and the end by two stewards, at any moment and in any order.
 #[test]
 fn first_answer_before_the_deadline_counts_for_every_seed() {
-    let (mut answered, mut late) = (0, 0);
+    let mut answered = 0;
+    let mut late = 0;
     for seed in 0..500 {
         let mut dice = ChaCha8Rng::seed_from_u64(seed);
         let mut throw = |end: u64| dice.next_u64() % end;

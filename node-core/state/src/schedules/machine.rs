@@ -49,7 +49,8 @@ impl Schedules {
         match act {
             ScheduleCommand::Add { name, plan, after } => {
                 self.check(&name, &plan, tasks)?;
-                let (owner, runs) = (mark.by, Default::default());
+                let owner = mark.by;
+                let runs = Default::default();
                 self.schedules.insert(name, Schedule { plan: *plan, owner, last: after, runs });
             }
             ScheduleCommand::Remove { name } => {
@@ -126,7 +127,8 @@ impl Schedules {
             if let Some(run) = schedule.runs.iter_mut().find(|run| run.task == Some(task)) {
                 run.state = if reason.is_some() { RunState::Failed } else { RunState::Done };
                 run.reason.clone_from(&reason);
-                let (schedule, planned) = (name.clone(), run.planned);
+                let schedule = name.clone();
+                let planned = run.planned;
                 facts.extend(reason.map(|reason| EventKind::ScheduleFailed {
                     schedule,
                     planned,
@@ -182,7 +184,8 @@ impl Schedules {
             return Err(error);
         }
         self.open.retain(|_, schedule| schedule != name);
-        let (owner, runs) = (mark.by, Default::default());
+        let owner = mark.by;
+        let runs = Default::default();
         self.schedules.insert(name.clone(), Schedule { plan, owner, last: Wall(0), runs });
         Ok(())
     }
@@ -243,7 +246,8 @@ impl Schedules {
                 self.open.insert(task, name);
             }
             Err(error) => {
-                let (task, reason) = (None, Excerpt::of(&error.to_string()));
+                let task = None;
+                let reason = Excerpt::of(&error.to_string());
                 let run = ScheduledRun::new(planned, RunState::Failed);
                 schedule.record(ScheduledRun { reason: Some(reason.clone()), ..run });
                 facts.push(EventKind::ScheduleFailed { schedule: name, planned, task, reason });

@@ -41,7 +41,8 @@ fn planned_time_is_run_once_for_the_owner() {
 #[test]
 fn times_missed_under_a_wrong_clock_are_planned_again() {
     let mut log = Log::with(OverlapRule::Skip);
-    let (after, planned) = (Wall(10), Wall(900));
+    let after = Wall(10);
+    let planned = Wall(900);
     log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 89 }).unwrap();
     let realign = || ScheduleCommand::Realign { name: name(), after: planned, last: Wall(15) };
 
@@ -92,7 +93,8 @@ fn failed_and_missed_runs_are_events() {
     let mut log = Log::with(OverlapRule::Skip);
     log.run(20).unwrap();
     log.end(1, r#"{"exit":{"code":3}}"#);
-    let (after, planned) = (Wall(20), Wall(40));
+    let after = Wall(20);
+    let planned = Wall(40);
     log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 2 }).unwrap();
     log.run(50).unwrap();
     log.end(2, r#"{"exit":{"signal":9}}"#);
@@ -253,7 +255,8 @@ impl Log {
 
     /// Runs a round of the steward in which only `node` is up; returns `true` if it gets a task.
     fn dispatch(&mut self, node: NodeId, clock: u64) -> bool {
-        let (agent, places) = (Name::of_node(node), Some(1));
+        let agent = Name::of_node(node);
+        let places = Some(1);
         let candidate = TaskCandidate { agent, node, extra: 0, node_load: None, ask: None, places };
         let able = [(self.schedule().plan.task.queue.clone(), vec![candidate])].into();
         let round =

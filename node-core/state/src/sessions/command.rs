@@ -55,7 +55,9 @@ impl ParticipantResponse {
     #[must_use]
     pub fn is_attested(&self, reporter: NodeId, key: &str) -> bool {
         let ParticipantAnswer::Word { epoch, node, word, seal } = &self.said else { return true };
-        let (agent, epoch, value) = (&self.agent, *epoch, word.as_bytes());
+        let agent = &self.agent;
+        let epoch = *epoch;
+        let value = word.as_bytes();
         let answer = Attestation { key, agent, epoch, value };
         *node == reporter || seal.is_some_and(|seal| answer.is_signed_by(*node, &seal))
     }

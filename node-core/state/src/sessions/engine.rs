@@ -257,7 +257,8 @@ impl Session {
             place.answered = true;
             place.seat = Some(word.instance);
         }
-        let (seat, submitted_by) = (word.instance, mark.actor);
+        let seat = word.instance;
+        let submitted_by = mark.actor;
         self.note(
             mark,
             JournalEvent::Said { agent: agent(), seat, submitted_by, word: word.word.to_owned() },
@@ -279,7 +280,8 @@ impl Session {
             return false;
         }
         self.step = mark.revision;
-        let (answered, in_time) = (place.answered, mark.clock < self.deadline);
+        let answered = place.answered;
+        let in_time = mark.clock < self.deadline;
         let by = (self.plan.on_failure == FailurePolicy::Replace && !answered && in_time)
             .then(|| self.spares.pop_front())
             .flatten();
@@ -307,7 +309,8 @@ impl Session {
             let quorate = self.answered() >= self.quorum().min(self.asked());
             if awaited.is_empty() && !quorate {
                 let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-                let (have, need) = (count(self.answered()), count(self.quorum()));
+                let have = count(self.answered());
+                let need = count(self.quorum());
                 return self.finish(mark, SessionEnd::NoQuorum { have, need });
             }
             if !quorate {

@@ -38,7 +38,8 @@ struct Log {
 impl Log {
     fn apply(&mut self, actor: NodeId, act: SessionCommand) -> SessionResult {
         self.revision += 1;
-        let (revision, clock) = (self.revision, self.clock);
+        let revision = self.revision;
+        let clock = self.clock;
         let mark = SessionContext { revision, actor, at: Wall(clock / MS), clock };
         self.value.apply(mark, act, &mut self.facts)
     }
@@ -69,7 +70,9 @@ impl Log {
     }
 
     fn say(&mut self, node: NodeId, session: u64, agent: &str, word: &Value) -> SessionResult {
-        let (agent, epoch, word) = (name(agent), Epoch(1), word.to_string());
+        let agent = name(agent);
+        let epoch = Epoch(1);
+        let word = word.to_string();
         self.apply(node, SessionCommand::Say { session, round: None, agent, epoch, word })
     }
 
@@ -98,7 +101,9 @@ fn name(text: &str) -> Name {
 }
 
 fn heard(agent: &str, word: &Value) -> ParticipantResponse {
-    let (epoch, node, word) = (Epoch(1), OTHER, word.to_string());
+    let epoch = Epoch(1);
+    let node = OTHER;
+    let word = word.to_string();
     ParticipantResponse {
         agent: name(agent),
         said: ParticipantAnswer::Word { epoch, node, word, seal: None },

@@ -167,7 +167,8 @@ impl SettingKind {
                 _ => Err(SettingProblem::NotBoolean),
             },
             Self::Count { min, max, .. } => {
-                let count = text.replace('_', "").parse().ok().ok_or(SettingProblem::NotInteger)?;
+                let count =
+                    text.replace('_', "").parse().map_err(|_| SettingProblem::NotInteger)?;
                 if (min..=max).contains(&&count) {
                     return Ok(SettingValue::Count(count));
                 }

@@ -121,7 +121,8 @@ impl Settings {
         if changes.len() > Self::CHANGES {
             return Err(SettingsError::Full { capacity: Self::CHANGES });
         }
-        let (mut texts, mut seen) = (self.texts(), BTreeSet::new());
+        let mut texts = self.texts();
+        let mut seen = BTreeSet::new();
         for SettingChange { key, target, value } in changes {
             if !seen.insert((target, key.clone())) {
                 return Err(SettingsError::Duplicate { key });
@@ -225,7 +226,8 @@ fn check_rule_names(change: &SettingChange) -> Result<(), SettingsError> {
 fn edits(old: &Texts, new: &Texts) -> Vec<SettingEdit> {
     let at: BTreeSet<&(SettingTarget, Name)> = old.keys().chain(new.keys()).collect();
     let edit = |at: &(SettingTarget, Name)| {
-        let (old, new) = (old.get(at).cloned(), new.get(at).cloned());
+        let old = old.get(at).cloned();
+        let new = new.get(at).cloned();
         (old != new).then(|| SettingEdit { target: at.0, key: at.1.clone(), old, new })
     };
     at.into_iter().filter_map(edit).collect()

@@ -68,7 +68,8 @@ impl WorkflowPlan {
     pub(super) fn check(&self, tasks: &Tasks) -> Result<BTreeMap<String, StepRun>, WorkflowError> {
         let invalid = |place: &str, reason| WorkflowError::Invalid { place: place.into(), reason };
         let invalid_step = |name: &str, reason| invalid(&format!("step {name}"), reason);
-        let (count, most) = (self.steps.len(), Self::MAX_STEPS);
+        let count = self.steps.len();
+        let most = Self::MAX_STEPS;
         if !(1..=most).contains(&count) {
             return Err(invalid("steps", format!("a workflow has 1 to {most} steps, not {count}")));
         }

@@ -66,7 +66,8 @@ impl TaskWriter<'_> {
 impl PartEnd {
     /// Returns the end of a part without a task.
     fn rejected(reason: &str) -> Self {
-        let (value, files) = (None, None);
+        let value = None;
+        let files = None;
         let failure = Some(Excerpt::of(reason));
         Self { failure, has_effect: false, may_repeat: false, value, files }
     }

@@ -29,7 +29,8 @@ pub(super) fn replace<E>(
     text: &str,
     mut value: impl FnMut(&str) -> Result<Option<String>, E>,
 ) -> Result<String, E> {
-    let (mut replaced, mut rest) = (String::new(), text);
+    let mut replaced = String::new();
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once("${")
         && let Some((reference, behind)) = after.split_once('}')
     {

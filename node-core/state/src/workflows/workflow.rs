@@ -153,7 +153,9 @@ enum StepValue {
 
 impl StepRun {
     pub(super) fn new(layer: u32, needs: BTreeSet<String>, is_used: bool) -> Self {
-        let (state, reason, parts) = (StepState::Waiting, None, Vec::new());
+        let state = StepState::Waiting;
+        let reason = None;
+        let parts = Vec::new();
         Self { state, layer, needs, is_used, order: 0, reason, parts }
     }
 

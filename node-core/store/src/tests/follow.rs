@@ -12,7 +12,8 @@ use crate::{Edge, EventGap, FollowPosition, StoreEvent};
 async fn follower_gets_each_event_once_while_more_arrive() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    let (mut position, mut seen) = (FollowPosition::default(), Vec::new());
+    let mut position = FollowPosition::default();
+    let mut seen = Vec::new();
 
     for round in 0..20_u64 {
         // Events of a late node have earlier stamps than those already followed.

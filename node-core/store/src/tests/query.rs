@@ -22,7 +22,8 @@ async fn events_of_any_shape_round_trip() {
         EventKind::Reported(AppEvent { correlation, ..told })
     };
     let told = |seq: u64| {
-        let (stamp, actor) = (stamp(A, seq), (seq > 100).then_some(B));
+        let stamp = stamp(A, seq);
+        let actor = (seq > 100).then_some(B);
         Arc::new(EventRecord { origin: A, seq, stamp, actor, fact: fact(seq) })
     };
     let told: Vec<Arc<EventRecord>> = (1..=300).map(told).collect();
@@ -78,7 +79,8 @@ async fn query_filters_combine() {
     assert_eq!(found(query).await, [40]);
     let query = StoreEventQuery { text: Some("100%".to_owned()), ..StoreEventQuery::default() };
     assert!(found(query).await.is_empty());
-    let (since, until) = (Some(Wall(20)), Some(Wall(40)));
+    let since = Some(Wall(20));
+    let until = Some(Wall(40));
     assert_eq!(
         found(StoreEventQuery { since, until, ..StoreEventQuery::default() }).await,
         [30, 20]

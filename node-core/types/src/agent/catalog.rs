@@ -182,8 +182,8 @@ impl Catalog {
 
     /// Records a snapshot of the folder, unless the files equal those of its version.
     pub fn capture(&mut self, capture: &Capture) {
-        let (parent, is_unchanged) =
-            (self.folder_snapshot().cloned(), self.is_unchanged(&capture.files));
+        let parent = self.folder_snapshot().cloned();
+        let is_unchanged = self.is_unchanged(&capture.files);
         let Some(mut folder) = self.folder.take() else { return };
         if !is_unchanged {
             let is_late = folder.is_behind && capture.cause == SnapshotCause::Crashed;

@@ -92,7 +92,9 @@ mod tests {
     use super::*;
 
     fn line(node: u8, seq: u64, text: &str) -> LogLine {
-        let (stream, text, node) = (LogStream::Log, text.to_owned(), Some(NodeId([node; 32])));
+        let stream = LogStream::Log;
+        let text = text.to_owned();
+        let node = Some(NodeId([node; 32]));
         LogLine { seq, at: Wall(seq), stream, text, times: 1, node }
     }
 

@@ -26,7 +26,10 @@ impl EventBody {
 
     /// Returns the nesting depth of the values.
     pub(super) fn depth(&self) -> usize {
-        let (mut depth, mut deepest, mut quoted, mut escaped) = (0_usize, 0, false, false);
+        let mut depth = 0_usize;
+        let mut deepest = 0;
+        let mut quoted = false;
+        let mut escaped = false;
         for byte in self.as_str().bytes() {
             match byte {
                 _ if escaped => escaped = false,

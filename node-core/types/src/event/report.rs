@@ -183,8 +183,12 @@ mod tests {
 
     fn report(body: Value) -> AppEvent {
         let Value::Object(body) = body else { panic!("a body is an object") };
-        let (kind, body) = (EventType::new("shop.order").unwrap(), body.into());
-        let (correlation, parent, batch, source) = (None, None, None, None);
+        let kind = EventType::new("shop.order").unwrap();
+        let body = body.into();
+        let correlation = None;
+        let parent = None;
+        let batch = None;
+        let source = None;
         AppEvent { kind, body, correlation, parent, class: EventClass::Local, batch, source }
     }
 

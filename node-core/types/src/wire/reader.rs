@@ -58,7 +58,7 @@ impl<'de> WireReader<'de> {
     }
 
     fn array<const N: usize>(&mut self) -> Read<[u8; N]> {
-        self.take(N)?.try_into().ok().ok_or(FormatError::End)
+        self.take(N)?.try_into().map_err(|_| FormatError::End)
     }
 
     fn number<T: TryFrom<u128>>(&mut self) -> Read<T> {
@@ -67,7 +67,7 @@ impl<'de> WireReader<'de> {
             let byte = self.byte()?;
             number |= u128::from(byte & 0x7f) << shift;
             if byte & 0x80 == 0 {
-                return T::try_from(number).ok().ok_or(FormatError::Range);
+                return T::try_from(number).map_err(|_| FormatError::Range);
             }
         }
         Err(FormatError::Range)
@@ -76,7 +76,7 @@ impl<'de> WireReader<'de> {
     fn signed<T: TryFrom<i128>>(&mut self) -> Read<T> {
         let number: u128 = self.number()?;
         let number = (number >> 1).cast_signed() ^ -(number & 1).cast_signed();
-        T::try_from(number).ok().ok_or(FormatError::Range)
+        T::try_from(number).map_err(|_| FormatError::Range)
     }
 
     /// Reads the number of parts; each takes at least one byte.
@@ -94,7 +94,7 @@ impl<'de> WireReader<'de> {
 
     #[inline]
     fn text(&mut self) -> Read<&'de str> {
-        str::from_utf8(self.bytes()?).ok().ok_or(FormatError::Range)
+        str::from_utf8(self.bytes()?).map_err(|_| FormatError::Range)
     }
 
     /// Decodes a value within these bytes; remaining bytes belong to a later version.
@@ -251,7 +251,7 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
     ) -> Read<V::Value> {
         let head: u64 = self.number()?;
         let body = if head & 1 == 1 { self.bytes()? } else { &[] };
-        let index = u32::try_from(head >> 1).ok().ok_or(FormatError::Range)?;
+        let index = u32::try_from(head >> 1).map_err(|_| FormatError::Range)?;
         if usize::try_from(index).is_ok_and(|index| index >= variants.len()) {
             return Err(FormatError::Variant(index));
         }

@@ -70,7 +70,9 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         let takes = if number == 0 { SLOW } else { FAST };
         start(&node, name("worker", number)?, &site, takes).await?;
     }
-    let (mut even, mut better, mut ratios) = (Vec::new(), Vec::new(), Vec::new());
+    let mut even = Vec::new();
+    let mut better = Vec::new();
+    let mut ratios = Vec::new();
     for run in 0..=RUNS {
         let one = slowest(&node, StrategyKind::RoundRobin).await?;
         let other = slowest(&node, StrategyKind::PowerOfTwo).await?;
@@ -122,7 +124,8 @@ fn spread(kind: StrategyKind, seed: u64) -> f64 {
 fn pool(kind: StrategyKind, agents: usize) -> Pool {
     let limits = LoadLimits { in_flight: u32::MAX, ..LoadLimits::default() };
     let mut pool = Pool::new(kind, limits);
-    let (speed, node) = (Some(10_000), NodeId([1; 32]));
+    let speed = Some(10_000);
+    let node = NodeId([1; 32]);
     let bid = Ask::new(1_000).map(|ask| Bid { node, ask });
     let known = AgentWorker { latency_us: speed, pace_us: speed, bid, ..AgentWorker::default() };
     for number in 0..agents {

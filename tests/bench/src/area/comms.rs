@@ -53,7 +53,8 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         let name = name("echo", number)?;
         Ok::<_, BenchError>(RpcCall::new(name, method, params, Duration::from_secs(10)))
     };
-    let (far, near) = (call(0, "echo", body.clone())?, call(1, "echo", body)?);
+    let far = call(0, "echo", body.clone())?;
+    let near = call(1, "echo", body)?;
     let slow = call(2, "sleep", Bytes::from_static(SLEEP.as_bytes()))?;
 
     let rates = rates(&node, &far, REMOTE_CALLERS).await?;
@@ -82,7 +83,8 @@ async fn echo(node: &NodeHandle, name: Name, pin: Option<NodeId>) -> Result<(), 
     let start = Command::StartAgent { spec: Box::new(spec), pin, replace: false };
     node.command(node.id(), start).await?;
     until(format!("{name} answers"), PATIENCE, async || {
-        let (name, params) = (name.clone(), Bytes::from_static(b"null"));
+        let name = name.clone();
+        let params = Bytes::from_static(b"null");
         let call = RpcCall::new(name, "echo", params, Duration::from_secs(5));
         let reply = node.call(call).await.map_err(|error| error.to_string())?;
         let placed = pin.is_none_or(|pin| pin == reply.node);

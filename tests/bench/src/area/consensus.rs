@@ -124,7 +124,8 @@ async fn hand_over(report: &mut Report, group: &Primitives) -> Result<(), BenchE
     let mut token = acquire(group, &door, "first").await?;
     let mut waiting = JoinSet::new();
     for number in 0..WAITERS {
-        let (asker, lock) = (group.clone(), door.clone());
+        let asker = group.clone();
+        let lock = door.clone();
         waiting.spawn(async move {
             let token = acquire(&asker, &lock, &format!("w-{number}")).await?;
             Ok::<_, BenchError>((token, Instant::now()))

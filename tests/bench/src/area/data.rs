@@ -73,7 +73,8 @@ async fn changing(script: &str) -> Result<(Vec<f64>, Vec<f64>), BenchError> {
     let nodes = cluster(&site, &NODES).await?;
     let agent = DataAgent::start(&site, &nodes, "changing", script).await?;
     let mut last = agent.snapshot_after(Duration::ZERO, SIZE).await?;
-    let (mut pauses, mut ages) = (Vec::new(), Vec::new());
+    let mut pauses = Vec::new();
+    let mut ages = Vec::new();
     for _ in 0..RUNS {
         let next = agent.snapshot_after(last.taken, SIZE).await?;
         pauses.push(ms(next.pause));
@@ -86,7 +87,8 @@ async fn changing(script: &str) -> Result<(Vec<f64>, Vec<f64>), BenchError> {
 async fn first_copy(report: &mut Report, peers: bool) -> Result<(), BenchError> {
     let site = Site::new()?;
     let nodes = cluster(&site, &NODES).await?;
-    let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+    let mut ours = Vec::new();
+    let mut theirs = Vec::new();
     for run in 0..=RUNS {
         let files = site.path().join(format!("files-{run}"));
         write_small_files(&files, NEW_FILES).map_err(BenchError::io("write files"))?;
@@ -125,7 +127,8 @@ async fn many_files(report: &mut Report, private: bool) -> Result<(), BenchError
     agent.receive(&files)?;
     let size = MANY_FILES * SMALL;
     agent.snapshot_after(Duration::ZERO, size).await?;
-    let (mut sent, mut gaps) = (Vec::new(), Vec::new());
+    let mut sent = Vec::new();
+    let mut gaps = Vec::new();
     for run in 0..=RUNS {
         let file = format!("files/{}", MANY_FILES / (run as u64 + 2));
         let before = loopback_bytes()?;

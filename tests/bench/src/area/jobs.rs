@@ -37,7 +37,8 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
     let numbers: Vec<String> = (1..=JOBS).map(|number| number.to_string()).collect();
     let numbers: Vec<&str> = numbers.iter().map(String::as_str).collect();
     let line = [&["map", "--", "true", ":::"], &*numbers].concat();
-    let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+    let mut ours = Vec::new();
+    let mut theirs = Vec::new();
     for run in 0..=RUNS {
         let begun = Instant::now();
         node.covey(&line).await?;
@@ -63,7 +64,8 @@ async fn parallel(numbers: &[&str]) -> Result<Option<f64>, BenchError> {
     match command.status().await {
         Ok(status) if status.success() => Ok(Some(rate(begun))),
         Ok(status) => {
-            let (command, answer) = ("parallel".to_owned(), status.to_string());
+            let command = "parallel".to_owned();
+            let answer = status.to_string();
             Err(BenchError::Refused { command, answer })
         }
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

@@ -42,7 +42,8 @@ async fn discover(lan: &std::sync::Arc<Lan>) -> Result<f64, BenchError> {
     let node = |name, host| {
         Node::new(&site, name, Company::Multicast, Place::Host(std::sync::Arc::clone(lan), host))
     };
-    let (mut first, mut second) = (node("first", 1)?, node("second", 2)?);
+    let mut first = node("first", 1)?;
+    let mut second = node("second", 2)?;
     first.start().await?;
     let begun = second.launch()?;
     let seen = until("the first sees the second", PATIENCE, async || {
@@ -57,7 +58,8 @@ async fn discover(lan: &std::sync::Arc<Lan>) -> Result<f64, BenchError> {
 async fn become_member() -> Result<f64, BenchError> {
     let site = Site::new()?;
     let node = |name| Node::new(&site, name, Company::Asking, Place::Here);
-    let (mut host, mut joiner) = (node("host")?, node("joiner")?);
+    let mut host = node("host")?;
+    let mut joiner = node("joiner")?;
     host.start().await?;
     joiner.start().await?;
     let nearby = until("the joiner sees the host", PATIENCE, async || {
@@ -68,7 +70,8 @@ async fn become_member() -> Result<f64, BenchError> {
     nearby.await?;
     joiner.ask("pairing.request", &json!({ "node": host.id() })).await?;
     let shown = until("both show the code", PATIENCE, async || {
-        let (asked, asks) = (pairing(&host).await?, pairing(&joiner).await?);
+        let asked = pairing(&host).await?;
+        let asks = pairing(&joiner).await?;
         let requested = rows(&asked, "requests").iter().any(|row| is(row, joiner.id()));
         let waits = asks.pointer("/own_request/phase/kind").is_some_and(|phase| phase == "waiting");
         if requested && waits { Ok(()) } else { Err(format!("{asked}; {asks}")) }

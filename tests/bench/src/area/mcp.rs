@@ -46,9 +46,11 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let call = format!("{call}\n");
     let mut gateway = EventStreamClient::connect(&request(node, &call).await?).await?;
     let mut pipe = PipedServer::start()?;
-    let (mut through_gateway, mut over_pipe) = (Vec::new(), Vec::new());
+    let mut through_gateway = Vec::new();
+    let mut over_pipe = Vec::new();
     for run in 0..=RUNS {
-        let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+        let mut ours = Vec::new();
+        let mut theirs = Vec::new();
         for _ in 0..CALLS {
             ours.push(gateway.ask().await?.as_secs_f64() * 1e6);
             theirs.push(pipe.call(&call).await?);

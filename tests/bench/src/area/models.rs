@@ -136,7 +136,8 @@ impl ChatServer {
 
     /// Measures a run, and keeps the samples unless it is the warm-up.
     async fn measure(&mut self, is_counted: bool) -> Result<(), BenchError> {
-        let (first_event, rate) = (self.first_event().await?, self.rate().await?);
+        let first_event = self.first_event().await?;
+        let rate = self.rate().await?;
         if is_counted {
             self.first_events.push(first_event);
             self.rates.push(rate);

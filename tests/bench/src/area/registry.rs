@@ -102,7 +102,8 @@ async fn lookups(
     node: &NodeHandle,
     worker: &mut Worker,
 ) -> Result<(), BenchError> {
-    let (local, remote) = (names("local", 1_000)?, names("remote", 1_000)?);
+    let local = names("local", 1_000)?;
+    let remote = names("remote", 1_000)?;
     claim(node, &local).await?;
     worker.order("claim", "remote", remote.len()).await?;
     worker.answer().await?;
@@ -140,7 +141,8 @@ async fn bursts(
     node: &NodeHandle,
     workers: &mut [Worker; 2],
 ) -> Result<(), BenchError> {
-    let (mut visible, mut bytes) = (Vec::new(), Vec::new());
+    let mut visible = Vec::new();
+    let mut bytes = Vec::new();
     for run in 0..=RUNS {
         let prefix = format!("burst-{run}");
         let names = names(&prefix, BURST)?;
@@ -185,7 +187,8 @@ async fn rest(report: &mut Report, private: bool) -> Result<(), BenchError> {
     let (parts, part) = REST;
     let mut rates = Vec::new();
     for _ in 0..parts {
-        let (begun, before) = (Instant::now(), loopback_bytes()?);
+        let begun = Instant::now();
+        let before = loopback_bytes()?;
         tokio::time::sleep(part).await;
         let sent = loopback_bytes()?.saturating_sub(before);
         rates.push(float(sent) / begun.elapsed().as_secs_f64());
@@ -196,7 +199,8 @@ async fn rest(report: &mut Report, private: bool) -> Result<(), BenchError> {
 
 /// A hundred thousand names on a single node: registration rate and memory.
 async fn full(report: &mut Report) -> Result<(), BenchError> {
-    let (mut rates, mut memory) = (Vec::new(), Vec::new());
+    let mut rates = Vec::new();
+    let mut memory = Vec::new();
     for run in 0..=RUNS {
         let site = Site::new()?;
         let mut worker = Worker::start(&site.data("full", Company::Alone)?).await?;
@@ -231,7 +235,8 @@ async fn searches(report: &mut Report) -> Result<(), BenchError> {
     }
     let mut rates = Vec::new();
     for run in 0..=RUNS {
-        let (begun, mut found) = (Instant::now(), 0_usize);
+        let begun = Instant::now();
+        let mut found = 0_usize;
         while begun.elapsed() < LOOKING {
             let value = (found % 1_000).to_string();
             let term = NameTerm::Equals { field: "rack".to_owned(), value };
@@ -254,7 +259,9 @@ async fn searches(report: &mut Report) -> Result<(), BenchError> {
 /// A node that joins a cluster of a hundred thousand names: time from its start until it resolves
 /// all, and bytes on the wire; then the bytes for a thousand names that it missed while frozen.
 async fn newcomer(report: &mut Report, private: bool) -> Result<(), BenchError> {
-    let (mut times, mut whole, mut missed) = (Vec::new(), Vec::new(), Vec::new());
+    let mut times = Vec::new();
+    let mut whole = Vec::new();
+    let mut missed = Vec::new();
     for run in 0..=RUNS {
         let site = Site::new()?;
         let mut holder = Worker::start(&site.data("holds", Company::Keyed)?).await?;
@@ -267,7 +274,8 @@ async fn newcomer(report: &mut Report, private: bool) -> Result<(), BenchError> 
         member.answer().await?;
         drop(member);
         tokio::time::sleep(SETTLE_BURST).await;
-        let (begun, before) = (shared_now(), loopback_bytes()?);
+        let begun = shared_now();
+        let before = loopback_bytes()?;
         let mut member = Worker::start(&data).await?;
         member.order("find", "name", MANY).await?;
         let took = member.answer().await?.saturating_sub(begun);

@@ -78,7 +78,8 @@ async fn together_at_once(node: &NodeHandle, voters: &[Name]) -> Result<f64, Ben
     let begun = Instant::now();
     let mut votes = JoinSet::new();
     for _ in 0..CALLERS {
-        let (node, voters) = (node.clone(), voters.to_vec());
+        let node = node.clone();
+        let voters = voters.to_vec();
         votes.spawn(async move {
             for _ in 0..EACH {
                 vote(&node, voters.clone()).await?;
@@ -113,7 +114,8 @@ async fn vote(node: &NodeHandle, voters: Vec<Name>) -> Result<(), BenchError> {
 
 async fn delegate(node: &NodeHandle, name: Name, place: NodeId) -> Result<(), BenchError> {
     let spec = AgentSpec::new(name.clone(), Runtime::Builtin { agent: Builtin::Delegate });
-    let (spec, pin) = (Box::new(spec), Some(place));
+    let spec = Box::new(spec);
+    let pin = Some(place);
     node.command(node.id(), Command::StartAgent { spec, pin, replace: false }).await?;
     until("an agent answers", PATIENCE, async || {
         let call = RpcCall::new(name.clone(), "session.ended", bytes::Bytes::new(), LIMIT);

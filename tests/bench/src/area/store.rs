@@ -40,7 +40,8 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
         nodes.push(node);
     }
     together(&nodes).await?;
-    let (mut from_one, mut from_three) = (Vec::new(), Vec::new());
+    let mut from_one = Vec::new();
+    let mut from_three = Vec::new();
     let [source, second, third, _] = nodes.as_slice() else { return Ok(()) };
     let [single, shared] =
         [store(&site, source, "single").await?, store(&site, source, "shared").await?];

@@ -38,7 +38,8 @@ fn difference<T: PartialEq + Debug>(what: &str, here: &[T], there: &[T]) -> Stri
         let lacking = other.iter().filter(|item| !one.contains(item));
         lacking.map(|item| format!("{item:?}")).collect::<Vec<_>>()
     };
-    let (ours, theirs) = (lacks(there, here), lacks(here, there));
+    let ours = lacks(there, here);
+    let theirs = lacks(here, there);
     if ours.is_empty() && theirs.is_empty() {
         return String::new();
     }

@@ -20,7 +20,8 @@ impl World {
 
     pub(super) fn start_agent(&mut self, machine: usize, spec: &AgentSpec, epoch: Epoch) {
         let life = self.machine(machine).life;
-        let (at, name) = (self.now(), spec.name.clone());
+        let at = self.now();
+        let name = spec.name.clone();
         if let Some(process) = &mut self.machine_mut(machine).process {
             process.host.start(&name, epoch, spec.keeps_state());
         }

@@ -151,7 +151,8 @@ impl World {
         if !self.has_data(machine, &name, epoch) {
             return;
         }
-        let (life, before) = (self.machine(machine).life, self.catalog(machine, &name));
+        let life = self.machine(machine).life;
+        let before = self.catalog(machine, &name);
         if !before.has_folder_for(start) {
             let fetch = |it: &DataSnapshot| self.fetch(machine, &name, it.clone(), &start.sources);
             let mut outcome = start.snapshot.as_ref().map_or(DataOutcome::Fetched, fetch);
@@ -247,7 +248,8 @@ impl World {
     }
 
     fn append_write(&mut self, machine: usize, name: &Name, is_acknowledged: bool) {
-        let (index, at) = (self.data.writes.len(), self.now());
+        let index = self.data.writes.len();
+        let at = self.now();
         let count = self.files(machine, name).size + u64::from(is_acknowledged);
         let previous = self.place(machine, name).last.replace(index);
         let name = name.clone();
@@ -299,7 +301,8 @@ impl World {
             return DataOutcome::SnapshotFailed(FULL.to_owned());
         }
         let has_served = self.instance(machine, name).is_some_and(|instance| instance.has_served);
-        let (taken, writer) = (self.moment(machine).wall, self.dice.below(u64::MAX));
+        let taken = self.moment(machine).wall;
+        let writer = self.dice.below(u64::MAX);
         let capture = Capture { files, taken, cause, pause: None, has_served, writer };
         self.update(machine, name, |catalog| catalog.capture(&capture));
         DataOutcome::Verified

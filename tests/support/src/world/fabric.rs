@@ -106,9 +106,10 @@ impl World {
         let peer = found.peer_of(machine);
         self.network.open_end(connection, machine);
         let open = self.network.open(machine, peer);
-        let (first, spare) =
-            (open.len() == 1, open.first().filter(|_| open.len() > Self::MAX_PER_PEER).copied());
-        let (life, peer) = (self.machine(machine).life, self.id(peer));
+        let first = open.len() == 1;
+        let spare = open.first().filter(|_| open.len() > Self::MAX_PER_PEER).copied();
+        let life = self.machine(machine).life;
+        let peer = self.id(peer);
         let input = if first { Input::Connected { peer } } else { Input::Renewed { peer } };
         self.after(0, Happening::Deliver { machine, life, input });
         if let Some(oldest) = spare {
@@ -127,7 +128,8 @@ impl World {
     fn shut(&mut self, connection: ConnectionId, machine: usize) -> Option<usize> {
         let peer = self.network.close_end(connection, machine)?;
         if self.network.open(machine, peer).is_empty() {
-            let (life, peer) = (self.machine(machine).life, self.id(peer));
+            let life = self.machine(machine).life;
+            let peer = self.id(peer);
             self.after(
                 0,
                 Happening::Deliver { machine, life, input: Input::Disconnected { peer } },
@@ -224,7 +226,8 @@ impl World {
             }
             return;
         }
-        let (life, from_id) = (self.machine(side).life, self.id(from));
+        let life = self.machine(side).life;
+        let from_id = self.id(from);
         match frame {
             Frame::Message(message) => {
                 self.deliver(side, life, Input::Message { from: from_id, message });

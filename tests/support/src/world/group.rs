@@ -143,7 +143,8 @@ impl World {
 
     /// Sends the request of a claim; a frozen machine retries later.
     fn send_lease_requests(&mut self, key @ (machine, life, _): Key) {
-        let (asked, now) = (self.moment(machine).at, self.now);
+        let asked = self.moment(machine).at;
+        let now = self.now;
         let Some(process) = self.process_mut(machine, life) else {
             self.group.claims.remove(&key);
             return;
@@ -161,13 +162,16 @@ impl World {
             return self.not_agreed(key);
         }
         self.end_leases();
-        let (lock, node) = (claim.lock.clone(), self.machine(machine).id);
+        let lock = claim.lock.clone();
+        let node = self.machine(machine).id;
         let Some(session) = session(id) else { return };
         let holder = LeaseHolder::session(node, session);
         if lock.kind == LockKind::Names && claim.token.is_none() {
             self.end_previous_lease(machine);
         }
-        let (lease, permits, wait) = (claim.lease, 1, false);
+        let lease = claim.lease;
+        let permits = 1;
+        let wait = false;
         let act = match claim.token {
             Some(token) if claim.given_back => CoordinationCommand::Release { lock, token },
             Some(token) => CoordinationCommand::Renew { lock, token },
@@ -235,7 +239,8 @@ impl World {
         let lives = process.host.lives().filter(|(name, _, _)| **name == claim.lock.name);
         let epochs: Vec<Epoch> = lives.map(|(_, epoch, _)| epoch).collect();
         for epoch in epochs {
-            let (name, reason) = (claim.lock.name.clone(), ExitReason::Killed { signal: 9 });
+            let name = claim.lock.name.clone();
+            let reason = ExitReason::Killed { signal: 9 };
             self.after(1_000, Happening::Ended { machine, life, name, epoch, reason });
         }
     }
@@ -272,7 +277,8 @@ impl World {
         id: Option<ProposalId>,
         proposal: Proposal,
     ) -> covey_state::cluster_state::ApplyResult {
-        let (clock, entry) = (self.now * 1_000, ProposalEntry::new(actor, Wall(0), proposal));
+        let clock = self.now * 1_000;
+        let entry = ProposalEntry::new(actor, Wall(0), proposal);
         let entry = ProposalEntry { id, clock, ..entry };
         let outcome = self.group.agreed.apply(entry);
         let now = self.now;
@@ -314,7 +320,8 @@ fn session(claim: Epoch) -> Option<Name> {
 impl World {
     /// Releases the name lease of an earlier process of a machine, or of a released claim.
     pub(super) fn end_previous_lease(&mut self, machine: usize) {
-        let (node, life) = (self.machine(machine).id, self.machine(machine).life);
+        let node = self.machine(machine).id;
+        let life = self.machine(machine).life;
         let lock = LockKey::names(node);
         let seats = self.group.agreed.coordination().lock_state(&lock);
         let Some(hold) = seats.and_then(|seats| seats.leases.first().cloned()) else { return };
@@ -334,7 +341,8 @@ impl World {
     /// Releases names whose lease has expired by time since boot, which includes suspension. The
     /// shell does so before a node handles an input.
     pub(super) fn release_expired_names(&mut self, machine: usize) -> Option<Input> {
-        let (life, now) = (self.machine(machine).life, self.now);
+        let life = self.machine(machine).life;
+        let now = self.now;
         let over = |((at, of, _), claim): &(&Key, &Claim)| {
             (*at, *of) == (machine, life)
                 && claim.lock.kind == LockKind::Names

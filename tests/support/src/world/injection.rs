@@ -58,7 +58,8 @@ impl World {
         let seed = self.dice.bytes();
         let pairing = self.setup.pairing.clone();
         let retention = self.setup.retention;
-        let (usual, catalogs) = (MachineFacts::default(), self.catalogs(index));
+        let usual = MachineFacts::default();
+        let catalogs = self.catalogs(index);
         let share = self.setup.shares.get(&index).copied();
         let (weight, max_agents) = share.unwrap_or((usual.weight, usual.max_agents));
         let machine = self.machine_mut(index);
@@ -284,7 +285,8 @@ impl World {
         let found: Option<Epoch> =
             lives.filter(|(other, _, _)| *other == name).map(|(_, epoch, _)| epoch).next();
         let Some(epoch) = found else { return false };
-        let (name, reason) = (name.clone(), ExitReason::Exited { code: 1 });
+        let name = name.clone();
+        let reason = ExitReason::Exited { code: 1 };
         self.after(0, Happening::Ended { machine: index, life, name, epoch, reason });
         true
     }

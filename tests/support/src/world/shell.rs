@@ -309,7 +309,8 @@ impl World {
                 }
             }
             Effect::MergeAgent { name, epoch, state } => {
-                let (at, count) = (self.now(), count_of(&state));
+                let at = self.now();
+                let count = count_of(&state);
                 self.merges.push(Merge { at, machine, name, epoch, count });
             }
             Effect::Data { name, operation } => {

@@ -128,6 +128,6 @@ impl RuleArgs {
 fn parse_range(text: &str) -> Result<RangeInclusive<i64>, String> {
     let wrong = || "expected two whole numbers, like 1..10".to_owned();
     let (min, max) = text.split_once("..").ok_or_else(wrong)?;
-    let number = |text: &str| text.parse::<i64>().ok().ok_or_else(wrong);
+    let number = |text: &str| text.parse::<i64>().map_err(|_| wrong());
     Ok(number(min)?..=number(max)?)
 }

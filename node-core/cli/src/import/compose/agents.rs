@@ -108,7 +108,8 @@ fn set_ports(
     owners: &mut BTreeMap<u16, String>,
     notes: &mut ImportNotes,
 ) {
-    let (name, spec) = (&service.name, &mut service.spec);
+    let name = &service.name;
+    let spec = &mut service.spec;
     let mut note = |kind, text| notes.add(kind, Some(name), text);
     let requested = service.health.as_ref().and_then(|health| health.request.as_ref());
     let mut ports = mem::take(&mut service.ports);

@@ -30,7 +30,8 @@ pub(super) fn links(service: &Yaml) -> impl Iterator<Item = (&str, &str)> {
 pub(super) fn ports_of(host: &str, (variable, text): (&str, &str)) -> Vec<Option<u16>> {
     let variable = variable.to_ascii_uppercase();
     let found = text.match_indices(host).filter_map(|(start, _)| {
-        let (before, after) = (text.get(..start)?, text.get(start + host.len()..)?);
+        let before = text.get(..start)?;
+        let after = text.get(start + host.len()..)?;
         let port = after.strip_prefix(':').and_then(leading_port);
         let is_url = before.ends_with("//") || before.ends_with('@') && before.contains("://");
         let ends = after.is_empty() || after.starts_with([':', '/', '?', ',']);

@@ -135,7 +135,8 @@ impl ServiceReader<'_> {
         key: &str,
         value: &Yaml,
     ) -> Result<bool, String> {
-        let (spec, container) = (&mut service.spec, &mut service.container);
+        let spec = &mut service.spec;
+        let container = &mut service.container;
         match key {
             "image" => container.image = text(value)?.to_owned(),
             "command" | "entrypoint" => {
@@ -236,7 +237,8 @@ impl ServiceReader<'_> {
     }
 
     fn deploy(&mut self, service: &mut ComposeService, value: &Yaml) -> Result<(), String> {
-        let (name, spec) = (&service.name, &mut service.spec);
+        let name = &service.name;
+        let spec = &mut service.spec;
         for (key, value) in value.pairs() {
             match key.as_str() {
                 "replicas" => spec.replicas = parsed(value)?,

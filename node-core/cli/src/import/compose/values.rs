@@ -33,13 +33,14 @@ pub(super) fn quoted(text: &str) -> String {
 /// Parses a value such as a number.
 pub(super) fn parsed<T: std::str::FromStr>(value: &Yaml) -> Result<T, String> {
     let text = text(value)?;
-    text.parse().ok().ok_or_else(|| format!("{text:?} is not valid here"))
+    text.parse().map_err(|_| format!("{text:?} is not valid here"))
 }
 
 /// Returns a duration such as `1m30s`, in milliseconds.
 pub(super) fn milliseconds(value: &Yaml) -> Result<u64, String> {
     let text = text(value)?;
-    let (mut total, mut rest) = (0_u64, text);
+    let mut total = 0_u64;
+    let mut rest = text;
     while !rest.is_empty() {
         let unit = rest.trim_start_matches(|c: char| c.is_ascii_digit());
         let after = unit.trim_start_matches(|c: char| c.is_ascii_alphabetic());

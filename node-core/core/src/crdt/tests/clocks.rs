@@ -15,7 +15,8 @@ fn clocks_compare_like_their_sets_of_writes() {
         let mut dice = dice(seed);
         let mut known = vec![(VectorClock::default(), BTreeSet::new()); 4];
         for number in 0..40_u64 {
-            let (writer, other) = (dice(4), dice(4));
+            let writer = dice(4);
+            let other = dice(4);
             let (theirs, seen) = known[other].clone();
             known[writer].0.merge(&theirs);
             known[writer].1.extend(seen);

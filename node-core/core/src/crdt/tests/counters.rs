@@ -10,7 +10,8 @@ use crate::{
 
 #[test]
 fn counter_sums_the_changes_of_both_sides() {
-    let (mut one, mut two) = (Site::new(1), Site::new(2));
+    let mut one = Site::new(1);
+    let mut two = Site::new(2);
 
     one.add(5).unwrap();
     two.add(-7).unwrap();
@@ -25,7 +26,8 @@ fn counter_sums_the_changes_of_both_sides() {
 
 #[test]
 fn unsynced_change_is_visible_to_its_writer_only() {
-    let (mut one, mut two) = (Site::new(1), Site::new(2));
+    let mut one = Site::new(1);
+    let mut two = Site::new(2);
 
     assert_eq!(one.add(2), Ok(2));
     assert_eq!(one.add(2), Ok(4));
@@ -37,7 +39,8 @@ fn unsynced_change_is_visible_to_its_writer_only() {
 /// C2: a change that a power cut undoes was never published, so later changes are counted once.
 #[test]
 fn power_cut_loses_only_unpublished_changes() {
-    let (mut one, mut two) = (Site::new(1), Site::new(2));
+    let mut one = Site::new(1);
+    let mut two = Site::new(2);
     one.add(10).unwrap();
     one.sync();
     one.add(5).unwrap();
@@ -55,7 +58,8 @@ fn power_cut_loses_only_unpublished_changes() {
 /// C1.
 #[test]
 fn node_with_an_empty_disk_adds_to_its_lost_counts() {
-    let (mut one, mut two) = (Site::new(1), Site::new(2));
+    let mut one = Site::new(1);
+    let mut two = Site::new(2);
     one.add(10).unwrap();
     one.sync();
     two.learn(&one);
@@ -75,7 +79,8 @@ fn node_with_an_empty_disk_adds_to_its_lost_counts() {
 /// C1 also holds if the node rejoins within one incarnation and gets its earlier counts from peers.
 #[test]
 fn rejoined_node_adds_to_its_earlier_counts() {
-    let (mut one, mut two) = (Site::new(1), Site::new(2));
+    let mut one = Site::new(1);
+    let mut two = Site::new(2);
     one.add(10).unwrap();
     one.sync();
     two.learn(&one);
@@ -94,7 +99,8 @@ fn rejoined_node_adds_to_its_earlier_counts() {
 
 #[test]
 fn counts_replicate_during_and_after_a_wrong_clock() {
-    let (mut one, mut two) = (Site::new(1), Site::new(2));
+    let mut one = Site::new(1);
+    let mut two = Site::new(2);
     one.wall += 3_600_000;
     one.add(10).unwrap();
     one.sync();
@@ -120,7 +126,8 @@ fn counter_overflow_is_refused() {
 
 #[test]
 fn sides_that_overflow_only_together_are_still_summed() {
-    let (mut one, mut two) = (Site::new(1), Site::new(2));
+    let mut one = Site::new(1);
+    let mut two = Site::new(2);
     one.add(i64::MAX).unwrap();
     two.add(i64::MAX).unwrap();
     two.sync();

@@ -22,7 +22,8 @@ fn counter_contains_every_acknowledged_change_for_every_seed() {
         let mut sites: Vec<_> = (1..=3).map(Site::new).collect();
         let mut told = Vec::new();
         let mut counted = vec![Vec::new(); SITES];
-        let (mut least, mut most) = (0, 0);
+        let mut least = 0;
+        let mut most = 0;
         for _ in 0..STEPS {
             let at = dice(3);
             match dice(8) {

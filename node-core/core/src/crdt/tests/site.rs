@@ -130,7 +130,8 @@ impl Site {
     }
 
     pub(super) fn hear(&mut self, entries: Vec<(SharedKey, Stamp, SharedValue)>) {
-        let (now, from) = (self.now(), NodeId([9; 32]));
+        let now = self.now();
+        let from = NodeId([9; 32]);
         let delta = GossipDelta::Shared(entries);
         self.gossip.on_delta(now, from, delta, &|_| true, &mut self.out);
         self.finish();

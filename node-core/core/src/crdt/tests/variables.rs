@@ -161,7 +161,8 @@ fn version_grows_with_every_received_write() {
 
 #[test]
 fn terms_replicate_with_the_variable() {
-    let (mut one, mut two) = (Site::new(1), Site::new(2));
+    let mut one = Site::new(1);
+    let mut two = Site::new(2);
     let terms =
         VariableTerms { rule: ValueRule::Integer { min: 1, max: 9 }, writers: [one.me].into() };
     let merge = MergeTerms { terms, strategy: MergeStrategy::Max };
@@ -219,7 +220,8 @@ fn values_share_one_size_limit() {
 
 #[test]
 fn local_variable_is_not_replicated() {
-    let (mut one, mut two) = (Site::new(1), Site::new(2));
+    let mut one = Site::new(1);
+    let mut two = Site::new(2);
     let made = one.local(write("mine", None));
     let Ok(CrdtOutcome::Wrote { version }) = made else { panic!("{made:?}") };
     one.sync();
@@ -253,7 +255,8 @@ fn name_has_one_scope_on_a_node() {
 
 /// Returns two nodes that both have one write of the first.
 fn pair(strategy: MergeStrategy) -> (Site, Site) {
-    let (mut one, mut two) = (Site::new(1), Site::new(2));
+    let mut one = Site::new(1);
+    let mut two = Site::new(2);
     one.register(if strategy == MergeStrategy::Union { "[]" } else { "0" }, strategy);
     exchange(&mut one, &mut two);
     assert_eq!(one.reading().map(|it| it.writes[0].0.node), Some(NodeId([1; 32])));

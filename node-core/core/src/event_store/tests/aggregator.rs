@@ -115,7 +115,8 @@ fn exited(agent: &str, next: AgentPhase) -> EventKind {
 }
 
 fn lost(agent: &str) -> EventKind {
-    let (lost, won) = (Metadata::new(), Metadata::new());
+    let lost = Metadata::new();
+    let won = Metadata::new();
     EventKind::ClaimLost {
         name: name(agent),
         winner: OTHER,

@@ -13,7 +13,8 @@ use crate::{
 
 #[test]
 fn range_that_skips_a_change_triggers_a_fetch() {
-    let (mut a, mut b) = (Copy::new(A), Copy::new(B));
+    let mut a = Copy::new(A);
+    let mut b = Copy::new(B);
     a.claim("one");
     let first = a.changes_after(0);
     a.claim("two");
@@ -29,7 +30,8 @@ fn range_that_skips_a_change_triggers_a_fetch() {
 
 #[test]
 fn repair_converges_after_any_loss() {
-    let (mut a, mut b) = (Copy::new(A), Copy::new(B));
+    let mut a = Copy::new(A);
+    let mut b = Copy::new(B);
     for n in 0..100 {
         a.claim(&format!("a{n}"));
         b.claim(&format!("b{n}"));
@@ -45,7 +47,8 @@ fn repair_converges_after_any_loss() {
 
 #[test]
 fn diverged_replicas_with_equal_versions_are_detected_and_repaired() {
-    let (mut a, mut b) = (Copy::new(A), Copy::new(B));
+    let mut a = Copy::new(A);
+    let mut b = Copy::new(B);
     a.claim("one");
     let GossipDelta::Shard(mut delta) = a.changes_after(0) else { panic!("a shard") };
     delta.changes[0].1 = key("flipped");
@@ -59,7 +62,8 @@ fn diverged_replicas_with_equal_versions_are_detected_and_repaired() {
 /// In either order of arrival.
 #[test]
 fn newer_incarnation_decides_between_an_old_claim_and_its_removal() {
-    let (mut old, mut reborn) = (Copy::new(A), Copy::with_life(A, 2));
+    let mut old = Copy::new(A);
+    let mut reborn = Copy::with_life(A, 2);
     old.claim("kept");
     old.claim("gone");
     let old = old.changes_after(0);
@@ -79,7 +83,8 @@ fn newer_incarnation_decides_between_an_old_claim_and_its_removal() {
 
 #[test]
 fn empty_newer_incarnation_drops_the_names_of_the_older() {
-    let (mut a, mut b) = (Copy::new(A), Copy::new(B));
+    let mut a = Copy::new(A);
+    let mut b = Copy::new(B);
     a.claim("old");
     converse(&mut a, &mut b);
     let mut reborn = Copy::with_life(A, 2);
@@ -95,7 +100,8 @@ fn empty_newer_incarnation_drops_the_names_of_the_older() {
 /// sides hold never disappear in between.
 #[test]
 fn lagging_peer_gets_the_whole_shard_without_a_flap() {
-    let (mut a, mut b) = (Copy::new(A), Copy::new(B));
+    let mut a = Copy::new(A);
+    let mut b = Copy::new(B);
     a.claim("stays");
     a.claim("goes");
     converse(&mut a, &mut b);
@@ -118,7 +124,8 @@ fn lagging_peer_gets_the_whole_shard_without_a_flap() {
 /// Small, vital records precede large ones, from each node alike.
 #[test]
 fn new_node_receives_nodes_then_agents_then_names() {
-    let (mut a, mut b) = (Copy::new(A), Copy::new(B));
+    let mut a = Copy::new(A);
+    let mut b = Copy::new(B);
     let mut c = Copy::new(C);
     for (copy, prefix) in [(&mut a, "a"), (&mut b, "b")] {
         for n in 0..20_000 {
@@ -147,7 +154,8 @@ fn new_node_receives_nodes_then_agents_then_names() {
 /// The cost is proportional to the change: if one of many nodes differs, only that node is listed.
 #[test]
 fn digest_exchange_lists_only_differing_groups() {
-    let (mut a, mut b) = (Copy::new(A), Copy::new(B));
+    let mut a = Copy::new(A);
+    let mut b = Copy::new(B);
     for n in 3..200 {
         let mut other = Copy::new(NodeId([n; 32]));
         other.claim("name");
@@ -170,7 +178,8 @@ fn digest_exchange_lists_only_differing_groups() {
 
 #[test]
 fn new_node_receives_each_shard_once_from_many_peers() {
-    let (mut a, mut b) = (Copy::new(A), Copy::new(B));
+    let mut a = Copy::new(A);
+    let mut b = Copy::new(B);
     for n in 0..5_000 {
         a.claim(&format!("a{n}"));
     }
@@ -212,11 +221,13 @@ fn new_node_receives_each_shard_once_from_many_peers() {
 
 #[test]
 fn response_to_a_crossed_offer_leaves_the_other_sync_running() {
-    let (mut a, mut b) = (Copy::new(A), Copy::new(B));
+    let mut a = Copy::new(A);
+    let mut b = Copy::new(B);
     let none = BTreeMap::new();
     a.gossip.on_connected(a.now, B, &none, &mut a.out);
     b.gossip.on_connected(b.now, A, &none, &mut b.out);
-    let (offers, crossed) = (a.sent(), b.sent());
+    let offers = a.sent();
+    let crossed = b.sent();
     crossed.into_iter().for_each(|(_, repair)| a.on_sync_message(B, repair));
     let equal = a.sent();
     assert!(matches!(equal[..], [(B, SyncMessage::Equal)]));

@@ -88,7 +88,8 @@ fn run(seed: u64, mut deliver: impl FnMut(Dice<'_>, &mut [Copy; 3], NodeId, Goss
             };
         }
         if dice(3) == 0 {
-            let (from, deltas) = (copies[writer].me, copies[writer].pushed());
+            let from = copies[writer].me;
+            let deltas = copies[writer].pushed();
             for delta in deltas {
                 deliver(&mut dice, &mut copies, from, delta);
             }

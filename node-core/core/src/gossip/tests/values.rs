@@ -20,7 +20,8 @@ fn later_stamp_wins_in_any_order_of_arrival() {
             if wall == 2 { SharedValue::Revoked(Arc::default()) } else { SharedValue::Deleted },
         )
     };
-    let (mut x, mut y) = (Copy::new(A), Copy::new(B));
+    let mut x = Copy::new(A);
+    let mut y = Copy::new(B);
 
     x.take(B, GossipDelta::Shared(vec![write(1, A), write(2, B)]));
     y.take(A, GossipDelta::Shared(vec![write(2, B), write(1, A)]));

@@ -137,7 +137,8 @@ fn peer_confirmed_by_another_member_stays_alive() {
             .filter(|(_, said)| matches!(said, DetectorMessage::Probe { .. }))
             .collect();
         if !probes.is_empty() {
-            let (target, incarnation) = (peer(1), Incarnation(5));
+            let target = peer(1);
+            let incarnation = Incarnation(5);
             let reach = Reachability::Heard { silence_ms: 400 };
             watcher.hears(2, DetectorMessage::ProbeAnswer { target, incarnation, reach });
         }
@@ -150,7 +151,8 @@ fn peer_confirmed_by_another_member_stays_alive() {
 fn stale_confirmation_does_not_keep_a_peer_alive() {
     let mut watcher = Watcher::of(3);
     watcher.hears_for(Duration::from_secs(3), &[2, 3]);
-    let (target, incarnation) = (peer(1), Incarnation(5));
+    let target = peer(1);
+    let incarnation = Incarnation(5);
 
     let reach = Reachability::Heard { silence_ms: 3_000 };
     watcher.hears(2, DetectorMessage::ProbeAnswer { target, incarnation, reach });
@@ -195,7 +197,8 @@ fn first_dial_that_fails_after_a_closed_connection_is_repeated_at_once() {
 #[test]
 fn killed_peer_is_down_at_once_although_its_listener_accepted_a_dial() {
     let mut watcher = Watcher::of(2);
-    let (target, incarnation) = (peer(1), Incarnation(5));
+    let target = peer(1);
+    let incarnation = Incarnation(5);
     watcher.node.on_disconnected(watcher.now, target, &mut watcher.out);
     let reach = Reachability::Refused;
     watcher.hears(2, DetectorMessage::ProbeAnswer { target, incarnation, reach });

@@ -44,7 +44,8 @@ fn independent_confirmations_count_and_duplicates_do_not() {
 /// precision of 100 ms.
 fn falls_after(accusers: &[u8]) -> Duration {
     let mut watcher = Watcher::of(5);
-    let (start, others) = (watcher.node.peers[&peer(1)].phi.clone(), [2, 3, 4, 5]);
+    let start = watcher.node.peers[&peer(1)].phi.clone();
+    let others = [2, 3, 4, 5];
     watcher.hears_for(Duration::from_secs(3), &others);
     for accuser in accusers {
         watcher.hears(*accuser, DetectorMessage::Accusation { target: peer(1), sign: sign(0) });

@@ -60,7 +60,9 @@ impl SnapshotCopies {
             }
             return out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: None });
         };
-        let (id, state, last_message) = (transfer(out), IncomingTransfer::default(), now.at);
+        let id = transfer(out);
+        let state = IncomingTransfer::default();
+        let last_message = now.at;
         send(from, MigrationMessage::Fetch { id, name: name.clone() }, out);
         let fetching = SnapshotFetch { epoch, from, id, state, last_message, failed, timeouts };
         self.fetching.insert(name.clone(), fetching);

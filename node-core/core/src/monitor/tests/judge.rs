@@ -16,21 +16,24 @@ const ME: NodeId = NodeId([1; 32]);
 
 #[test]
 fn high_cpu_raises_and_clears() {
-    let (high, low) = (|| node(|v| v.cpu = Some(97.0)), || node(|v| v.cpu = Some(20.0)));
+    let high = || node(|v| v.cpu = Some(97.0));
+    let low = || node(|v| v.cpu = Some(20.0));
 
     assert_eq!(spans(AlertRule::Cpu, high, low), (30, 30));
 }
 
 #[test]
 fn high_memory_use_raises_and_clears() {
-    let (high, low) = (|| node(|v| v.memory = Some(95.0)), || node(|v| v.memory = Some(50.0)));
+    let high = || node(|v| v.memory = Some(95.0));
+    let low = || node(|v| v.memory = Some(50.0));
 
     assert_eq!(spans(AlertRule::Memory, high, low), (30, 30));
 }
 
 #[test]
 fn high_disk_use_raises_and_clears() {
-    let (high, low) = (|| node(|v| v.disk = Some(99.0)), || node(|v| v.disk = Some(10.0)));
+    let high = || node(|v| v.disk = Some(99.0));
+    let low = || node(|v| v.disk = Some(10.0));
 
     assert_eq!(spans(AlertRule::Disk, high, low), (30, 30));
 }

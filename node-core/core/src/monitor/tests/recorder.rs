@@ -83,7 +83,8 @@ fn minutes_aggregate_their_seconds() {
     let kept = asked.from_minutes(&NODE, &minutes).unwrap();
 
     let within = |a: Option<Point>, b: Option<Point>| {
-        let (a, b) = (a.unwrap(), b.unwrap());
+        let a = a.unwrap();
+        let b = b.unwrap();
         (a.mean - b.mean).abs() < 1e-3 && a.min.to_bits() == b.min.to_bits()
     };
     for ((_, live), (_, kept)) in live.series.into_iter().zip(kept.series) {

@@ -45,7 +45,9 @@ impl Node {
 
     /// Answers commands that waited for copies of events, and drops expired events.
     fn settle_events(&mut self, now: Now) {
-        let (me, roster, membership) = (self.me, &self.roster, &self.membership);
+        let me = self.me;
+        let roster = &self.roster;
+        let membership = &self.membership;
         let standing = || {
             let mut others = roster.iter().filter(|(node, _)| *node != me).peekable();
             if others.peek().is_none() {

@@ -36,7 +36,8 @@ impl Node {
             Some(TargetChoice::Node(node)) if node != wait.holder => Some(name_of(node, nodes)),
             Some(_) | None => None,
         };
-        let (holder, taken) = (name_of(wait.holder, nodes), wait.offer.as_ref().map(|it| it.taken));
+        let holder = name_of(wait.holder, nodes);
+        let taken = wait.offer.as_ref().map(|it| it.taken);
         let text = format!("{name} waits for {holder}, which may have its newest data");
         problem(ProblemKind::DataWaiting, name, text)
             .detail(format!("It continues without a loss when {holder} is back."))
@@ -65,7 +66,8 @@ impl Node {
             };
             problems.into_iter().filter_map(at_stake).collect()
         };
-        let (failing, waiting) = (ProblemKind::SnapshotFailing, ProblemKind::DataWaiting);
+        let failing = ProblemKind::SnapshotFailing;
+        let waiting = ProblemKind::DataWaiting;
         match operation {
             Operation::Move(name) => of_agent(name, &[failing, waiting]),
             Operation::Remove(name) => {
@@ -93,7 +95,8 @@ impl Node {
     /// Returns the data that only `node` has.
     fn data_lost_with(&self, node: NodeId, nodes: &[NodeView]) -> Vec<DataAtStake> {
         let only_there = self.data_only_on(node);
-        let (computer, is_absent) = (name_of(node, nodes), !self.membership.is_present(node));
+        let computer = name_of(node, nodes);
+        let is_absent = !self.membership.is_present(node);
         let at_stake = |(agent, status): (Name, DataStatus)| {
             let only = format!("The newest data of {agent} is only on {computer}");
             let is_only_side = |it: &DataConflict| !it.is_minor && it.nodes == [node];

@@ -27,7 +27,8 @@ fn failed_health_check_is_a_problem_and_then_an_alert() {
     let mut node = with_agent();
     node.report_started("a");
 
-    let (port, error) = ("http".to_owned(), "no answer".to_owned());
+    let port = "http".to_owned();
+    let error = "no answer".to_owned();
     node.report_exit("a", ExitReason::Unhealthy { port, error });
 
     assert_eq!(kinds(&node), [ProblemKind::AgentUnhealthy]);
@@ -51,7 +52,8 @@ fn agent_whose_dependency_does_not_exist_is_unplaced() {
 #[test]
 fn alert_about_a_threshold_is_a_problem_until_it_is_acknowledged() {
     let mut node = Alone::start();
-    let (rule, subject) = (AlertRule::Cpu, covey_types::alert::Subject::Node(node.node.id()));
+    let rule = AlertRule::Cpu;
+    let subject = covey_types::alert::Subject::Node(node.node.id());
     let breach = Breach { rule, subject: subject.clone(), since: Wall(1), value: 93 };
     for _ in 0..2 {
         node.input(Input::Measured(vec![breach.clone()]));
@@ -61,7 +63,8 @@ fn alert_about_a_threshold_is_a_problem_until_it_is_acknowledged() {
     assert!(!problem.is_notice());
 
     let command = crate::monitor::AlertCommand::Acknowledge;
-    let (actor, command) = (node.node.id(), Command::Alert { rule, subject, command });
+    let actor = node.node.id();
+    let command = Command::Alert { rule, subject, command };
     node.input(Input::Command { ticket: Ticket(901), actor, command });
 
     assert!(node.node.problems()[0].is_notice());

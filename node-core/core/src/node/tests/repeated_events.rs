@@ -51,7 +51,8 @@ fn changes_without_consensus_are_recorded_where_they_are_made() {
     let told: Vec<EventKind> = node.told();
     let hits = EventKind::CounterChanged { counter: name("hits"), by: -3, value: "-3".to_owned() };
     let wrote = |variable, scope, (old, new): (Option<&str>, Option<&str>), removed| {
-        let (old, new) = (old.map(Excerpt::of), new.map(Excerpt::of));
+        let old = old.map(Excerpt::of);
+        let new = new.map(Excerpt::of);
         EventKind::VariableWritten { variable: name(variable), scope, old, new, removed }
     };
     assert_eq!(

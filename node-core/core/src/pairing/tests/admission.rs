@@ -21,7 +21,8 @@ fn members_of_one_cluster_meet() {
 
     world.run(3 * SECOND);
 
-    let (first, second) = (world.nodes[0].id, world.nodes[1].id);
+    let first = world.nodes[0].id;
+    let second = world.nodes[1].id;
     assert!(world.nodes[0].met.contains(&second));
     assert!(world.nodes[1].met.contains(&first));
     assert!(world.nodes.iter().all(|node| node.pairing.view().nearby.is_empty()));
@@ -32,7 +33,8 @@ fn member_with_a_hello_from_before_its_join_is_not_listed_as_nearby() {
     let mut world = World::new(1, 2, &PairingSettings::default());
     world.all_find_all(SECOND);
     world.run(3 * SECOND);
-    let (first, second) = (world.nodes[0].id, world.nodes[1].id);
+    let first = world.nodes[0].id;
+    let second = world.nodes[1].id;
     let nearby = |world: &World| {
         let view = world.nodes[0].pairing.view();
         view.nearby.iter().map(|near| near.node).collect::<Vec<_>>()

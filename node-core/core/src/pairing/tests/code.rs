@@ -62,7 +62,8 @@ fn both_screens_show_one_code() {
     world.ask(1, 0);
     world.run(SECOND);
 
-    let (host, joiner) = (world.nodes[0].pairing.view(), world.nodes[1].pairing.view());
+    let host = world.nodes[0].pairing.view();
+    let joiner = world.nodes[1].pairing.view();
     let ask = joiner.own_request.unwrap();
     assert_eq!(host.requests.len(), 1);
     assert_eq!(ask.digits.as_ref(), Some(&host.requests[0].digits));

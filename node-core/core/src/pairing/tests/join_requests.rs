@@ -125,7 +125,8 @@ fn older_node_hosts_when_two_ask_each_other() {
         world.ask(1, 0);
         world.run(SECOND);
 
-        let (elder, younger) = (world.nodes[0].pairing.view(), world.nodes[1].pairing.view());
+        let elder = world.nodes[0].pairing.view();
+        let younger = world.nodes[1].pairing.view();
         assert_eq!((elder.requests.len(), younger.requests.len()), (1, 0), "seed {seed}");
         world.accept(0, 1, Role::Worker);
         world.run(SECOND);

@@ -340,17 +340,20 @@ impl World {
     }
 
     pub(super) fn ask(&mut self, joiner: usize, host: usize) {
-        let (ticket, peer) = (self.ticket(), self.nodes[host].id);
+        let ticket = self.ticket();
+        let peer = self.nodes[host].id;
         self.act(joiner, |pairing, now| pairing.request_to_join(now, ticket, peer));
     }
 
     pub(super) fn accept(&mut self, host: usize, joiner: usize, role: Role) {
-        let (ticket, node) = (self.ticket(), self.nodes[joiner].id);
+        let ticket = self.ticket();
+        let node = self.nodes[joiner].id;
         self.act(host, |pairing, now| pairing.accept(now, ticket, node, role));
     }
 
     pub(super) fn refuse(&mut self, host: usize, joiner: usize) {
-        let (ticket, node) = (self.ticket(), self.nodes[joiner].id);
+        let ticket = self.ticket();
+        let node = self.nodes[joiner].id;
         self.act(host, |pairing, now| pairing.refuse(now, ticket, node));
     }
 
@@ -363,7 +366,8 @@ impl World {
     }
 
     pub(super) fn use_invite(&mut self, joiner: usize, host: usize, secret: [u8; 16]) {
-        let (ticket, host) = (self.ticket(), self.nodes[host].id);
+        let ticket = self.ticket();
+        let host = self.nodes[host].id;
         self.act(joiner, |pairing, now| pairing.use_invite(now, ticket, host, secret));
     }
 

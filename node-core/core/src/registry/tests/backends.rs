@@ -37,7 +37,8 @@ fn registering_again_changes_nothing() {
     for backend in BACKENDS {
         let mut world = kept(backend);
         world.register_with(&[("room", "3")]).unwrap();
-        let (revision, seq) = (world.revision(), world.registry.changes().head());
+        let revision = world.revision();
+        let seq = world.registry.changes().head();
 
         world.register_with(&[("room", "3")]).unwrap();
 

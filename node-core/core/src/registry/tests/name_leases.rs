@@ -128,7 +128,8 @@ fn resumed_node_holds_no_names_until_its_lease_is_renewed() {
 fn without_a_majority_requests_fail_at_once_and_change_nothing() {
     let mut world = agreed();
     world.register().unwrap();
-    let (have, need) = (1, 2);
+    let have = 1;
+    let need = 2;
 
     world.hear(Input::Voters(Voters { have, need }));
     let refused = Err(CommandError::NoQuorum { have, need });
@@ -158,7 +159,8 @@ fn first_claim_in_the_log_wins_a_switch_to_consensus() {
     let mut world = World::new();
     world.claim(SMALL, 1, (0, 2_000));
     world.register_name(None, &named("mine"), metadata(&[])).unwrap();
-    let (one, other) = (named("mine"), name());
+    let one = named("mine");
+    let other = name();
 
     world.share(
         SharedKey::Namespace("default".to_owned()),
@@ -396,7 +398,9 @@ impl Group {
 
     fn take_lease(&mut self, node: NodeId, lease: Duration) -> u64 {
         let holder = LeaseHolder::session(node, named("life"));
-        let (lock, permits, wait) = (LockKey::names(node), 1, false);
+        let lock = LockKey::names(node);
+        let permits = 1;
+        let wait = false;
         let act = coordination::CoordinationCommand::Acquire { lock, holder, permits, lease, wait };
         match self.apply(node, act.into()) {
             Ok(ApplyResponse::Coordination(coordination::CoordinationResponse::Held { token })) => {

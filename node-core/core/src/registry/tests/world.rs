@@ -274,7 +274,9 @@ impl World {
 
     /// Delivers an input from the Raft group.
     pub(super) fn hear(&mut self, input: Input) {
-        let (now, gossip, out) = (self.now, &self.gossip, &mut self.out);
+        let now = self.now;
+        let gossip = &self.gossip;
+        let out = &mut self.out;
         let registry = &mut self.registry;
         #[expect(clippy::wildcard_enum_match_arm, reason = "the group tells of nothing else")]
         match input {

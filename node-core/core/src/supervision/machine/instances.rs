@@ -69,7 +69,8 @@ impl Supervision {
         out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
         if hosted.migration != MigrationStage::None {
             if let reason @ ExitReason::StopTimeout { .. } = exit.reason {
-                let (name, next) = (name.clone(), AgentPhase::Stopping);
+                let name = name.clone();
+                let next = AgentPhase::Stopping;
                 out.fact(EventKind::AgentExited { name, reason, next });
             }
             self.forget(name, out);
@@ -93,7 +94,8 @@ impl Supervision {
             return;
         }
         if matches!(exit.reason, ExitReason::CannotRun { .. }) {
-            let (name, reason) = (name.clone(), exit.reason);
+            let name = name.clone();
+            let reason = exit.reason;
             self.forget(&name, out);
             out.fact(EventKind::AgentExited { name, reason, next: AgentPhase::Failed });
             return;

@@ -28,7 +28,8 @@ impl Engine {
         log.show(LogStream::Host, format!("pulling the image {image}"));
         let path = format!("/images/create?fromImage={}", with_tag(image));
         let mut body = self.request(Method::POST, &path, None).await?.into_body();
-        let (mut progress, mut unread) = (PullProgress::default(), Vec::new());
+        let mut progress = PullProgress::default();
+        let mut unread = Vec::new();
         while let Some(frame) = body.frame().await {
             let Ok(bytes) = frame.map_err(silent)?.into_data() else { continue };
             unread.extend_from_slice(&bytes);

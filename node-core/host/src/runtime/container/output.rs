@@ -100,7 +100,8 @@ mod tests {
         let logs = AgentLogStore::new(NodeId([7; 32]), || Wall(7), folder.path().join("logs"));
         for size in 1..all.len() {
             let name = Name::new(&format!("a.{size}")).unwrap();
-            let (log, mut output) = (logs.open(&name), ContainerOutput::new());
+            let log = logs.open(&name);
+            let mut output = ContainerOutput::new();
             all.chunks(size).for_each(|part| output.append(part, &log));
 
             let lines = logs.recent(&name, 10).into_iter().map(|line| (line.stream, line.text));

@@ -151,7 +151,8 @@ mod tests {
         let part = ProgramParts { instance: &instance, spec: &spec, mailbox, log: &log, secrets };
         let ports = ports::publish(&spec.ports).await.unwrap();
 
-        let (address, network_mode) = ("10.88.0.1".to_owned(), None);
+        let address = "10.88.0.1".to_owned();
+        let network_mode = None;
         let route = NodeRoute { address, network_mode, bridge: None };
 
         let request = creation(part, &container, NodeId([9; 32]), &route, &ports);

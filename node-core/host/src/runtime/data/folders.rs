@@ -151,7 +151,8 @@ impl DataFolders {
         start: &DataStart,
         exclude: &[String],
     ) -> io::Result<DataOutcome> {
-        let (place, path) = (self.place(name), self.place_path(name));
+        let place = self.place(name);
+        let path = self.place_path(name);
         let mut folder = place.folder.lock();
         let has_files = path.join(FILES).is_dir();
         let before = self.update(name, |catalog| match (&catalog.folder, has_files) {
@@ -259,7 +260,8 @@ impl DataFolders {
 
     /// Turns a closed folder into the staged files, provided that it still equals `version`.
     pub(crate) fn retire(&self, name: &Name, version: &Version) -> io::Result<()> {
-        let (place, path) = (self.place(name), self.place_path(name));
+        let place = self.place(name);
+        let path = self.place_path(name);
         let mut folder = place.folder.lock();
         let is_spare = || {
             let catalog = self.catalog(name);
@@ -292,7 +294,8 @@ impl DataFolders {
         content: ContentId,
         cause: SnapshotCause,
     ) -> io::Result<()> {
-        let (place, _guard) = (self.place(name), self.guard());
+        let place = self.place(name);
+        let _guard = self.guard();
         let folder = place.folder.lock();
         if folder.has_instance {
             return Err(io::Error::other(format!("{name} has started again")));
@@ -305,7 +308,8 @@ impl DataFolders {
     /// Keeps the files of a snapshot ready, so that a start writes only later changes. Does nothing
     /// while the folder is in use, or if the files would take the last tenth of the disk.
     pub(crate) fn stage(&self, name: &Name, files: SnapshotFiles) -> io::Result<()> {
-        let (place, staged) = (self.place(name), self.place_path(name).join(STAGED));
+        let place = self.place(name);
+        let staged = self.place_path(name).join(STAGED);
         let _staging = place.staging.lock();
         if self.catalog(name).folder.as_ref().is_some_and(|folder| folder.is_open()) {
             return Ok(());
@@ -351,7 +355,8 @@ impl DataFolders {
         name: &Name,
         change: impl FnOnce(&mut Catalog),
     ) -> io::Result<Arc<Catalog>> {
-        let (place, path) = (self.place(name), self.place_path(name));
+        let place = self.place(name);
+        let path = self.place_path(name);
         let _writing = place.writing.lock();
         let before = Arc::clone(&place.catalog.read());
         let mut catalog = Catalog::clone(&before);
@@ -360,7 +365,9 @@ impl DataFolders {
             return Ok(before);
         }
         catalog.revision += 1;
-        let (owner, old, new) = (owner_of(name), contents(&before), contents(&catalog));
+        let owner = owner_of(name);
+        let old = contents(&before);
+        let new = contents(&catalog);
         let both: Vec<ContentId> =
             old.iter().chain(new.iter().filter(|it| !old.contains(it))).copied().collect();
         if both != old {
@@ -407,7 +414,8 @@ impl DataFolders {
             Option<ContentId>,
         ) -> Result<T, ContentError>,
     ) -> io::Result<T> {
-        let (path, catalog) = (self.path(name), self.catalog(name));
+        let path = self.path(name);
+        let catalog = self.catalog(name);
         let last = folder.scanned.or(catalog.folder_snapshot().map(|it| it.files.content));
         loop {
             match read(&self.content, name, &path, &catalog.exclude, last) {

@@ -35,7 +35,8 @@ impl HostInner {
                 break fetched?;
             }
         }
-        let (name, snapshot) = (name.clone(), snapshot.clone());
+        let name = name.clone();
+        let snapshot = snapshot.clone();
         self.on_disk(move |folders| folders.add(&name, snapshot)).await.map_err(failed)
     }
 

@@ -209,7 +209,8 @@ impl OpenSession {
 
     /// Reads the schemas from the list of tools.
     async fn read_schemas(&self) -> Result<ToolSchemas, NodeApiError> {
-        let (mut schemas, mut params) = (ToolSchemas::new(), Members::new());
+        let mut schemas = ToolSchemas::new();
+        let mut params = Members::new();
         for _ in 0..mcp::MAX_PAGES {
             let page = mcp::encode(&params);
             let (response, _) = self.send("tools/list", page.get().as_bytes(), 0).await?;
@@ -355,7 +356,8 @@ impl Drop for HttpRequest {
         if self.is_answered || self.session.lifecycle == McpLifecycle::Stateless {
             return;
         }
-        let (session, id) = (Arc::clone(&self.session), self.id);
+        let session = Arc::clone(&self.session);
+        let id = self.id;
         if let Ok(runtime) = Handle::try_current() {
             let cancel = async move {
                 let body = notification("cancelled", &format!(r#"{{"requestId":{id}}}"#));
@@ -492,7 +494,8 @@ mod tests {
             }
             request
         };
-        let (session, progress) = (HttpSession::default(), mpsc::channel(1).0);
+        let session = HttpSession::default();
+        let progress = mpsc::channel(1).0;
         let params = br#"{"name":"a","arguments":{"b":7}}"#;
         let call = session.request(port, McpRequest { method: "tools/call", params, progress });
 
@@ -517,7 +520,8 @@ mod tests {
             }
             reply(&server, r#""id":0,"result":{"tools":[]}"#).await
         };
-        let (session, progress) = (HttpSession::default(), mpsc::channel(1).0);
+        let session = HttpSession::default();
+        let progress = mpsc::channel(1).0;
         let request = McpRequest { method: "tools/call", params: br#"{"name":"a"}"#, progress };
 
         let answer = tokio::select! {
@@ -537,7 +541,8 @@ mod tests {
             let (mut stream, _) = server.accept().await.unwrap();
             assert_ne!(stream.read(&mut [0; 1_024]).await.unwrap(), 0);
         };
-        let (session, progress) = (HttpSession::default(), mpsc::channel(1).0);
+        let session = HttpSession::default();
+        let progress = mpsc::channel(1).0;
         let request = McpRequest { method: "tools/call", params: br#"{"name":"a"}"#, progress };
 
         let (answer, ()) = tokio::join!(session.request(port, request), serve);

@@ -35,7 +35,8 @@ pub(crate) fn refusal(path: &Path, name: &str) -> Option<String> {
     if is_native(&head) || is_registered(path, &head) {
         return None;
     }
-    let (os, arch) = (std::env::consts::OS, std::env::consts::ARCH);
+    let os = std::env::consts::OS;
+    let arch = std::env::consts::ARCH;
     Some(if head.contains(&0) {
         format!("it is no program for {os} on {arch}")
     } else {

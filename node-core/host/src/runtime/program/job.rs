@@ -119,7 +119,8 @@ async fn store(
     spool: JobSpool,
 ) -> io::Result<()> {
     // Most jobs write little: the rest of the memory stays untouched.
-    let (mut mask, mut bytes) = (StreamMask::new(mask), Vec::<u8>::with_capacity(READ_SIZE));
+    let mut mask = StreamMask::new(mask);
+    let mut bytes = Vec::<u8>::with_capacity(READ_SIZE);
     loop {
         bytes.clear();
         let length = from.read_buf(&mut bytes).await?;

@@ -141,7 +141,9 @@ impl Mailbox {
         let line = message::begin_call(call);
         let place = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
         let (reply, result) = oneshot::channel();
-        let (place, begun, trace) = (Some(place), call.begun.clone(), call.trace);
+        let place = Some(place);
+        let begun = call.begun.clone();
+        let trace = call.trace;
         let waiting = MailboxWaiter { reply, place, begun, trace };
         let rank = self.queue(call.priority, true, QueuedMessage::Call(line, waiting))?;
         Ok(PendingAnswer { result, rank, instance: Arc::clone(instance) })
@@ -313,7 +315,8 @@ impl Mailbox {
     pub(crate) fn close(&self) {
         let mut state = self.0.lock();
         let Some(lines) = state.lines.take() else { return };
-        let (open, waiting) = (state.open, state.queue.drain());
+        let open = state.open;
+        let waiting = state.queue.drain();
         drop(state);
         for message in waiting {
             match message {

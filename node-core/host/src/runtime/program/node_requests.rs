@@ -39,7 +39,8 @@ impl NodeRequests {
             send_line(&instance, message::answer(&id, Err(NodeApiError::busy())));
             return;
         }
-        let (agent_api, trace) = (Arc::clone(&self.agent_api), trace_of(&instance));
+        let agent_api = Arc::clone(&self.agent_api);
+        let trace = trace_of(&instance);
         self.served.spawn(async move {
             let asked = agent_api.request(instance.identity(), &method, params, trace).await;
             send_line(&instance, message::answer(&id, asked));

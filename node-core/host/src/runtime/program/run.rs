@@ -152,7 +152,8 @@ async fn start(
                 tasks.push(Task::spawn(async move {
                     let _program_gone = mcp::write(stdin, lines).await;
                 }));
-                let (instance, log) = (Arc::clone(part.instance), part.log.clone());
+                let instance = Arc::clone(part.instance);
+                let log = part.log.clone();
                 Task::spawn(mcp::read(stdout, instance, log, signal))
             } else {
                 let first = initialize(programs, part);
@@ -418,7 +419,8 @@ mod tests {
 
     #[test]
     fn programs_find_the_command_line_beside_the_node() {
-        let (folders, program) = (search_path().unwrap(), env::current_exe().unwrap());
+        let folders = search_path().unwrap();
+        let program = env::current_exe().unwrap();
 
         assert!(env::split_paths(&folders).any(|folder| Some(&*folder) == program.parent()));
     }

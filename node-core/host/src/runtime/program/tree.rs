@@ -107,7 +107,8 @@ pub(crate) fn resume_below(_: &Path) {}
 impl StoppedProcesses {
     /// Stops the descendants of a stopped group, until no further one appears.
     fn add_all(&mut self, group: Pid) -> io::Result<()> {
-        let (group, begun) = (group.as_raw_pid(), Instant::now());
+        let group = group.as_raw_pid();
+        let begun = Instant::now();
         loop {
             let family = family(group)?;
             let mut is_complete = family.keys().all(|id| is_stopped(*id));
@@ -209,7 +210,9 @@ fn processes() -> io::Result<Vec<ProcessEntry>> {
     let output = std::process::Command::new("ps").args(columns).output()?;
     let entry = |line: &str| {
         let mut numbers = line.split_whitespace().map_while(|number| number.parse().ok());
-        let (id, parent, group) = (numbers.next()?, numbers.next()?, numbers.next()?);
+        let id = numbers.next()?;
+        let parent = numbers.next()?;
+        let group = numbers.next()?;
         // Only Linux has the mark.
         Some(ProcessEntry { id, parent, group, program: None })
     };
@@ -277,7 +280,8 @@ mod tests {
 
     #[test]
     fn concurrent_readers_share_one_process_table() {
-        let (table, asked) = (ProcessTable(Mutex::new(None)), Instant::now());
+        let table = ProcessTable(Mutex::new(None));
+        let asked = Instant::now();
 
         let first = table.since(asked).unwrap();
 
@@ -300,7 +304,8 @@ mod tests {
             let mut output = BufReader::new(program.stdout.take().unwrap());
             let mut line = String::new();
             output.read_line(&mut line).unwrap();
-            let (group, other) = (Pid::from_child(&program), line.trim().parse().unwrap());
+            let group = Pid::from_child(&program);
+            let other = line.trim().parse().unwrap();
 
             kill_process_group(group, Signal::STOP).unwrap();
             let stopped = stop_others(group).await.unwrap();

@@ -87,7 +87,8 @@ mod tests {
 
     #[test]
     fn warnings_that_differ_in_numbers_alone_are_written_once_and_then_counted() {
-        let (mut repeats, start) = (Repeats::default(), Instant::now());
+        let mut repeats = Repeats::default();
+        let start = Instant::now();
         let mut written = |after_s: u64, event: &str| {
             repeats.note(event.as_bytes(), start + Duration::from_secs(after_s))
         };

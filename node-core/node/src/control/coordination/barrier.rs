@@ -50,7 +50,8 @@ pub(crate) async fn wait_at_barrier(
 ) -> ApiResult<BarrierPassed> {
     let WaitAtBarrier { barrier, parties, .. } = asked;
     let session = session(caller.name(asked.session)?, asked.key.as_ref())?;
-    let (wait, key) = (check_wait(Some(asked.wait_ms))?, key(asked.key)?);
+    let wait = check_wait(Some(asked.wait_ms))?;
+    let key = key(asked.key)?;
     let arrive = Arrive { barrier, session, parties, wait, key };
     let (generation, outcome) = caller.primitives.consensus.arrive(arrive).await?;
     Ok(BarrierPassed { generation, outcome })

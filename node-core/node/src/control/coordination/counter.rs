@@ -107,7 +107,8 @@ pub(crate) async fn counter(caller: &Caller, asked: ReadCounter) -> ApiResult<Co
 }
 
 pub(crate) async fn discard(control: &Control, asked: RemoveCounter) -> ApiResult<()> {
-    let (caller, RemoveCounter { counter }) = (&control.caller, asked);
+    let caller = &control.caller;
+    let RemoveCounter { counter } = asked;
     match scope::resolve_path(caller, Named::Counter, &counter, None).await? {
         AccessPath::Agree => {
             propose(caller, CoordinationCommand::Discard { counter }, None).await.map(drop)

@@ -79,10 +79,12 @@ pub(in crate::control) async fn export(
 }
 
 async fn write_export(node: NodeHandle, name: Name, folder: PathBuf) -> ApiResult<WrittenSnapshot> {
-    let (spec, history) =
-        (replace::data_spec(&node, &name).await?, History::tips(&node, &name).await?);
-    let (newest, content) = (history.select(None)?, &node.parts.content);
-    let (snapshot, _guard) = (&newest.snapshot, content.store().guard());
+    let spec = replace::data_spec(&node, &name).await?;
+    let history = History::tips(&node, &name).await?;
+    let newest = history.select(None)?;
+    let content = &node.parts.content;
+    let snapshot = &newest.snapshot;
+    let _guard = content.store().guard();
     let id = snapshot.files.content;
     fetch_intact(content, id, &newest).await?;
     if let Some(tree) = program_tree(&spec) {
@@ -158,7 +160,8 @@ pub(in crate::control) async fn import(
     control: &Control,
     request: ImportData,
 ) -> ApiResult<Vec<ImportedData>> {
-    let (folder, node) = (local_folder(&request.folder)?, control.node.clone());
+    let folder = local_folder(&request.folder)?;
+    let node = control.node.clone();
     let searched = folder.clone();
     let found = node.parts.content.run(move |_| Ok(find_all(&searched)?)).await;
     let mut found = found.map_err(|error| unusable(&folder, error))?;
@@ -239,7 +242,8 @@ fn find(folder: &Path) -> io::Result<Option<FoundExport>> {
 }
 
 fn read(folder: PathBuf) -> io::Result<FoundExport> {
-    let (record, spec) = (read_json(&folder.join(RECORD))?, read_json(&folder.join(SPEC))?);
+    let record = read_json(&folder.join(RECORD))?;
+    let spec = read_json(&folder.join(SPEC))?;
     Ok(FoundExport { folder, record, spec })
 }
 

@@ -27,12 +27,14 @@ pub(in crate::control) async fn files(
     request: ListDataFiles,
 ) -> ApiResult<FileListing> {
     let ListDataFiles { name, snapshot, path, limit } = request;
-    let (limit, content) = (checked_limit(limit)?, &control.node.parts.content);
+    let limit = checked_limit(limit)?;
+    let content = &control.node.parts.content;
     let path = inner_path(path.as_deref())?.unwrap_or_default();
     let history = History::of(&control.node, &name).await?;
     let selected = history.select(snapshot.as_deref())?;
     let _guard = content.store().guard();
-    let (id, folder) = (fetch_pages(content, &selected).await?, path.clone());
+    let id = fetch_pages(content, &selected).await?;
+    let folder = path.clone();
     let listed = content.run(move |store| Ok(children(&folder, store.list(id, &folder)?))).await;
     let mut entries = or_other_snapshot(content, &history, &path, listed).await?;
     let total = entries.len() as u64;
@@ -45,11 +47,14 @@ pub(in crate::control) async fn diff(
     request: DiffData,
 ) -> ApiResult<FileChanges> {
     let DiffData { name, from, to, limit } = request;
-    let (limit, content) = (checked_limit(limit)?, &control.node.parts.content);
+    let limit = checked_limit(limit)?;
+    let content = &control.node.parts.content;
     let history = History::of(&control.node, &name).await?;
-    let (from, to) = (history.select(Some(&from))?, history.select(to.as_deref())?);
+    let from = history.select(Some(&from))?;
+    let to = history.select(to.as_deref())?;
     let _guard = content.store().guard();
-    let (from, to) = (fetch_pages(content, &from).await?, fetch_pages(content, &to).await?);
+    let from = fetch_pages(content, &from).await?;
+    let to = fetch_pages(content, &to).await?;
     let all = content.run(move |store| store.diff(from, to)).await?;
     let row = |change: &FileChange| {
         let (file, kind) = match change {
@@ -67,7 +72,8 @@ pub(in crate::control) async fn download(
     request: DownloadData,
 ) -> ApiResult<WrittenSnapshot> {
     let DownloadData { name, snapshot, path, folder } = request;
-    let (path, folder) = (inner_path(path.as_deref())?, local_folder(&folder)?);
+    let path = inner_path(path.as_deref())?;
+    let folder = local_folder(&folder)?;
     let content = &control.node.parts.content;
     let target = folder.clone();
     let checked = content.run(move |_| Ok(check_empty(&target)?)).await;
@@ -112,7 +118,8 @@ pub(super) async fn only_path(
     source: &SelectedSnapshot,
     path: PathBuf,
 ) -> ApiResult<StoredFolder> {
-    let (id, scope) = (source.snapshot.files.content, path.clone());
+    let id = source.snapshot.files.content;
+    let scope = path.clone();
     // The pages of the path may suffice.
     drop(fetch_pages(content, source).await);
     let tree = content.run(move |store| store.graft(None, id, &scope)).await;

@@ -68,7 +68,8 @@ impl KnownData {
 
     /// Returns the standing of a snapshot; `None` if it is later than the newest that the node knows.
     fn standing(&self, snapshot: &DataSnapshot) -> Option<SnapshotStanding> {
-        let (status, id) = (&self.status, snapshot.id());
+        let status = &self.status;
+        let id = snapshot.id();
         if let Some(conflict) = status.conflicts.iter().find(|it| it.snapshot.id() == id) {
             let is_minor = conflict.is_minor;
             return Some(if is_minor {
@@ -125,7 +126,8 @@ impl History {
                 });
             }
         }
-        let (mut stored, mut silent) = (BTreeMap::new(), Vec::new());
+        let mut stored = BTreeMap::new();
+        let mut silent = Vec::new();
         for (member, answer) in join_all(questions).await {
             let Ok(snapshots) = answer else {
                 silent.push(member);

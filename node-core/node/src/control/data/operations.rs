@@ -72,8 +72,10 @@ mod tests {
 
     #[tokio::test]
     async fn operation_ends_without_its_client_and_excludes_another() {
-        let (operations, name) = (DataOperations::default(), Name::new("notes").unwrap());
-        let ((go, may_go), (ended, has_ended)) = (oneshot::channel(), oneshot::channel());
+        let operations = DataOperations::default();
+        let name = Name::new("notes").unwrap();
+        let (go, may_go) = oneshot::channel();
+        let (ended, has_ended) = oneshot::channel();
         let work = async move {
             may_go.await.unwrap_or(());
             Ok(ended.send(()).is_ok())

@@ -28,7 +28,8 @@ pub(super) fn unusable(folder: &Path, reason: impl Display) -> BackupError {
 
 /// Returns the path in a snapshot that a text names; `None` for the root.
 pub(super) fn inner_path(text: Option<&str>) -> Result<Option<PathBuf>, BackupError> {
-    let (text, mut inside) = (text.unwrap_or_default(), PathBuf::new());
+    let text = text.unwrap_or_default();
+    let mut inside = PathBuf::new();
     for part in unescape(text).components() {
         match part {
             Component::Normal(name) => inside.push(name),

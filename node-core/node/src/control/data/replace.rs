@@ -52,7 +52,8 @@ pub(in crate::control) async fn put(
     control: &Control,
     request: PutData,
 ) -> ApiResult<SnapshotView> {
-    let (node, name) = (control.node.clone(), request.name.clone());
+    let node = control.node.clone();
+    let name = request.name.clone();
     let folder = local_folder(&request.folder)?;
     let work = async move {
         let spec = data_spec(&node, &name).await?;
@@ -70,10 +71,13 @@ pub(in crate::control) async fn restore(
     request: RestoreData,
 ) -> ApiResult<SnapshotView> {
     let RestoreData { name, snapshot, path } = request;
-    let (node, agent, path) = (control.node.clone(), name.clone(), inner_path(path.as_deref())?);
+    let node = control.node.clone();
+    let agent = name.clone();
+    let path = inner_path(path.as_deref())?;
     let work = async move {
         data_spec(&node, &name).await?;
-        let (history, store) = (History::of(&node, &name).await?, &node.parts.content);
+        let history = History::of(&node, &name).await?;
+        let store = &node.parts.content;
         let source = history.select(Some(&snapshot))?;
         let _guard = store.store().guard();
         let content = match path.clone() {
@@ -94,7 +98,8 @@ pub(in crate::control) async fn restore(
 
 pub(in crate::control) async fn start(control: &Control, request: StartWithData) -> ApiResult<()> {
     let StartWithData { spec, pin, folder } = request;
-    let (node, folder) = (control.node.clone(), local_folder(&folder)?);
+    let node = control.node.clone();
+    let folder = local_folder(&folder)?;
     prepare_start(control, &spec).await?;
     let names: Vec<Name> = spec.instances().collect();
     let work = async move {
@@ -171,7 +176,8 @@ pub(super) async fn store_folder(
     folder: PathBuf,
     exclude: Vec<String>,
 ) -> ApiResult<StoredFolder> {
-    let (name, source) = (name.clone(), folder.clone());
+    let name = name.clone();
+    let source = folder.clone();
     let stored = node.parts.content.run(move |store| {
         let source = fs::canonicalize(source)?;
         if !source.is_dir() {

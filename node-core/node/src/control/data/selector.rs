@@ -51,7 +51,8 @@ impl SnapshotSelector {
         &self,
         history: &'a DataHistory,
     ) -> Result<&'a SnapshotView, BackupError> {
-        let (name, all) = (history.name.clone(), &history.snapshots);
+        let name = history.name.clone();
+        let all = &history.snapshots;
         let mut line = all.iter().filter(|snapshot| {
             matches!(snapshot.standing, SnapshotStanding::Newest | SnapshotStanding::Earlier)
                 || snapshot.standing == SnapshotStanding::Removed && !history.has_agent

@@ -11,8 +11,7 @@ impl EventQuery {
     pub(super) fn stored(self) -> ApiResult<covey_store::StoreEventQuery> {
         let Self { kinds, origin, name, correlation, parent, text, since, until, .. } = self;
         let cursor = |field: &str, text: Option<String>| {
-            let parse =
-                |text: String| text.parse().ok().ok_or_else(|| ErrorCode::bad_value(field, text));
+            let parse = |text: String| text.parse().map_err(|_| ErrorCode::bad_value(field, text));
             text.map(parse).transpose()
         };
         Ok(covey_store::StoreEventQuery {
@@ -67,7 +66,7 @@ pub(crate) async fn follow(control: &Control, request: FollowEvents) -> ApiResul
 }
 
 fn position(text: &str) -> ApiResult<FollowPosition> {
-    text.parse().ok().ok_or_else(|| ErrorCode::bad_value("position", text).into())
+    text.parse().map_err(|_| ErrorCode::bad_value("position", text).into())
 }
 
 fn followed_view(followed: Followed) -> EventsFollowed {

@@ -35,7 +35,8 @@ pub(crate) async fn subscribe(caller: &Caller, request: SubscribeEvents) -> ApiR
     let kinds = request.kinds.unwrap_or_default();
     kinds.iter().try_for_each(|kind| check_kind(kind))?;
     let agent = caller.resident(request.agent)?;
-    let (store, host) = (caller.store.clone(), caller.messages().host().clone());
+    let store = caller.store.clone();
+    let host = caller.messages().host().clone();
     caller.messages().event_feeds().start(EventFeed { store, host, agent, kinds }).await?;
     Ok(())
 }

@@ -72,7 +72,8 @@ pub(super) async fn put(State(shared): HttpContext, body: Body) -> ApiResult<Jso
     shared.control.authorise(ROLE).await?;
     let content = &shared.control.node.parts.content;
     let archive = StreamReader::new(Box::pin(moving(body.into_data_stream())));
-    let (mut archive, guard) = (SyncIoBridge::new(archive), content.store().guard());
+    let mut archive = SyncIoBridge::new(archive);
+    let guard = content.store().guard();
     let stored = content.run(move |store| {
         let stored = store.put_archive(&mut archive);
         if stored.is_err() {
@@ -101,16 +102,18 @@ pub(super) async fn get(
     shared.control.authorise(ROLE).await?;
     let invalid =
         || ErrorCode::BadArguments { reason: "an id has 64 hexadecimal digits".to_owned() };
-    let id: ContentId = id.parse().ok().ok_or_else(invalid)?;
+    let id: ContentId = id.parse().map_err(|_| invalid())?;
     let address = uri.into_parts().path_and_query;
     let holder: Option<NodeId> =
         address.and_then(|address| address.query()?.strip_prefix("from=")?.parse().ok());
     let content = &shared.control.node.parts.content;
     let guard = content.store().guard();
     content.fetch(id, holder.as_slice()).await?;
-    let (store, runtime) = (content.store().clone(), Handle::current());
+    let store = content.store().clone();
+    let runtime = Handle::current();
     let body = streamed(move |pipe| {
-        let (pipe, _guard) = (ClientPipe { pipe: pipe.into_inner(), runtime }, guard);
+        let pipe = ClientPipe { pipe: pipe.into_inner(), runtime };
+        let _guard = guard;
         store.write_archive(id, pipe).map_err(io::Error::other)
     });
     Ok(([(header::CONTENT_TYPE, "application/x-tar")], body).into_response())

@@ -56,7 +56,8 @@ pub(super) async fn open(
 
 async fn serve(shared: Arc<HttpState>, socket: WebSocket) {
     let (messages, queue) = mpsc::channel(FRAMES);
-    let (mut close, open) = (shared.close.clone(), BTreeSet::new());
+    let mut close = shared.close.clone();
+    let open = BTreeSet::new();
     let mut jobs = ClientJobs { shared, open, messages, tasks: JoinSet::new() };
     tokio::select! {
         () = jobs.run(socket, queue) => {}

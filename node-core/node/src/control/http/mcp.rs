@@ -131,7 +131,8 @@ async fn post(
     };
     if matches!(&**method, "tools/call" | "subscriptions/listen") {
         let (to, mut messages) = mpsc::channel(MESSAGES);
-        let (mut tasks, key) = (JoinSet::new(), (session, id.get().to_owned()));
+        let mut tasks = JoinSet::new();
+        let key = (session, id.get().to_owned());
         let call = tasks.spawn(run(server, lifecycle, (id.clone(), method.clone(), params), to));
         shared.mcp_calls.add(key, call);
         let mut first = None;
@@ -239,7 +240,8 @@ fn on_message(
     calls: &mut SocketCalls,
     to: &mpsc::Sender<String>,
 ) -> Option<String> {
-    let (server, to) = (server.clone(), to.clone());
+    let server = server.clone();
+    let to = to.clone();
     match (id, method.as_deref()) {
         (Some(id), Some(method)) => {
             return match lifecycle(stated_revision(&params).as_deref(), &params) {

@@ -176,7 +176,8 @@ pub(crate) async fn transfer(caller: &Caller, asked: TransferCredits) -> ApiResu
 
 pub(crate) async fn hold(caller: &Caller, asked: HoldCredits) -> ApiResult<CreditsHeld> {
     let HoldCredits { to, amount, duration_ms, key: text } = asked;
-    let (from, span) = (caller.party.party(), Duration::from_millis(duration_ms));
+    let from = caller.party.party();
+    let span = Duration::from_millis(duration_ms);
     let act = LedgerCommand::Hold { from, to, amount, span };
     let done = caller.market.propose(act, key(text)?).await?;
     let EconomicsResponse::Ledger(LedgerResponse::Held { hold, .. }) = done else {

@@ -34,10 +34,12 @@ const START_MS: u64 = 60_000;
 
 /// Returns the tools of Covey that a client may use.
 fn own_tools(options: &McpOptions) -> impl Iterator<Item = OwnTool> {
-    let (is_apart, access) = (options.agent.is_some(), options.access);
+    let is_apart = options.agent.is_some();
+    let access = options.access;
     let tool =
         |name, description, arguments, access| OwnTool { name, description, arguments, access };
-    let (text, number) = (json!({ "type": "string" }), json!({ "type": "integer", "minimum": 0 }));
+    let text = json!({ "type": "string" });
+    let number = json!({ "type": "integer", "minimum": 0 });
     let words = json!({ "type": "array", "items": text });
     let tools = [
         tool(
@@ -182,7 +184,8 @@ fn content(text: &str, is_error: bool) -> Box<RawValue> {
 
 async fn run(control: &Control, tool: &str, arguments: Value) -> ApiResult<Value> {
     let argument = |name: &str| arguments.get(name).cloned().unwrap_or_default();
-    let (name, computer) = (argument("name"), argument("computer"));
+    let name = argument("name");
+    let computer = argument("computer");
     match tool {
         "covey_list_agents" => agents(control).await,
         "covey_read_logs" => control.call("agent.logs", arguments).await,
@@ -285,7 +288,8 @@ mod tests {
 
     #[test]
     fn read_only_client_gets_read_only_tools() {
-        let (reads, all) = (McpOptions::default(), McpAccess::Change);
+        let reads = McpOptions::default();
+        let all = McpAccess::Change;
         let changes = McpOptions { access: all, ..McpOptions::default() };
         let only = McpOptions { agent: "files".parse().ok(), access: all, searches: false };
 
@@ -298,7 +302,8 @@ mod tests {
 
     #[test]
     fn accepted_job_has_its_number_also_if_its_result_cannot_be_read() {
-        let (read, error) = (json!({ "job": 7, "exit": 0 }), ApiError::from(ErrorCode::NoAnswer));
+        let read = json!({ "job": 7, "exit": 0 });
+        let error = ApiError::from(ErrorCode::NoAnswer);
         let unread = json!({ "job": 7, "error": error.to_string() });
 
         assert_eq!(accepted_job(&json!(7), Ok(read.clone())), read);

@@ -73,7 +73,8 @@ pub struct Unsubscribe {
 
 pub(crate) async fn publish(caller: &Caller, request: Publish) -> ApiResult<Published> {
     let Publish { topic, body, timeout_ms, session } = request;
-    let (actor, timeout) = (caller.name(session)?, timeout(timeout_ms, caller)?);
+    let actor = caller.name(session)?;
+    let timeout = timeout(timeout_ms, caller)?;
     let messages = caller.messages();
     let members = messages.members(group_of(&topic)?).await?;
     let names = members.into_iter().filter_map(|member| member.agent).collect();
@@ -117,7 +118,7 @@ fn subscriber(caller: &Caller, agent: Option<Name>) -> ApiResult<Name> {
 
 fn group_of(topic: &Name) -> ApiResult<Name> {
     let group = format!("topic/{topic}").parse();
-    group.ok().ok_or_else(|| ErrorCode::bad_value("topic", topic.as_str()).into())
+    group.map_err(|_| ErrorCode::bad_value("topic", topic.as_str()).into())
 }
 
 #[cfg(test)]
@@ -126,7 +127,8 @@ mod tests {
 
     #[test]
     fn subscribers_get_the_publisher_from_the_node() {
-        let (topic, me) = (Name::new("news").unwrap(), Name::new("me").unwrap());
+        let topic = Name::new("news").unwrap();
+        let me = Name::new("me").unwrap();
 
         let params = message(&topic, &json!(1), Some(&me));
 

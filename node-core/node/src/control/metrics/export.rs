@@ -88,7 +88,8 @@ pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResu
                 for (place, point) in (0_u64..).zip(points) {
                     let Some(point) = *point else { continue };
                     let second = window.from + place * u64::from(window.step);
-                    let (at, node) = (Wall(second * 1_000), (node, name.as_str()));
+                    let at = Wall(second * 1_000);
+                    let node = (node, name.as_str());
                     text.add(&MetricsRow {
                         at,
                         node,

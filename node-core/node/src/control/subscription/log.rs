@@ -45,7 +45,8 @@ impl LogFeed {
     const LOG_LINES: u32 = 500;
 
     pub(super) fn new(frames: FrameWriter, name: Name) -> Self {
-        let (tail, due) = (LogTail::default(), Instant::now());
+        let tail = LogTail::default();
+        let due = Instant::now();
         Self { frames, name, tail, source: None, last_error: None, due }
     }
 

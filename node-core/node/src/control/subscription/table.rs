@@ -40,7 +40,8 @@ impl TableFeed {
         views: watch::Receiver<Arc<Views>>,
         sight: DeferredChanges,
     ) -> Self {
-        let (frames, due) = (FrameWriter::new(id, &topic), Instant::now());
+        let frames = FrameWriter::new(id, &topic);
+        let due = Instant::now();
         Self { frames, topic, views, sent: None, deferred: sight, changed: true, due }
     }
 

@@ -23,7 +23,8 @@ use crate::control::{
 #[tokio::test]
 async fn insufficient_role_is_refused_before_any_effect() {
     let site = Site::new();
-    let (host, observer) = (site.start("otter").await, site.start("heron").await);
+    let host = site.start("otter").await;
+    let observer = site.start("heron").await;
     join(&observer, &host, "observer").await;
 
     for entry in COMMANDS.iter().filter(|entry| entry.role > Role::Observer) {
@@ -38,7 +39,8 @@ async fn insufficient_role_is_refused_before_any_effect() {
 #[tokio::test]
 async fn worker_may_cancel_its_work_and_not_revoke_leases() {
     let site = Site::new();
-    let (host, worker) = (site.start("otter").await, site.start("heron").await);
+    let host = site.start("otter").await;
+    let worker = site.start("heron").await;
     join(&worker, &host, "worker").await;
     let task = json!({ "capabilities": ["dig"], "method": "dig" });
     let submitted = worker.call("task.submit", json!({ "tasks": [&task] })).await.unwrap();
@@ -122,7 +124,8 @@ async fn only_one_open_invite_admits_an_admin_unless_chosen() {
 #[tokio::test]
 async fn join_waits_until_the_host_of_the_invite_is_nearby() {
     // Each node uses a separate discovery folder.
-    let ((_site, host), (_other, joiner)) = (alone().await, alone().await);
+    let (_site, host) = alone().await;
+    let (_other, joiner) = alone().await;
     let begun = clock::wall().0;
     let made = host.call("invite.create", json!({ "ttl_ms": 60_000 })).await.unwrap();
     assert!(joiner.view_now().await.unwrap().pairing.nearby.is_empty());
@@ -232,7 +235,8 @@ async fn omitted_scope_defaults_to_that_of_the_existing_name() {
     let name = |text| Name::new(text).unwrap();
     scopes(&control).await;
     // Simulates the two sides of a partition, each of which uses another scope.
-    let (primitives, counter) = (&control.caller.primitives, name("split"));
+    let primitives = &control.caller.primitives;
+    let counter = name("split");
     let alone = CrdtCommand::Count { counter: counter.clone(), by: 1 };
     primitives.change(alone).await.unwrap();
     primitives.consensus.propose(CoordinationCommand::Add { counter, by: 1 }, None).await.unwrap();
@@ -250,7 +254,8 @@ async fn omitted_scope_defaults_to_that_of_the_existing_name() {
         (&read["found"]["version"], &read["found"]["scope"]),
         (&note["version"], &json!("local"))
     );
-    let (visits, scope) = (name("visits"), ReplicationScope::Global);
+    let visits = name("visits");
+    let scope = ReplicationScope::Global;
     let reason = Box::new(CoordinationError::OtherScope { name: visits, scope });
     assert_eq!(other, ErrorCode::CoordinationRejected { reason });
     let reason = Box::new(CoordinationError::Ambiguous { name: name("split") });
@@ -325,7 +330,8 @@ async fn settings_are_changed_compared_and_rolled_back() {
     let back = ask("setting.roll_back", json!({ "to": first, "expected": second })).await;
     let history = ask("setting.history", json!({ "after": first })).await;
 
-    let (key, value) = (Name::new("locks.lease").unwrap(), "soon".to_owned());
+    let key = Name::new("locks.lease").unwrap();
+    let value = "soon".to_owned();
     let reason = SettingsError::Invalid { key, value, problem: SettingProblem::NotDuration };
     assert_eq!(problem, ErrorCode::SettingsRejected { reason: Box::new(reason) });
     let edit = json!([{ "key": "logs.lines", "target": node, "old": null, "new": "50" }]);
@@ -414,7 +420,8 @@ fn long_key() -> String {
 }
 
 fn agent(control: &Control, name: &str) -> Caller {
-    let (name, capabilities) = (Name::new(name).unwrap(), Arc::default());
+    let name = Name::new(name).unwrap();
+    let capabilities = Arc::default();
     control.caller.for_agent(AgentIdentity { name, epoch: covey_types::Epoch(1), capabilities })
 }
 

@@ -25,7 +25,8 @@ struct Person<'a> {
 
 #[tokio::test]
 async fn every_command_does_what_its_name_says() {
-    let (site, done) = (Site::new(), RefCell::default());
+    let site = Site::new();
+    let done = RefCell::default();
     let person = async |name| {
         let control = site.start(name).await;
         Person { door: open(&control).await, control, done: &done }

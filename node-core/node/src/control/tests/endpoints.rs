@@ -148,7 +148,8 @@ async fn request_without_the_token_of_this_launch_is_refused() {
 #[tokio::test]
 async fn worker_exchanges_no_files() {
     let site = Site::new();
-    let (host, worker) = (site.start("otter").await, site.start("heron").await);
+    let host = site.start("otter").await;
+    let worker = site.start("heron").await;
     join(&worker, &host, "worker").await;
     let door = open(&worker).await;
     let token = Token::new(TOKEN).reveal();
@@ -166,7 +167,8 @@ async fn worker_exchanges_no_files() {
 #[tokio::test]
 async fn prometheus_metrics_require_the_token() {
     let (_site, _, door) = opened().await;
-    let (host, token) = (door.address(), Token::new(TOKEN).reveal());
+    let host = door.address();
+    let token = Token::new(TOKEN).reveal();
     let head = format!("GET /metrics HTTP/1.1\r\nHost: {host}\r\n");
 
     let (refused, _) = exchange(&door, &head, "").await;
@@ -181,7 +183,8 @@ async fn prometheus_metrics_require_the_token() {
 #[tokio::test]
 async fn foreign_host_or_origin_is_refused_even_with_the_token() {
     let (_site, _, door) = opened().await;
-    let (ours, port) = (door.address().to_string(), door.address().port());
+    let ours = door.address().to_string();
+    let port = door.address().port();
     let token = Token::new(TOKEN).reveal();
 
     for (host, origin, expected) in [
@@ -298,7 +301,9 @@ async fn panel_opens_by_a_forwarded_port_and_guides_other_host_names() {
 #[tokio::test]
 async fn endpoint_proves_the_token_without_revealing_it() {
     let (_site, _, door) = opened().await;
-    let (token, nonce, port) = (Token::new(TOKEN), [7; 32], door.address().port());
+    let token = Token::new(TOKEN);
+    let nonce = [7; 32];
+    let port = door.address().port();
     let path = covey_types::ids::hex(&nonce);
     let head = format!("GET /api/proof/{path} HTTP/1.1\r\nHost: {}\r\n", door.address());
 
@@ -312,7 +317,8 @@ async fn endpoint_proves_the_token_without_revealing_it() {
 #[tokio::test]
 async fn address_without_the_token_opens_the_panel_once() {
     let (_site, _, door) = opened().await;
-    let (host, token) = (door.address(), Token::new(TOKEN).reveal());
+    let host = door.address();
+    let token = Token::new(TOKEN).reveal();
     let open = format!("GET /login/7f HTTP/1.1\r\nHost: {host}\r\n");
     let add = format!("POST /api/login/7f HTTP/1.1\r\nHost: {host}\r\n");
 
@@ -394,7 +400,8 @@ async fn endpoint_listens_on_loopback_only() {
 
 #[tokio::test]
 async fn panel_keeps_its_port_and_token_over_a_restart() {
-    let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let one = tempfile::tempdir().unwrap();
+    let other = tempfile::tempdir().unwrap();
     // A port that no other test tries first.
     let (_site, control, free) = opened().await;
     PersistedEndpoint::new(free.address().port(), Token::new(TOKEN)).write(one.path()).unwrap();
@@ -453,7 +460,8 @@ async fn opened() -> (Site, Control, HttpEndpoint) {
 
 /// Starts a node whose subscribers see the views that the test publishes.
 async fn published() -> (Site, Published, Control, HttpEndpoint) {
-    let ((site, control), views) = (alone().await, Published::new());
+    let (site, control) = alone().await;
+    let views = Published::new();
     let control = views.control(&control.node);
     let door = open(&control).await;
     (site, views, control, door)

@@ -315,7 +315,8 @@ async fn watcher_of_settings_misses_no_version() {
     let Some(Frame::Snapshot(first)) = settings.next().await else { panic!("no snapshot") };
     assert_eq!(first.rows.len(), 0);
 
-    let (second, third) = (set("2m").await, set("3m").await);
+    let second = set("2m").await;
+    let third = set("3m").await;
 
     let Some(Frame::Patch(told)) = settings.next().await else { panic!("no patch") };
     assert_eq!(versions(&told), [second, third]);
@@ -354,7 +355,8 @@ fn unknown_topic_is_refused() {
 const MOMENT: Duration = Duration::from_millis(250);
 
 fn subscribe(views: &Published, topic: &str) -> (TableFeed, Viewport) {
-    let (topic, sight) = (Topic::read(topic, json!({})).unwrap(), DeferredChanges::new());
+    let topic = Topic::read(topic, json!({})).unwrap();
+    let sight = DeferredChanges::new();
     let viewport = sight.viewport();
     (TableFeed::new(1, topic, views.0.subscribe(), sight), viewport)
 }

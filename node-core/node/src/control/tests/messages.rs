@@ -135,8 +135,8 @@ async fn response_can_be_fetched_later() {
         control.call("agent.result", json!({ "handle": handle, "wait_ms": wait_ms })).await
     };
 
-    let (asleep, awake) =
-        (submit("sleep", json!({ "ms": 600_000 })).await, submit("echo", json!([7])).await);
+    let asleep = submit("sleep", json!({ "ms": 600_000 })).await;
+    let awake = submit("echo", json!([7])).await;
 
     assert_eq!(result(asleep, 0).await.unwrap(), json!({ "pending": true }));
     assert_eq!(result(awake, 30_000).await.unwrap()["answer"]["value"], json!([7]));

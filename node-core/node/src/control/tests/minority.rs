@@ -9,7 +9,8 @@ use crate::control::{Control, ErrorCode};
 /// A node, after the only voter of its cluster was killed.
 async fn cut_off() -> (Site, Control) {
     let site = Site::new();
-    let (voter, left) = (site.start("otter").await, site.start("heron").await);
+    let voter = site.start("otter").await;
+    let left = site.start("heron").await;
     join(&left, &voter, "admin").await;
     voter.call("counter.add", json!({ "counter": "hits", "by": 7 })).await.unwrap();
     // Waits until this node has applied the voter's entries.

@@ -82,7 +82,8 @@ fn begin(
     host: &Host,
     (auction, phase): (u64, AuctionPhase),
 ) -> AbortHandle {
-    let (market, host) = (market.clone(), host.clone());
+    let market = market.clone();
+    let host = host.clone();
     if phase == AuctionPhase::Revealing {
         return tasks.spawn(opening::open_all(market, host, auction));
     }

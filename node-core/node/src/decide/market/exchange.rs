@@ -91,7 +91,8 @@ impl Market {
         act: impl Into<EconomicsCommand>,
         key: Option<IdempotencyKey>,
     ) -> Result<EconomicsResponse, ProposeError> {
-        let (group, limit) = (self.primitives.open_group().await?, PROPOSE_TIMEOUT);
+        let group = self.primitives.open_group().await?;
+        let limit = PROPOSE_TIMEOUT;
         let granted = group.propose(act.into(), key, limit).await?;
         if let ApplyResponse::Economics(done) = granted {
             Ok(done)

@@ -75,7 +75,8 @@ impl SealedBidStore {
     }
 
     fn path(&self, cluster: ClusterId, auction: u64, commitment: &[u8; 32]) -> PathBuf {
-        let (cluster, commitment) = (hex(&cluster.0), hex(commitment));
+        let cluster = hex(&cluster.0);
+        let commitment = hex(commitment);
         self.folder.join(format!("{cluster}-{auction}-{commitment}"))
     }
 }

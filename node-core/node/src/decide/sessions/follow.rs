@@ -36,7 +36,8 @@ pub(crate) fn start(base: &Base, rpc: NodeRpc) {
 
 /// Runs until the node stops.
 async fn follow(stewardship: Stewardship, rpc: NodeRpc) {
-    let (jobs, running) = (BTreeMap::new(), false);
+    let jobs = BTreeMap::new();
+    let running = false;
     let mut follow = SessionFollower {
         stewardship,
         rpc,
@@ -110,7 +111,8 @@ impl SessionFollower {
             let mine = || self.stewardship.is_steward(&Session::steward_key(*id));
             if !self.jobs.contains_key(id) && mine() {
                 let (sender, changes) = watch::channel(*step);
-                let (group, rpc) = (Arc::clone(&group), self.rpc.clone());
+                let group = Arc::clone(&group);
+                let rpc = self.rpc.clone();
                 let task =
                     self.tasks.spawn(run_session(SessionContext { group, rpc, id: *id }, changes));
                 self.jobs.insert(*id, SessionJob { step: sender, task });

@@ -66,7 +66,8 @@ type PendingQuestion = BoxFuture<'static, (u32, ParticipantResponse)>;
 pub(super) async fn run_session(conduct: SessionContext, mut changes: watch::Receiver<u64>) {
     let mut calls: FuturesUnordered<PendingQuestion> = FuturesUnordered::new();
     let mut asked = BTreeSet::new();
-    let (mut round, mut heard) = (0, Vec::new());
+    let mut round = 0;
+    let mut heard = Vec::new();
     loop {
         changes.mark_unchanged();
         let Some(stand) = conduct.progress() else { return };
@@ -279,7 +280,8 @@ impl RepeatedCall {
             if left.is_zero() {
                 return pending().await;
             }
-            let (key, signed) = (Some(Arc::clone(&self.key)), true);
+            let key = Some(Arc::clone(&self.key));
+            let signed = true;
             let call = RpcCall::new(agent.clone(), self.method, self.params.clone(), left);
             match self.rpc.call(RpcCall { key, signed, latest: self.latest, ..call }).await {
                 Ok(reply) if reply.value.len() > self.max_answer => {

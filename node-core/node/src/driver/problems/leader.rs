@@ -71,7 +71,8 @@ mod tests {
 
     /// Returns the seconds of a hundred in which the problem is open.
     fn seconds_open(group_at: impl Fn(u64) -> GroupView) -> Vec<u64> {
-        let (mut watch, start) = (LeaderWatch::default(), Instant::now());
+        let mut watch = LeaderWatch::default();
+        let start = Instant::now();
         let is_open = |second: &u64| {
             watch.problem(start + Duration::from_secs(*second), &group_at(*second)).is_some()
         };

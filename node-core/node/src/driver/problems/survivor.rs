@@ -46,7 +46,8 @@ mod tests {
 
     #[test]
     fn recovery_is_offered_only_when_the_computer_stays_away() {
-        let (mut watch, start) = (SurvivorWatch::default(), Instant::now());
+        let mut watch = SurvivorWatch::default();
+        let start = Instant::now();
         let alone = Some(ClusterId([1; 32]));
 
         let seen =
@@ -55,7 +56,8 @@ mod tests {
                 Some((problem.is_notice(), problem.remedies.len()))
             });
 
-        let (calm, offered) = (Some((true, 0)), Some((false, 1)));
+        let calm = Some((true, 0));
+        let offered = Some((false, 1));
         assert_eq!(seen, [calm, calm, offered, None, calm]);
     }
 }

@@ -16,7 +16,8 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
         return CheckView::new(kind, Verdict::Ok, "No node of another cluster is nearby");
     }
     let belongs = nearby.iter().map(|near| {
-        let (name, cluster) = (facts.name(near.node), &near.cluster_name);
+        let name = facts.name(near.node);
+        let cluster = &near.cluster_name;
         let with =
             if near.members == 1 { "1 member" } else { &format!("{} members", near.members) };
         let key = match near.join_key {
@@ -118,7 +119,9 @@ pub(super) fn clocks(facts: &DoctorFacts<'_>) -> CheckView {
     });
     let mut evidence: Vec<_> = dated.collect();
     let mut worst = if evidence.is_empty() { Verdict::Ok } else { Verdict::Fail };
-    let (mut asked, mut ahead, mut behind) = (0, 0, 0);
+    let mut asked = 0;
+    let mut ahead = 0;
+    let mut behind = 0;
     for peer in &facts.evidence.peers {
         let Ok(answer) = &peer.result else { continue };
         asked += 1;

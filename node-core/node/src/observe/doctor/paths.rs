@@ -152,7 +152,9 @@ fn is_elsewhere(peer: &PeerCheck) -> bool {
 /// Checks for ports of this machine that other nodes cannot reach.
 pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Firewall;
-    let (mut blocked, mut open, mut untried) = (Vec::new(), Vec::new(), Vec::new());
+    let mut blocked = Vec::new();
+    let mut open = Vec::new();
+    let mut untried = Vec::new();
     for peer in facts.evidence.peers.iter().filter(|peer| is_elsewhere(peer)) {
         let Ok(answer) = &peer.result else { continue };
         let name = facts.name(peer.node);
@@ -217,7 +219,8 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
 /// Checks for nodes that are announced but unreachable.
 pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::OneWay;
-    let (mut lost, mut untried) = (Vec::new(), Vec::new());
+    let mut lost = Vec::new();
+    let mut untried = Vec::new();
     let mut reached = 0;
     for peer in &facts.evidence.peers {
         let failure = match &peer.result {
@@ -274,7 +277,9 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
         facts.evidence.peers.iter().any(|peer| peer.node == node && holds(peer))
     };
     let answers = |node| check(node, |peer| peer.result.is_ok());
-    let (mut shut, mut gone, mut connected) = (Vec::new(), Vec::new(), 0);
+    let mut shut = Vec::new();
+    let mut gone = Vec::new();
+    let mut connected = 0;
     for row in &others {
         let name = facts.name(row.id);
         match row.state {

@@ -445,7 +445,8 @@ fn second_machine_with_our_identity_is_named() {
 #[test]
 fn ignored_setting_is_reported() {
     let mut case = healthy();
-    let (key, reason) = ("peers".to_owned(), "it is no list".to_owned());
+    let key = "peers".to_owned();
+    let reason = "it is no list".to_owned();
     case.asked.unusable.push(UnusableSetting { key, reason });
 
     case.only(CheckKind::Settings, Verdict::Warn);
@@ -534,7 +535,8 @@ fn healthy() -> Case {
 }
 
 fn multicast() -> MulticastCheck {
-    let (interface, group) = ("eth0".to_owned(), Ipv4Addr::new(224, 0, 0, 251).into());
+    let interface = "eth0".to_owned();
+    let group = Ipv4Addr::new(224, 0, 0, 251).into();
     MulticastCheck {
         interface,
         ip: LAN.into(),

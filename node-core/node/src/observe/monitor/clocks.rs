@@ -38,7 +38,8 @@ pub(super) async fn offset(rpc: &NodeRpc, turn: usize) -> Option<i64> {
 }
 
 async fn measure_offset(rpc: &NodeRpc, peer: NodeId) -> Option<i64> {
-    let (began, wall) = (Instant::now(), clock::wall());
+    let began = Instant::now();
+    let wall = clock::wall();
     let theirs = rpc.query(peer, &ClockQuery).await?;
     Some(offset_of(theirs, wall, began.elapsed()))
 }

@@ -153,7 +153,8 @@ fn of_machine(
     // Processor usage needs a previous sample.
     values.push((Metric::Cpu, machine.busy / count(machine.cpus.max(1) as u64)));
     if let Some(((now, _), (then, _))) = machine.own.zip(before.own) {
-        let (now, then) = (now.as_millis(), then.as_millis());
+        let now = now.as_millis();
+        let then = then.as_millis();
         let ms = u64::try_from(now.saturating_sub(then)).unwrap_or(0);
         values.push((Metric::ProcessCpu, rate(ms, 0, span) / 10.0));
     }

@@ -159,8 +159,8 @@ impl Monitor {
         let minutes = if live {
             Vec::new()
         } else {
-            let (from, to) =
-                (read.from / SubjectMinute::SECONDS, read.until().div_ceil(SubjectMinute::SECONDS));
+            let from = read.from / SubjectMinute::SECONDS;
+            let to = read.until().div_ceil(SubjectMinute::SECONDS);
             self.0.history.read(from, to, |subject| self.is_of(which, subject))?
         };
         let kept = self.0.metrics.lock();
@@ -210,7 +210,8 @@ impl Monitor {
     /// Stores and evaluates the metrics of one second.
     fn store(&self, gathered: CollectedMetrics, now: Now, values: &Values) {
         let CollectedMetrics { load, mut samples, mut vitals, agents } = gathered;
-        let (mut kept, at) = (self.0.metrics.lock(), std::time::Instant::now());
+        let mut kept = self.0.metrics.lock();
+        let at = std::time::Instant::now();
         kept.reported.forget(at);
         // The samples of agents come first, in the order of their counters.
         for (sample, agent) in samples.iter_mut().zip(&agents) {

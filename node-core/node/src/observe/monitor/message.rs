@@ -75,7 +75,8 @@ impl AlertMessage {
         };
         // Names and reasons come from other nodes, and a line break would add a header to an email.
         let [text, name] = [text.as_str(), name].map(|text| text.replace(char::is_control, " "));
-        let (subject_kind, value) = (subject.kind(), value.map(|value| rule.amount(value)));
+        let subject_kind = subject.kind();
+        let value = value.map(|value| rule.amount(value));
         let details = json!({
             "id": id, "change": word(notice.change), "text": text, "rule": rule.name(),
             "severity": severity, "subject_kind": subject_kind, "subject": name, "value": value,
@@ -86,7 +87,8 @@ impl AlertMessage {
 
     /// Creates a test from a node with this name.
     pub(crate) fn test(now: Wall, name: &str) -> Self {
-        let (id, text) = (format!("test/{}", now.0), format!("Test from {name}"));
+        let id = format!("test/{}", now.0);
+        let text = format!("Test from {name}");
         let details = json!({ "id": id, "change": "test", "text": text });
         Self { id, level: MessageLevel::Test, text, details }
     }

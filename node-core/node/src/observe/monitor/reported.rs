@@ -79,8 +79,10 @@ mod tests {
 
     #[test]
     fn newest_value_counts_for_a_minute_and_for_its_instance() {
-        let (mut reported, agent) = (ReportedMetrics::default(), "worker".parse().unwrap());
-        let (start, queue) = (Instant::now(), "queue".parse().unwrap());
+        let mut reported = ReportedMetrics::default();
+        let agent = "worker".parse().unwrap();
+        let start = Instant::now();
+        let queue = "queue".parse().unwrap();
         let value = |reported: &ReportedMetrics, epoch, after| {
             let now = start + Duration::from_secs(after);
             reported.values(&agent, Epoch(epoch), now).map(|(_, value)| value).next()
@@ -96,8 +98,10 @@ mod tests {
 
     #[test]
     fn names_make_room_for_others_once_their_series_have_ended() {
-        let (mut reported, agent) = (ReportedMetrics::default(), "worker".parse().unwrap());
-        let (start, metric) = (Instant::now(), |number| format!("m-{number}").parse().unwrap());
+        let mut reported = ReportedMetrics::default();
+        let agent = "worker".parse().unwrap();
+        let start = Instant::now();
+        let metric = |number| format!("m-{number}").parse().unwrap();
         for number in 0..ReportedMetrics::MAX_METRICS {
             reported.report(&agent, Epoch(1), metric(number), 1.0, start).unwrap();
         }

@@ -278,7 +278,8 @@ mod tests {
         let agents = |names: &[&str]| -> BTreeSet<Name> {
             names.iter().map(|name| Name::new(name).unwrap()).collect()
         };
-        let (one, two) = (agents(&["photos"]), agents(&["films", "photos"]));
+        let one = agents(&["photos"]);
+        let two = agents(&["films", "photos"]);
         let photos = Name::new("photos").ok();
 
         assert_eq!(lan_agent("photos.local:4703", &two), photos);

@@ -145,7 +145,8 @@ mod tests {
         let (mut sender, connection) = http1::handshake(TokioIo::new(client)).await.unwrap();
         drop(tokio::spawn(connection.without_shutdown()));
         sender.ready().await.unwrap();
-        let (connections, opened) = (Connections::default(), Instant::now());
+        let connections = Connections::default();
+        let opened = Instant::now();
 
         connections.keep(HttpConnection { instance: instance("photos", 1, 1), opened, sender });
         assert!(connections.take(&instance("photos", 1, 2)).is_none(), "it is a later instance");

@@ -83,6 +83,7 @@ fn bind(network: ContainerNetwork, port: u16) -> io::Result<AudienceListener> {
     #[cfg(target_os = "linux")]
     rustix::net::sockopt::set_ip_freebind(&socket, true)?;
     socket.bind((network.gateway, port).into())?;
-    let (listener, audience) = (socket.listen(BACKLOG)?, Audience::Containers(network));
+    let listener = socket.listen(BACKLOG)?;
+    let audience = Audience::Containers(network);
     Ok(AudienceListener { listener, audience })
 }

@@ -187,7 +187,8 @@ mod tests {
             prepare(&mut parts, &Downstream::new(client.parse().unwrap()), false);
             (parts.uri.to_string(), parts.headers[FORWARDED_FOR].to_str().unwrap().to_owned())
         };
-        let (path, own) = ("/a?b=c".to_owned(), "127.0.0.1".to_owned());
+        let path = "/a?b=c".to_owned();
+        let own = "127.0.0.1".to_owned();
 
         assert_eq!(prepared("/a?b=c", "127.0.0.1"), (path.clone(), own.clone()));
         assert_eq!(prepared("http://photos.localhost/a?b=c", "::1"), (path, own));
@@ -282,7 +283,8 @@ mod tests {
         assert!(!is_refused(Method::POST, &[("origin", "http://shop.localhost:4702")]));
         assert!(!is_refused(Method::POST, &[("origin", "http://127.0.0.1:3000")]));
         assert!(!is_refused(Method::POST, &[]));
-        let (own, on_lan) = (("origin", "http://photos.local:4703"), ("host", "photos.local:4703"));
+        let own = ("origin", "http://photos.local:4703");
+        let on_lan = ("host", "photos.local:4703");
         assert!(!is_refused(Method::POST, &[own, on_lan]));
         assert!(is_refused(Method::POST, &[foreign, on_lan]));
         assert!(!is_refused(Method::GET, &[page, on_lan]), "a link");

@@ -223,7 +223,8 @@ impl Gateway {
             // left ends there, too; after a shutdown, the agent could write on without a reader.
             connection.without_shutdown().map(drop).boxed()
         };
-        let (gateway, to) = (self.clone(), instance.clone());
+        let gateway = self.clone();
+        let to = instance.clone();
         self.tasks.spawn(async move { gateway.run_connection(&to, connection).await });
         Ok((HttpConnection { instance, opened: Instant::now(), sender }, in_flight))
     }
@@ -298,8 +299,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn instance_is_lost_after_two_checks_without_a_route() {
         let route = Route { node: NodeId([1; 32]), epoch: Epoch(1), token: None };
-        let (routes, name, begun) =
-            (Routes::default(), Name::new("photos").unwrap(), Instant::now());
+        let routes = Routes::default();
+        let name = Name::new("photos").unwrap();
+        let begun = Instant::now();
         let changes = async {
             for (seconds, route) in [(0, Some(route)), (12, None), (8, Some(route)), (8, None)] {
                 sleep(Duration::from_secs(seconds)).await;

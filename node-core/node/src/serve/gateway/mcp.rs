@@ -52,7 +52,8 @@ impl McpConnection {
     /// the future was dropped.
     pub(crate) async fn next(&mut self) -> Option<String> {
         let Self { gateway, stream, instance, .. } = self;
-        let (mut stream, mut line) = (stream.take(MAX_LINE_LEN), Vec::new());
+        let mut stream = stream.take(MAX_LINE_LEN);
+        let mut line = Vec::new();
         // A node that lost its power closes no connection.
         let end = async {
             gateway.end_of_route(instance).await;

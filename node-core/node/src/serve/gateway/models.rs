@@ -168,7 +168,9 @@ impl Gateway {
         let program = program_of(&parts.headers);
         let repeatable = is_repeatable(parts.uri.path());
         let deadline = Instant::now() + QUEUE_TIME;
-        let (mut lost, mut failed, mut refusal) = (0, BTreeSet::<Name>::new(), None);
+        let mut lost = 0;
+        let mut failed = BTreeSet::<Name>::new();
+        let mut refusal = None;
         let mut is_waking = false;
         loop {
             let mut agents = self.servers_of(query, &mut is_waking).await?;
@@ -245,7 +247,7 @@ impl Gateway {
         body: &Bytes,
     ) -> Result<ServerAnswer, ServerFailure> {
         let opened = self.open(&instance.0, AgentPort::Models, instance.1).await;
-        let tunnel = opened.ok().ok_or(ServerFailure::Unreachable)?;
+        let tunnel = opened.map_err(|_| ServerFailure::Unreachable)?;
         let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel)).await?;
         in_flight.hold(Task::spawn(connection.without_shutdown().map(drop)));
         let sent = Instant::now();
@@ -296,15 +298,17 @@ impl Gateway {
 /// Reads a body, and takes room for the bytes that arrive: some clients, such as those of .NET, state no
 /// length.
 async fn read_body(body: Body) -> Result<(Bytes, SemaphorePermit<'static>), ModelError> {
-    let mut room = ROOM.try_acquire_many(1).ok().ok_or(ModelError::NoRoom)?;
-    let (mut arriving, mut parts, mut length) = (body.into_data_stream(), Vec::new(), 0_usize);
+    let mut room = ROOM.try_acquire_many(1).map_err(|_| ModelError::NoRoom)?;
+    let mut arriving = body.into_data_stream();
+    let mut parts = Vec::new();
+    let mut length = 0_usize;
     while let Some(part) = arriving.next().await {
         let part = part.ok().filter(|part| length + part.len() <= MAX_BODY_LEN);
         let part = part.ok_or(ModelError::TooLong { max: MAX_BODY_LEN })?;
         length += part.len();
         let missing = length.div_ceil(1 << 10).saturating_sub(room.num_permits());
         let missing = u32::try_from(missing).unwrap_or(u32::MAX);
-        room.merge(ROOM.try_acquire_many(missing).ok().ok_or(ModelError::NoRoom)?);
+        room.merge(ROOM.try_acquire_many(missing).map_err(|_| ModelError::NoRoom)?);
         parts.push(part);
     }
     let bytes: Vec<u8> = parts.concat();

@@ -80,13 +80,15 @@ pub(crate) async fn serve<F>(
         .max_concurrent_streams(streams)
         .initial_stream_window_size(STREAM_WINDOW)
         .initial_connection_window_size(streams * STREAM_WINDOW);
-    let (connections, mut closed) = (GracefulShutdown::new(), pin!(closed));
+    let connections = GracefulShutdown::new();
+    let mut closed = pin!(closed);
     loop {
         let (stream, peer) = tokio::select! {
             client = listener.accept() => client,
             () = &mut closed => break,
         };
-        let (answer, downstream) = (answer.clone(), Arc::new(Downstream::new(peer.ip())));
+        let answer = answer.clone();
+        let downstream = Arc::new(Downstream::new(peer.ip()));
         let service = service_fn(move |request: Request<Incoming>| {
             // hyper omits the body in HTTP/1.1 alone.
             let omits_body =

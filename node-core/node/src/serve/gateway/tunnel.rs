@@ -134,7 +134,7 @@ async fn local(
     let (number, _) = *requested.ok_or(TunnelAnswer::NoPort)?;
     let stream = connect(number).await.ok_or(TunnelAnswer::NotHere)?;
     // Without the option, small messages wait for an acknowledgement.
-    stream.set_nodelay(true).ok().ok_or(TunnelAnswer::NotHere)?;
+    stream.set_nodelay(true).map_err(|_| TunnelAnswer::NotHere)?;
     Ok(Box::new(stream))
 }
 

@@ -122,7 +122,8 @@ impl McpServers {
 
     async fn read_list(&self, agent: &Name, list: McpList) -> Result<Vec<McpEntry>, McpError> {
         let unheard = mpsc::channel(1).0;
-        let (mut entries, mut cursor) = (Vec::new(), None);
+        let mut entries = Vec::new();
+        let mut cursor = None;
         for _ in 0..MAX_PAGES {
             let params: Members =
                 cursor.map(|cursor| ("cursor".to_owned(), cursor)).into_iter().collect();

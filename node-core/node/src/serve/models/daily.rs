@@ -66,7 +66,8 @@ mod tests {
     #[test]
     fn tokens_of_all_members_count_once_and_only_today() {
         let agent = Name::new("ollama").unwrap();
-        let (mut one, mut other) = (DailyTokens::default(), DailyTokens::default());
+        let mut one = DailyTokens::default();
+        let mut other = DailyTokens::default();
         one.add(&agent, [1; 8], 5);
         other.add(&agent, [2; 8], 7);
 

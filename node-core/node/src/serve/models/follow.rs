@@ -44,7 +44,9 @@ pub(crate) fn start(base: &Base, rpc: NodeRpc) -> Models {
 /// server, until the node stops.
 async fn follow(base: Base, models: Models, rpc: NodeRpc) {
     let Base { host, requests, inputs, .. } = base;
-    let (mut servers, mut turn, mut is_shared) = (LocalServers::default(), 0_usize, false);
+    let mut servers = LocalServers::default();
+    let mut turn = 0_usize;
+    let mut is_shared = false;
     let mut ticks = Ticks::new(INTERVAL, &inputs);
     while ticks.next().await {
         if turn.is_multiple_of(LOOK_TURN) {

@@ -25,7 +25,8 @@ pub(crate) fn prometheus_text(uses: &[(ModelUser, ModelUsage)]) -> String {
     for (name, doc, kind, of) in metrics.into_iter().filter(|_| !uses.is_empty()) {
         text.head(name, doc, kind);
         for (ModelUser { agent, model, program }, usage) in uses {
-            let (model, program) = (model.as_str(), program.as_str());
+            let model = model.as_str();
+            let program = program.as_str();
             let labels = [("agent", agent.as_str()), ("model", model), ("program", program)];
             text.line(name, &labels, of(usage));
         }

@@ -43,7 +43,8 @@ async fn observe(node: &Alone, key: &str) {
         "events.size" => oldest_go(node, key).await,
         "invites.age" => {
             node.set(key, "2m").await;
-            let (made, now) = (invite(node, json!({})).await.unwrap(), covey_os::clock::wall());
+            let made = invite(node, json!({})).await.unwrap();
+let now = covey_os::clock::wall();
             let left = made["expires"].as_u64().unwrap() - now.0;
             assert!((110_000..=120_000).contains(&left), "{left} ms are left of two minutes");
         }

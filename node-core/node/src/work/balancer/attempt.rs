@@ -100,7 +100,8 @@ mod tests {
 
     #[test]
     fn only_a_possibly_executed_delivery_counts_as_an_attempt() {
-        let (name, node) = (Name::new("a").unwrap(), NodeId([1; 32]));
+        let name = Name::new("a").unwrap();
+        let node = NodeId([1; 32]);
         let untaken = |error| matches!(end(Err(error)), Some(AttemptEnd::Untaken { .. }));
         let lost = |error| matches!(end(Err(error)), Some(AttemptEnd::Lost { .. }));
         let late = |error| matches!(end(Err(error)), Some(AttemptEnd::Late { .. }));

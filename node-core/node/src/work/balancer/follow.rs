@@ -200,7 +200,8 @@ impl TaskSteward {
             }
         }
         for call in calls {
-            let (messages, ends) = (self.handles.messages.clone(), self.results.clone());
+            let messages = self.handles.messages.clone();
+            let ends = self.results.clone();
             let task = call.task;
             let call = self.tasks.spawn(async move {
                 if let Some(end) = attempt::run(messages, call).await {

@@ -114,14 +114,16 @@ impl JobExecution {
         let end = match prepared {
             Ok(job) => {
                 let limit = Duration::from_millis(task.wanted.timeout_ms);
-                let (begun, lease) = (Instant::now(), job.lease);
+                let begun = Instant::now();
+                let lease = job.lease;
                 let expiry = async {
                     match lease {
                         Some(lease) => lease.hold(|| self.confirms(id, task)).await,
                         None => pending().await,
                     }
                 };
-                let (mut is_late, mut has_expired) = (false, false);
+                let mut is_late = false;
+                let mut has_expired = false;
                 let stop = async {
                     tokio::select! {
                         _ = &mut stopped => {}
@@ -177,7 +179,8 @@ impl JobExecution {
         let Ok(Some(_processor)) = timeout(BEGIN_TIMEOUT, processor).await else {
             return Err(ExecutionError::NotBegun("all processors of the node are busy"));
         };
-        let (queue, unable) = (task.wanted.queue.clone(), task.unable.clone());
+        let queue = task.wanted.queue.clone();
+        let unable = task.unable.clone();
         let candidates = self.requests.read(move |node| {
             let (own, others): (Vec<_>, Vec<_>) = node
                 .task_candidates(&queue)
@@ -190,7 +193,8 @@ impl JobExecution {
             return Err(ExecutionError::NotBegun("the node does not run this program"));
         }
         let spec = task.wanted.payload.job().ok_or(ExecutionError::NoJob)?.clone();
-        let (work, input) = (folder.join("work"), folder.join("input"));
+        let work = folder.join("work");
+        let input = folder.join("input");
         // The command has not begun: if the disk is full, another node may run it.
         folder::create_private(&work).map_err(io::Error::other)?;
         let mut sent: Vec<(ContentId, &PathBuf)> = Vec::new();
@@ -293,7 +297,8 @@ impl JobExecution {
         if patterns.is_empty() {
             return Ok(None);
         }
-        let (work, fetched) = (folder.join("work"), folder.join("fetched"));
+        let work = folder.join("work");
+        let fetched = folder.join("fetched");
         let to = fetched.clone();
         let moved = spawn_blocking(move || move_matching(&work, &patterns, &to));
         if moved.await.map_err(io::Error::other)?? {
@@ -426,7 +431,8 @@ fn move_matching(from: &Path, patterns: &[String], to: &Path) -> io::Result<bool
     let options =
         glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
     // The walk of `glob` leaves out names that are no UTF-8, and follows links out of the folder.
-    let (mut folders, mut has_moved) = (vec![PathBuf::new()], false);
+    let mut folders = vec![PathBuf::new()];
+    let mut has_moved = false;
     while let Some(folder) = folders.pop() {
         let entries = match fs::read_dir(from.join(&folder)) {
             Err(error) if error.kind() == ErrorKind::PermissionDenied => continue,
@@ -483,7 +489,8 @@ mod tests {
     #[test]
     fn files_that_match_are_moved_with_their_folders() {
         let root = tempfile::tempdir().unwrap();
-        let (from, to) = (root.path().join("a[1]"), root.path().join("to"));
+        let from = root.path().join("a[1]");
+        let to = root.path().join("to");
         for file in ["one.png", "two.txt", "out/three.png", "out/deep/four.txt"] {
             fs::create_dir_all(from.join(file).parent().unwrap()).unwrap();
             fs::write(from.join(file), file).unwrap();
@@ -509,7 +516,8 @@ mod tests {
     #[test]
     fn file_whose_name_is_no_utf8_matches() {
         let root = tempfile::tempdir().unwrap();
-        let (from, to) = (root.path().join("from"), root.path().join("to"));
+        let from = root.path().join("from");
+        let to = root.path().join("to");
         let name: &OsStr = std::os::unix::ffi::OsStrExt::from_bytes(b"o/caf\xe9");
         fs::create_dir_all(from.join("o")).unwrap();
         fs::write(from.join(name), "").unwrap();
@@ -522,7 +530,8 @@ mod tests {
     #[test]
     fn file_that_two_steps_pass_on_is_named() {
         let root = tempfile::tempdir().unwrap();
-        let (from, work) = (root.path().join("from"), root.path().join("work"));
+        let from = root.path().join("from");
+        let work = root.path().join("work");
         fs::create_dir_all(from.join("pages")).unwrap();
         fs::write(from.join("pages/index.html"), "").unwrap();
         let store = ContentStore::open(root.path().join("store"), 1 << 20).unwrap();
@@ -611,7 +620,8 @@ mod tests {
         use std::os::unix::fs::PermissionsExt as _;
 
         let root = tempfile::tempdir().unwrap();
-        let (job, cache) = (root.path().join("job"), root.path().join("job/cache"));
+        let cache = root.path().join("job/cache");
+        let job = root.path().join("job");
         fs::create_dir_all(&cache).unwrap();
         fs::write(cache.join("file"), "").unwrap();
         fs::set_permissions(&cache, fs::Permissions::from_mode(0o500)).unwrap();

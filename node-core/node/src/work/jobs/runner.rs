@@ -179,7 +179,8 @@ impl JobRunner {
             return;
         }
         let (stop, stopped) = oneshot::channel();
-        let (execution, is_interrupted) = (self.execution.clone(), self.interrupted.remove(&id));
+        let execution = self.execution.clone();
+        let is_interrupted = self.interrupted.remove(&id);
         self.running.spawn(async move {
             if is_interrupted {
                 let reason = "its computer was restarted".to_owned();

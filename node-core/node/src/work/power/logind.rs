@@ -38,7 +38,8 @@ struct Logind {
 pub(super) async fn follow(base: Base, jobs: Jobs) {
     let run = async {
         let bus = Connection::system().await?;
-        let (name, path) = ("org.freedesktop.login1", "/org/freedesktop/login1");
+        let name = "org.freedesktop.login1";
+        let path = "/org/freedesktop/login1";
         let manager = Proxy::new(&bus, name, path, "org.freedesktop.login1.Manager").await?;
         let logind = Logind { manager, base, jobs };
         tokio::select! {

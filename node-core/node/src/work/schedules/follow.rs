@@ -32,7 +32,8 @@ pub(crate) fn start(base: &Base, monitor: Monitor, rpc: NodeRpc) {
 
 /// Runs until the node stops.
 async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
-    let (mut seen, mut next) = (None, Instant::now());
+    let mut seen = None;
+    let mut next = Instant::now();
     loop {
         let changes = stewardship.read_local(|agreed| agreed.schedules().changes());
         let state = changes.filter(|_| stewardship.is_steward(Schedules::STEWARD_KEY));
@@ -80,7 +81,8 @@ async fn realign(stewardship: &Stewardship, monitor: &Monitor) {
 async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
     let steps = |agreed: &ClusterState| -> Vec<(Name, Wall, Due)> {
         let step = |(name, schedule): (&Name, &Schedule)| {
-            let (plan, last) = (&schedule.plan, schedule.last);
+            let plan = &schedule.plan;
+            let last = schedule.last;
             let calendar = Calendar::new(&plan.cron, &plan.zone);
             let due = calendar.and_then(|calendar| calendar.due(plan.missed, last, now));
             // Only a later version of Covey stores a plan that this version cannot read.
@@ -88,7 +90,8 @@ async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
         };
         agreed.schedules().iter().filter_map(step).collect()
     };
-    let (mut pause, mut proposals) = (CHECK_INTERVAL, Vec::new());
+    let mut pause = CHECK_INTERVAL;
+    let mut proposals = Vec::new();
     for (name, after, due) in stewardship.read_local(steps).unwrap_or_default() {
         let act = match due {
             Due::Run(planned) => ScheduleCommand::Run { name: name.clone(), after, planned },

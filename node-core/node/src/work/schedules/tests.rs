@@ -88,14 +88,16 @@ fn invalid_lines_and_zones_are_refused_with_an_example() {
 #[test]
 fn each_planned_time_is_decided_once_for_every_seed() {
     let changes = changes();
-    let (mut missed, mut rejected) = (0, 0);
+    let mut missed = 0;
+    let mut rejected = 0;
     for seed in 1..=1_000 {
         let mut dice = Dice::new(seed, 0);
         let change = &changes[dice.index(changes.len())];
         let (time, calendar) = change.daily(HOURS[dice.index(HOURS.len())], 30);
         let rule = if dice.chance(500) { MissedRule::Run } else { MissedRule::Skip };
         let mut log = Log::new(change.planned(time), rule);
-        let (mut now, end) = (log.planned[0].0, change.start + (DAYS - 2) * DAY);
+        let mut now = log.planned[0].0;
+        let end = change.start + (DAYS - 2) * DAY;
         let mut stewards = [(log.schedule().last, 0_i64); 3];
 
         while now < end - 2 * DAY {
@@ -133,7 +135,8 @@ struct Change {
 /// Changes of 2026.
 fn changes() -> Vec<Change> {
     let change = |zone: &'static str, day: u64| {
-        let (tz, start): (Tz, u64) = (zone.parse().unwrap(), YEAR + day * DAY - DAY);
+        let tz: Tz = zone.parse().unwrap();
+        let start: u64 = YEAR + day * DAY - DAY;
         let quarters = (0..DAYS * 96).map(|quarter| start + quarter * HOUR / 4);
         let quarters = quarters.map(|time| (Wall(time), local(time, tz).naive_local())).collect();
         Change { zone, start, quarters }
@@ -155,12 +158,14 @@ fn schedule_follows_a_corrected_clock() {
     let night = |day: u64| Wall(YEAR + day * DAY + 2 * HOUR);
     let mut log = Log::new((0..9).map(night).collect(), MissedRule::Run);
     let realign = |log: &mut Log, now: Wall| {
-        let (after, last) = (log.schedule().last, calendar.realigned(log.schedule(), now)?);
+        let after = log.schedule().last;
+        let last = calendar.realigned(log.schedule(), now)?;
         log.apply(ScheduleCommand::Realign { name: name(), after, last }).unwrap();
         Some(last)
     };
     assert_eq!(log.act(&calendar, night(0), night(1)), Some(true));
-    let (early, noon) = (Wall(night(1).0 - HOUR), Wall(night(1).0 + 10 * HOUR));
+    let early = Wall(night(1).0 - HOUR);
+    let noon = Wall(night(1).0 + 10 * HOUR);
 
     assert_eq!(realign(&mut log, Wall(5_000)), None, "a clock in 1970");
     assert_eq!(realign(&mut log, Wall(night(1).0 - 5_000)), None, "a clock that lags a little");
@@ -211,7 +216,9 @@ impl Log {
     fn new(planned: Vec<Wall>, missed: MissedRule) -> Self {
         let spec = JobSpec { command: vec!["true".to_owned()], ..JobSpec::default() };
         let task = NewTask::job(&spec, NODE).unwrap();
-        let (cron, zone, overlap) = (String::new(), String::new(), OverlapRule::Skip);
+        let cron = String::new();
+        let zone = String::new();
+        let overlap = OverlapRule::Skip;
         let plan =
             Box::new(SchedulePlan { cron, zone, missed, overlap, task, alone: Default::default() });
         let after = planned[0];
@@ -232,7 +239,8 @@ impl Log {
     /// Acts as a steward that knows the decisions up to `after`. Returns `None` if nothing is due,
     /// and `false` if the proposal was rejected.
     fn act(&mut self, calendar: &Calendar, after: Wall, now: Wall) -> Option<bool> {
-        let (name, last) = (name(), self.schedule().last);
+        let name = name();
+        let last = self.schedule().last;
         let (act, planned, count) = match calendar.due(self.rule, after, now).unwrap() {
             Due::Later(_) => return None,
             Due::Run(planned) => (ScheduleCommand::Run { name, after, planned }, planned, 1),

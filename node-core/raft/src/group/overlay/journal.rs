@@ -71,7 +71,8 @@ impl Journal {
 
     /// Replaces all content by a state, atomically.
     pub(super) fn replace(&mut self, overlay: &Overlay) -> io::Result<()> {
-        let (path, record) = (self.path()?.clone(), record(overlay)?);
+        let path = self.path()?.clone();
+        let record = record(overlay)?;
         let draft = path.with_extension("draft");
         let mut file = File::create(&draft)?;
         file.write_all(&record)?;

@@ -116,7 +116,9 @@ impl Client {
     }
 
     fn act(&self, name: &Name, asked: &Asked) -> Option<CoordinationCommand> {
-        let (lock, counter, variable) = (lock(name), name.clone(), name.clone());
+        let lock = lock(name);
+        let counter = name.clone();
+        let variable = name.clone();
         Some(match asked {
             Asked::Lock(LockOp::Acquire { .. }) => {
                 let holder = LeaseHolder::session(id(self.node), name_of(0));

@@ -199,7 +199,8 @@ impl Caller {
         let session = Name::new(&format!("s{session}")).unwrap();
         let all_are_one = self.planted == Some(Planted::OneSession);
         let session = if all_are_one { Name::new("s9").unwrap() } else { session };
-        let (lock, permits) = (place(at), u32::try_from(permits(at)).unwrap());
+        let lock = place(at);
+        let permits = u32::try_from(permits(at)).unwrap();
         let asked = Acquire { lock, session, permits, lease: Self::LEASE, wait, key };
         self.primitives.acquire(asked).await.map(LockRet::Held)
     }

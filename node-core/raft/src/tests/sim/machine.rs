@@ -203,7 +203,8 @@ impl Machine {
     /// Adds to a counter and reads it, again and again, with the timeout of the product.
     pub(super) fn count_up(&self, served: Shared<BTreeMap<usize, Vec<Result<(), ProposeError>>>>) {
         let running = self.running.as_ref().unwrap();
-        let (group, number) = (Arc::clone(&running.group), self.number);
+        let group = Arc::clone(&running.group);
+        let number = self.number;
         drop(running.runtime.spawn(async move {
             loop {
                 let add = CoordinationCommand::Add { counter: Name::new("hits").unwrap(), by: 1 };

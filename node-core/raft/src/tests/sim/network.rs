@@ -131,7 +131,8 @@ pub(super) struct Port {
 impl RaftTransport for Port {
     fn send(&self, to: NodeId, message: Bytes) -> bool {
         let now = self.clock.now();
-        let (from, to) = (self.machine, number(to));
+        let from = self.machine;
+        let to = number(to);
         {
             let mut rules = self.rules.lock();
             rules.trace.write_u64(now);

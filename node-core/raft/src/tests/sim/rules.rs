@@ -146,7 +146,8 @@ impl Rules {
         let entries = read(&log, indices);
         let Some(by) = entries.last().map(|entry| entry.log_id.leader_id) else { return };
         for entry in &entries {
-            let (index, hash) = (entry.log_id.index, hashed(entry));
+            let index = entry.log_id.index;
+            let hash = hashed(entry);
             let (first, _) = *self.taken_in.entry(index).or_insert((hash, (by.term, by.node_id)));
             self.demand(first == hash, || format!("n{machine} took in another entry {index}"));
         }

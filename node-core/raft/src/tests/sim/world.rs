@@ -108,7 +108,8 @@ impl World {
             machine.count_up(served.clone());
         }
         world.stall_for(90_000_000)?;
-        let (after, served) = (leadership(&world), served.lock());
+        let after = leadership(&world);
+        let served = served.lock();
         let is_served = served.len() == world.machines.len()
             && served.values().all(|outcomes| outcomes.iter().all(Result::is_ok));
         if before == after && is_served {
@@ -122,7 +123,8 @@ impl World {
         let mut world = Self::new(seed, None);
         world.form()?;
         world.until("one leads", |world| world.leader().is_some())?;
-        let (machine, since) = (world.leader().unwrap(), world.now);
+        let machine = world.leader().unwrap();
+        let since = world.now;
         world.strike(Fault::Stop { machine, span: Duration::from_mins(1) });
         world.until("another leads", |world| {
             world.views().flatten().filter(|view| view.role == RaftRole::Leader).count() == 2
@@ -252,7 +254,8 @@ impl World {
         history.check(self.early)?;
         let mut trace = self.site.rules.lock().trace.clone();
         history.add_to(&mut trace);
-        let (answered, undone) = (history.answered(), history.undone());
+        let answered = history.answered();
+        let undone = history.undone();
         Ok(Report { trace: trace.finish(), answered, undone })
     }
 
@@ -333,7 +336,8 @@ impl World {
         if self.told {
             println!("{:>7} ms {fault:?}", self.now / 1_000);
         }
-        let (now, count) = (self.now, self.machines.len());
+        let now = self.now;
+        let count = self.machines.len();
         self.early |= fault.parts_clocks();
         let on = |machine: &Machine| machine.running.is_some() && machine.frozen.is_none();
         let freeze = |span: Duration, clock_runs| {

@@ -169,7 +169,8 @@ impl World {
         };
         program.queue.finish();
         let end = if self.bad.contains(&task) {
-            let (reason, tail) = (ExitReason::Exited { code: 1 }, Vec::new());
+            let reason = ExitReason::Exited { code: 1 };
+            let tail = Vec::new();
             let exit = AgentExit { reason, tail, handling: true };
             let now = Wall(self.clock / MS);
             let verdict =
@@ -213,7 +214,8 @@ impl World {
             let value = Some(TaskValue::Response(id.to_string()));
             assert_eq!(*ending, TaskEnd::Done { value }, "seed {seed}");
             let begun = self.begun.iter().filter(|(task, number)| *task == id && *number >= 2);
-            let (kept, all) = (begun.count(), self.begun.iter().filter(|it| it.0 == id).count());
+            let kept = begun.count();
+            let all = self.begun.iter().filter(|it| it.0 == id).count();
             assert!(kept <= 1 && all <= 2, "seed {seed}: {id} was begun {all} times");
         }
         assert_eq!(self.bad.len(), BURST / 10);

@@ -104,7 +104,8 @@ fn submission_that_cannot_be_paid_is_refused_whole() {
     let refused =
         log.apply(TaskCommand::Submit(vec![paying(60), new_task("a"), paying(60)]).into());
 
-    let (account, amount) = (Account::Owner(NODE), credits(120));
+    let account = Account::Owner(NODE);
+    let amount = credits(120);
     let poor = ledger::LedgerError::Insufficient { account, balance: credits(FUNDS), amount };
     assert_eq!(refused, Err(ApplyError::Economics(economics::EconomicsError::Ledger(poor))));
     assert_eq!(log.value.tasks().open_count(), 0);

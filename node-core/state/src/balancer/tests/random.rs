@@ -23,7 +23,8 @@ fn task_invariants_hold_after_random_commands_for_every_seed() {
             let issue = ledger::LedgerCommand::Issue { to: account, amount: credits(60) };
             agreed.apply(entry(0, Proposal::Economics(issue.into()))).unwrap();
         }
-        let (mut clock, mut refused) = (0, 0);
+        let mut clock = 0;
+        let mut refused = 0;
         let mut ended = BTreeMap::<u64, TaskState>::new();
         for _ in 0..400 {
             clock += chance.draw() % 200_000_000;
@@ -155,7 +156,8 @@ fn check_steps(before: &BTreeMap<u64, Task>, tasks: &Tasks, seed: u64) {
 /// W1, W4 and W5: the counters match the actual tasks.
 fn check(tasks: &Tasks, ended: &mut BTreeMap<u64, TaskState>, seed: u64) {
     let mut in_flight = BTreeMap::new();
-    let (mut waiting, mut running) = (0, 0);
+    let mut waiting = 0;
+    let mut running = 0;
     let mut bytes = (0, 0);
     for (id, task) in tasks.iter() {
         let line = tasks.line(&task.wanted.queue);

@@ -91,7 +91,8 @@ impl World {
             begun: BTreeMap::new(),
             accepted: BTreeSet::new(),
         };
-        let (to, amount) = (Account::Owner(NODE), Credits::new(FUNDS).unwrap());
+        let to = Account::Owner(NODE);
+        let amount = Credits::new(FUNDS).unwrap();
         world.propose(Proposal::Economics(ledger::LedgerCommand::Issue { to, amount }.into()));
         let strategy = Some(StrategyKind::Auction);
         world.propose(TaskCommand::Choose { queue: None, strategy }.into());

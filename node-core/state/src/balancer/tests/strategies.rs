@@ -52,7 +52,8 @@ fn round_robin_is_even_under_churn() {
         }
 
         let of = |name: &Name| counts.get(name).copied().unwrap_or(0);
-        let (least, most) = (staying.iter().map(of).min(), staying.iter().map(of).max());
+        let least = staying.iter().map(of).min();
+        let most = staying.iter().map(of).max();
         assert!(most.unwrap() - least.unwrap() <= 1, "seed {seed}: {least:?} to {most:?}");
     }
 }
@@ -201,7 +202,8 @@ fn latency_estimate_follows_a_peak_at_once_and_decays() {
 }
 
 fn spread(kind: StrategyKind, seed: u64, at_once: usize, latency_us: Option<u64>) -> f64 {
-    let (agents, tasks) = (50, 1_000);
+    let agents = 50;
+    let tasks = 1_000;
     let worker = AgentWorker { latency_us, pace_us: latency_us, ..bidder() };
     let mut pool = pool(kind, agents, worker);
     let mut chance = RandomSource::new(seed);

@@ -109,7 +109,8 @@ fn first_answer_of_two_attempts_is_the_result() {
         Ok(TaskResponse::Moved(0))
     );
 
-    let (first, second) = (tasks.record(&agent(1)), tasks.record(&agent(2)));
+    let first = tasks.record(&agent(1));
+    let second = tasks.record(&agent(2));
     assert_eq!((first.in_flight, second.in_flight), (0, 0));
     assert_eq!((first.done, second.done), (1, 0));
 }
@@ -276,7 +277,8 @@ fn total_of_all_results_is_bounded_and_shared_equally() {
 
     assert_eq!(results(&tasks, &small), 50, "less than an equal share");
     let kept: Vec<usize> = queues.iter().map(|ids| results(&tasks, ids)).collect();
-    let (least, most) = (kept.iter().min().unwrap(), kept.iter().max().unwrap());
+    let least = kept.iter().min().unwrap();
+    let most = kept.iter().max().unwrap();
     assert!(most - least <= 1, "{kept:?}");
     let total = (50 + kept.iter().sum::<usize>()) * 30_000;
     let bound = Tasks::FULL_QUEUES * Tasks::KEPT_BYTES;

@@ -67,7 +67,8 @@ fn variable_events_report_bounded_old_and_new_values() {
     log.act(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
 
     let changed = |old: Option<&str>, new: Option<&str>, old_version, version| {
-        let (old, new) = (old.map(Excerpt::of), new.map(Excerpt::of));
+        let old = old.map(Excerpt::of);
+        let new = new.map(Excerpt::of);
         EventKind::VariableChanged { variable: name("mode"), old, new, old_version, version }
     };
     let facts = log.facts();
@@ -237,7 +238,8 @@ impl Log {
     }
 
     fn write(&mut self, variable: &str, value: u64) {
-        let (variable, value) = (name(variable), value.to_string());
+        let variable = name(variable);
+        let value = value.to_string();
         self.act(CoordinationCommand::Write { variable, value, expected: None }).unwrap();
     }
 

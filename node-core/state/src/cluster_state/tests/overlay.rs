@@ -34,11 +34,14 @@ fn overlay_is_merged_once_wherever_the_merge_is_interrupted() {
     overlay.submit(SURVIVOR, 1);
 
     for applied in 0..=overlay.clone().seal().len() {
-        let (mut log, mut overlay) = (log.clone(), overlay.clone());
+        let mut log = log.clone();
+        let mut overlay = overlay.clone();
         enter(&mut log, &overlay.seal()[..applied]);
         enter(&mut log, &overlay.seal());
 
-        let (done, running, queued) = (TaskPhase::Done, TaskPhase::Running, TaskPhase::Queued);
+        let done = TaskPhase::Done;
+        let running = TaskPhase::Running;
+        let queued = TaskPhase::Queued;
         let ids = [FIRST, FIRST + 1, FIRST + 2, FIRST + 3];
         assert_eq!(
             log.jobs(),
@@ -181,7 +184,8 @@ fn number_assigned_on_both_sides_loses_no_record() {
 
 #[test]
 fn no_job_is_merged_in_the_name_of_another_node() {
-    let (mut forged, mut log) = (ClusterState::default(), ClusterState::default());
+    let mut forged = ClusterState::default();
+    let mut log = ClusterState::default();
     forged.submit(VOTER, 1);
     let tasks = [(FIRST, forged.tasks().get(1).unwrap().clone())].into();
 
@@ -282,7 +286,9 @@ fn log_with(alone: AloneRule) -> ClusterState {
 fn plan(owner: NodeId, alone: AloneRule) -> Box<SchedulePlan> {
     let task =
         NewTask::job_of_class(&JobSpec::default(), owner, JobClass::Scheduled(alone)).unwrap();
-    let (cron, zone, missed) = (String::new(), String::new(), MissedRule::Run);
+    let cron = String::new();
+    let zone = String::new();
+    let missed = MissedRule::Run;
     Box::new(SchedulePlan { cron, zone, missed, overlap: OverlapRule::Skip, task, alone })
 }
 

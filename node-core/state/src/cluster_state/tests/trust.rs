@@ -20,7 +20,9 @@ use crate::{
 /// instance.
 #[test]
 fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
-    let (agent, amount, epoch) = (name("planner"), credits(5), Epoch(9));
+    let agent = name("planner");
+    let amount = credits(5);
+    let epoch = Epoch(9);
     let party = || Party::Agent { name: agent.clone(), epoch };
     let bid = auction::AuctionOffer::Bid(amount);
     let pay = Some(Pay { max: amount, by: Some((agent.clone(), epoch)) });
@@ -71,7 +73,8 @@ fn node_that_is_paid_for_a_task_runs_the_agent_that_is_chosen() {
 #[test]
 fn only_the_node_of_a_job_reports_its_end_besides_the_steward() {
     let mut state = ClusterState::default();
-    let (node, command) = (Name::of_node(ONE), vec!["true".to_owned()]);
+    let node = Name::of_node(ONE);
+    let command = vec!["true".to_owned()];
     let job = NewTask::job(&JobSpec { command, ..JobSpec::default() }, TWO).unwrap();
     let choice = TaskAssignment { task: 1, attempt: 1, agent: node.clone(), price: None };
     let assign = balancer::TaskCommand::Assign { choices: vec![choice], most: 0 };
@@ -89,7 +92,8 @@ fn only_the_node_of_a_job_reports_its_end_besides_the_steward() {
 
 #[test]
 fn closed_account_rests_on_the_specification() {
-    let (agent, owner) = (name("planner"), TWO);
+    let agent = name("planner");
+    let owner = TWO;
     let close = economics::EconomicsCommand::Close { agent: agent.clone(), owner };
 
     let owned = Assertion::Owned { agent, owner };

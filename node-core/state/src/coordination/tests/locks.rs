@@ -82,7 +82,9 @@ fn revoked_holder_is_fenced_and_the_next_waiter_is_granted() {
 fn no_member_revokes_the_lease_of_an_exclusive_agent() {
     let key = LockKey::agent(name("greeter"));
     let revoke = |lock| CoordinationCommand::Revoke { lock, token: 1 };
-    let (agent, other, member) = (revoke(key.clone()), revoke(lock()), NodeId([2; 32]));
+    let agent = revoke(key.clone());
+    let other = revoke(lock());
+    let member = NodeId([2; 32]);
 
     assert!(!agent.is_allowed_for(member));
     assert_eq!(agent.check_for_user(), Err(CoordinationError::NodeOnly { lock: key }));
@@ -136,7 +138,8 @@ fn cancelling_one_of_two_waits_keeps_the_other() {
     let token = log.token(acquire("a", true));
     log.act(acquire("b", true)).unwrap();
     log.act(acquire("b", true)).unwrap();
-    let (second, holder) = (log.index, holder("b"));
+    let second = log.index;
+    let holder = holder("b");
 
     let withdraw_request = CoordinationCommand::StepBack {
         lock: lock(),
@@ -217,7 +220,8 @@ fn agent_and_session_of_one_name_are_two_holders() {
 
 #[test]
 fn no_member_waits_or_holds_in_the_name_of_another() {
-    let (own, other) = (NODE, NodeId([2; 32]));
+    let own = NODE;
+    let other = NodeId([2; 32]);
     let withdraw_request =
         CoordinationCommand::StepBack { lock: lock(), holder: holder("a"), asked: 1, gone: true };
 

@@ -101,11 +101,14 @@ impl AuctionLedger<'_> {
         let seller = self.seller.clone();
         let paid =
             self.ledger.capture(self.origin, hold, PostingReason::Captured, seller.clone(), price);
-        let (from, reason) = (winner.clone(), PaymentReason::Payment);
+        let from = winner.clone();
+        let reason = PaymentReason::Payment;
         outcome.payments.push(AuctionPayment { from, to: seller, amount: paid, reason });
         let rest = bid.saturating_sub(paid);
         if !rest.is_zero() {
-            let (from, to, reason) = (winner.clone(), winner.clone(), PaymentReason::Refund);
+            let from = winner.clone();
+            let to = winner.clone();
+            let reason = PaymentReason::Refund;
             outcome.payments.push(AuctionPayment { from, to, amount: rest, reason });
         }
         outcome.sale = Some(Sale { winner, bid, price: paid });
@@ -118,11 +121,13 @@ impl AuctionLedger<'_> {
 
         let amount =
             self.ledger.capture(self.origin, hold, PostingReason::Forfeited, Account::Fees, fee);
-        let (from, reason) = (held.from.clone(), PaymentReason::Forfeit);
+        let from = held.from.clone();
+        let reason = PaymentReason::Forfeit;
         outcome.payments.push(AuctionPayment { from, to: Account::Fees, amount, reason });
         let rest = held.amount.saturating_sub(amount);
         if !rest.is_zero() {
-            let (to, reason) = (held.from.clone(), PaymentReason::Refund);
+            let to = held.from.clone();
+            let reason = PaymentReason::Refund;
             outcome.payments.push(AuctionPayment { from: held.from, to, amount: rest, reason });
         }
     }

@@ -160,8 +160,10 @@ impl Auctions {
         ledger.open(&account)?;
         ledger.record_instance(wished.by, seller);
         self.last = self.last.saturating_add(1);
-        let (auction, lot) = (self.last, Excerpt::of(&terms.lot));
-        let (kind, seller) = (kind.name.to_owned(), account.clone());
+        let auction = self.last;
+        let lot = Excerpt::of(&terms.lot);
+        let kind = kind.name.to_owned();
+        let seller = account.clone();
         facts.push(EventKind::AuctionOpened { auction, auction_kind: kind, lot, seller });
         let opened = Auction {
             lot: terms.lot,
@@ -256,8 +258,8 @@ impl Auctions {
         auction.outcome = Some(auction.rules.mechanism_mut().refund(&mut room));
         auction.phase = AuctionPhase::Cancelled;
         auction.ended = wished.clock;
-        let (lot, kind) =
-            (Excerpt::of(&auction.lot), auction.rules.mechanism().kind().name.to_owned());
+        let lot = Excerpt::of(&auction.lot);
+        let kind = auction.rules.mechanism().kind().name.to_owned();
         let why = Excerpt::of(&reason);
         facts.push(EventKind::AuctionCancelled {
             auction: number,
@@ -397,7 +399,8 @@ fn check(terms: &AuctionTerms) -> Result<&'static AuctionKind, AuctionError> {
     )?;
     if terms.duration < Auctions::SHORTEST || terms.duration > Auctions::LONGEST {
         let ms = |span: Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
-        let (min_ms, max_ms) = (ms(Auctions::SHORTEST), ms(Auctions::LONGEST));
+        let min_ms = ms(Auctions::SHORTEST);
+        let max_ms = ms(Auctions::LONGEST);
         return Err(AuctionError::Duration { min_ms, max_ms });
     }
     Ok(kind)

@@ -95,7 +95,8 @@ impl Ledger {
             faults.push(LedgerFault::Sum { sum });
         }
         let amounts = self.holds.values().map(|hold| hold.amount.signed());
-        let (escrow, held) = (self.balance(&Account::Escrow), amounts.fold(0, i64::saturating_add));
+        let escrow = self.balance(&Account::Escrow);
+        let held = amounts.fold(0, i64::saturating_add);
         if held != escrow {
             faults.push(LedgerFault::Escrow { escrow, held });
         }

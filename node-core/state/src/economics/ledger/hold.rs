@@ -60,8 +60,9 @@ impl CreditHold {
             }
             CreditHoldEnd::Auction(_) | CreditHoldEnd::Task(_) => (None, None),
         };
-        let (from, amount, PostingContext { auction, task }) =
-            (self.from.clone(), self.amount, self.context());
+        let from = self.from.clone();
+        let amount = self.amount;
+        let PostingContext { auction, task } = self.context();
         CreditHoldView { hold, from, to, amount, remaining_ms, auction, task }
     }
 

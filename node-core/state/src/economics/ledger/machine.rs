@@ -326,7 +326,8 @@ impl Ledger {
         let balance = self.balance(from);
         if balance < amount.signed() {
             let balance = u64::try_from(balance).ok().and_then(|some| Credits::new(some).ok());
-            let (account, balance) = (from.clone(), balance.unwrap_or_default());
+            let account = from.clone();
+            let balance = balance.unwrap_or_default();
             return Err(LedgerError::Insufficient { account, balance, amount });
         }
         Ok(())
@@ -358,7 +359,8 @@ impl Ledger {
     ) -> Result<LedgerResponse, LedgerError> {
         if span < Self::SHORTEST_HOLD || span > Self::LONGEST_HOLD {
             let ms = |span: Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
-            let (min_ms, max_ms) = (ms(Self::SHORTEST_HOLD), ms(Self::LONGEST_HOLD));
+            let min_ms = ms(Self::SHORTEST_HOLD);
+            let max_ms = ms(Self::LONGEST_HOLD);
             return Err(LedgerError::Duration { min_ms, max_ms });
         }
         let account = self.account_of(wished.by, from)?;
@@ -448,7 +450,10 @@ impl Ledger {
         self.change(&debit, amount.signed().saturating_neg());
         self.change(&credit, amount.signed());
         self.posted = self.posted.saturating_add(1);
-        let (number, at, proposal, by) = (self.posted, wished.at, wished.number, wished.by);
+        let number = self.posted;
+        let at = wished.at;
+        let proposal = wished.number;
+        let by = wished.by;
         self.postings.push_back(Posting {
             number,
             at,

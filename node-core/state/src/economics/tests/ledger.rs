@@ -69,7 +69,8 @@ fn partial_capture_releases_the_rest_of_the_hold() {
 #[test]
 fn released_or_expired_hold_is_refunded_in_full() {
     let mut log = Log::funded();
-    let (one, two) = (log.hold(100), log.hold(50));
+    let one = log.hold(100);
+    let two = log.hold(50);
 
     log.books(BEN, LedgerCommand::Release { hold: one, by: Party::Owner }).unwrap();
     let early = log.books(CAL, LedgerCommand::Expire { hold: two });
@@ -123,7 +124,8 @@ fn costs_name_the_payer_of_a_hold_and_omit_released_credits() {
         told.collect::<Vec<_>>()
     };
 
-    let (ada, ben) = (Account::Owner(ADA), Account::Owner(BEN));
+    let ada = Account::Owner(ADA);
+    let ben = Account::Owner(BEN);
     let direct = CostPurpose::Transfer;
     assert_eq!(costs(0), [(ada.clone(), direct, 60, 5), (ben.clone(), direct, 5, 60)]);
     assert_eq!(costs(log.number), [(ada, direct, 0, 5), (ben, direct, 5, 0)]);
@@ -132,7 +134,8 @@ fn costs_name_the_payer_of_a_hold_and_omit_released_credits() {
 #[test]
 fn old_postings_are_carried_forward_and_the_ledger_balances() {
     let mut log = Log::funded();
-    let (mut from, mut to) = (ADA, BEN);
+    let mut from = ADA;
+    let mut to = BEN;
     for _ in 0..Ledger::POSTINGS + 11 {
         let wished = log.wished(from);
         let act = transfer(Account::Owner(to), 7);
@@ -174,7 +177,8 @@ fn table_has_a_line_for_each_posting() {
 
 impl Log {
     fn hold(&mut self, amount: u64) -> u64 {
-        let (from, to) = (Party::Owner, Account::Owner(BEN));
+        let from = Party::Owner;
+        let to = Account::Owner(BEN);
         let act = LedgerCommand::Hold { from, to, amount: credits(amount), span: MINUTE };
         let LedgerResponse::Held { hold, .. } = self.books(ADA, act).unwrap() else {
             panic!("it holds")

@@ -86,7 +86,8 @@ fn cancelling_refunds_everything_once() {
 #[test]
 fn agent_that_is_removed_leaves_everything_to_its_owner() {
     let mut log = Log::funded();
-    let (one, owner) = (Account::Agent(Name::new("one").unwrap()), Account::Owner(BEN));
+    let one = Account::Agent(Name::new("one").unwrap());
+    let owner = Account::Owner(BEN);
     log.issue(one.clone(), 500);
     let bought = log.open("english", &[]);
     log.offer_as(CAL, agent("one", 5), bought, AuctionOffer::Bid(credits(50))).unwrap();
@@ -123,7 +124,8 @@ impl Log {
         by: covey_types::NodeId,
         auction: u64,
     ) -> Result<auction::AuctionResponse, AuctionError> {
-        let (seller, reason) = (Party::Owner, "changed my mind".to_owned());
+        let seller = Party::Owner;
+        let reason = "changed my mind".to_owned();
         self.auction(by, auction::AuctionCommand::Cancel { auction, seller, reason })
     }
 }

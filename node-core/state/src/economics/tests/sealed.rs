@@ -164,7 +164,8 @@ fn no_amount_is_shown_or_held_before_all_bids_are_open() {
     assert_eq!(*log.value.ledger(), before, "holds and balances do not tell it either");
     log.reveal(BEN, it, 300).unwrap();
     log.pass(it);
-    let (ben, cal) = (Some(credits(300)), Some(credits(200)));
+    let ben = Some(credits(300));
+    let cal = Some(credits(200));
     assert_eq!(log.shown(it), [(ben, BidState::Won), (cal, BidState::Outbid)]);
 }
 
@@ -177,7 +178,8 @@ fn bid_whose_credits_were_spent_after_it_was_opened_does_not_set_the_price() {
     log.pass(it);
     log.reveal(BEN, it, 950).unwrap();
     log.reveal(CAL, it, 200).unwrap();
-    let (from, to) = (Party::Owner, Account::Owner(ADA));
+    let from = Party::Owner;
+    let to = Account::Owner(ADA);
     log.books(BEN, books::LedgerCommand::Transfer { from, to, amount: credits(900) }).unwrap();
 
     log.pass(it);
@@ -196,14 +198,16 @@ fn bid_beyond_what_the_deposit_covers_is_refused() {
 
     let refused = log.reveal(BEN, it, 1_001);
 
-    let (deposit, amount) = (credits(100), credits(1_001));
+    let deposit = credits(100);
+    let amount = credits(1_001);
     assert_eq!(refused, Err(AuctionError::DepositTooLow { deposit, amount }));
 }
 
 #[test]
 fn cancelling_before_the_reveal_refunds_deposits() {
     let mut log = Log::funded();
-    let (one, two) = (log.open("vickrey", &[]), log.open("vickrey", &[]));
+    let one = log.open("vickrey", &[]);
+    let two = log.open("vickrey", &[]);
     log.commit(BEN, one, 300).unwrap();
     log.commit(BEN, two, 300).unwrap();
     log.cancel(ADA, one).unwrap();

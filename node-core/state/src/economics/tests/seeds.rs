@@ -24,7 +24,8 @@ const NODES: [NodeId; 3] = [ADA, BEN, CAL];
 /// every hold eventually ends, and a second price never exceeds the bid.
 #[test]
 fn credits_are_conserved_and_every_hold_ends_for_every_seed() {
-    let (mut sold, mut refused) = (0, 0);
+    let mut sold = 0;
+    let mut refused = 0;
     for seed in 0..SEEDS {
         let mut play = Play::new(seed);
 
@@ -149,15 +150,18 @@ impl Play {
 
     fn step(&mut self) {
         self.log.clock += self.below(700_000_000);
-        let (by, amount) = (self.node(), self.amount());
+        let by = self.node();
+        let amount = self.amount();
         let done = match self.below(12) {
             0 => self.create(by),
             1 => {
-                let (from, to) = (self.party(), self.account());
+                let from = self.party();
+                let to = self.account();
                 self.log.apply(by, books::LedgerCommand::Transfer { from, to, amount }).is_ok()
             }
             2 => {
-                let (from, to) = (Party::Owner, self.account());
+                let from = Party::Owner;
+                let to = self.account();
                 let span = Duration::from_millis(self.below(5_000));
                 self.log.apply(by, books::LedgerCommand::Hold { from, to, amount, span }).is_ok()
             }

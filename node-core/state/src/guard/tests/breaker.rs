@@ -182,7 +182,8 @@ fn open_breaker_admits_no_call_early_for_every_seed() {
     for seed in 1..=200 {
         let mut dice = Dice(seed);
         let mut breaker = Breaker::new(ME);
-        let (mut now, mut going) = (0, Vec::new());
+        let mut now = 0;
+        let mut going = Vec::new();
         for _ in 0..500 {
             now += dice.below(1_500);
             match dice.below(5) {

@@ -64,7 +64,9 @@ fn bulkhead_never_exceeds_its_limit_for_every_seed() {
     for seed in 1..=200 {
         let mut dice = Dice(seed);
         let mut bulkhead = Bulkhead::default();
-        let (mut running, mut line, mut number) = (0_u32, Vec::new(), 0_u32);
+        let mut running = 0_u32;
+        let mut line = Vec::new();
+        let mut number = 0_u32;
         for _ in 0..400 {
             match dice.below(3) {
                 0 => {

@@ -23,7 +23,8 @@ fn all_nodes_together_keep_the_rate_for_every_seed() {
 
         cluster.run();
 
-        let (count, burst) = (u64::from(cluster.quota().count), u64::from(cluster.quota().burst));
+        let count = u64::from(cluster.quota().count);
+        let burst = u64::from(cluster.quota().burst);
         assert_bound(&cluster.passed, count, burst, seed);
         // Liveness: under load most of the rate is admitted, although one node is down half of the
         // time, and there is sometimes no leader.
@@ -42,7 +43,8 @@ fn nodes_without_a_majority_add_at_most_their_share() {
 
         cluster.run();
 
-        let (count, burst) = (u64::from(cluster.quota().count), u64::from(cluster.quota().burst));
+        let count = u64::from(cluster.quota().count);
+        let burst = u64::from(cluster.quota().burst);
         let part = |whole: u64| (whole / NODES).max(1);
         assert_bound(&cluster.passed, count + part(count), burst + part(burst), seed);
         assert!(cluster.passed_by[0] > 0, "seed {seed}: fail-open");
@@ -157,7 +159,8 @@ impl Cluster {
         for (_, node, since, want) in self.asked.extract_if(.., |asked| asked.0 <= now) {
             let (from, began) = self.led;
             let clock = from + (now - began) * 1_000;
-            let (key, quota) = ("variable.set".to_owned(), self.rule.quota);
+            let key = "variable.set".to_owned();
+            let quota = self.rule.quota;
             let drawn = self.log.grant(&QuotaRequest { key, quota, want, clock }).unwrap();
             let at = now + 200 + self.dice.below(4_000);
             self.answered.push((at, node, since, Some(drawn)));

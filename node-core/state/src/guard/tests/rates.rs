@@ -136,7 +136,9 @@ fn no_interval_exceeds_burst_plus_rate_for_every_seed() {
         let mut dice = Dice(seed);
         let count = u32::try_from(1 + dice.below(2_000)).unwrap();
         let quota = quota(count, u32::try_from(1 + dice.below(50)).unwrap());
-        let (mut bucket, mut now, mut passed) = (Bucket::default(), 0, Vec::new());
+        let mut bucket = Bucket::default();
+        let mut now = 0;
+        let mut passed = Vec::new();
         for _ in 0..2_000 {
             now += dice.below(3_000_000);
             if bucket.take(now, &quota, 1) == 1 {
@@ -174,7 +176,8 @@ fn here(quota: Quota) -> RateRule {
 #[test]
 fn without_a_majority_a_rule_fails_open_or_closed() {
     let rule = |without| RateRule { scope: RateScope::Cluster(without), ..here(quota(10, 4)) };
-    let (open, closed) = (rule(NoMajorityPolicy::Open), rule(NoMajorityPolicy::Closed));
+    let open = rule(NoMajorityPolicy::Open);
+    let closed = rule(NoMajorityPolicy::Closed);
     let ask = |rule: &RateRule| {
         let mut limiter = Limiter::default();
         assert!(matches!(limiter.take(at(0), rule, None, 2), TokenDecision::Draw(_)));

@@ -13,7 +13,8 @@ use crate::guard::{
 #[test]
 fn reset_refills_the_rate_of_a_node_for_all_or_for_one() {
     let mut limiter = Limiter::default();
-    let (rule, [alice, bob]) = (rule(RateScope::Node), ["alice", "bob"].map(name));
+    let rule = rule(RateScope::Node);
+    let [alice, bob] = ["alice", "bob"].map(name);
     for actor in [&alice, &bob] {
         assert_eq!(limiter.take(at(0), &rule, Some(actor), 1), TokenDecision::Passed);
         let used_up = limiter.take(at(0), &rule, Some(actor), 1);
@@ -38,7 +39,8 @@ fn reset_refills_the_rate_of_a_node_for_all_or_for_one() {
 /// A node whose last quota request was denied asks again at once.
 #[test]
 fn reset_refills_the_rate_of_the_cluster_in_the_log_and_on_the_node() {
-    let (mut log, mut limiter) = (Quotas::default(), Limiter::default());
+    let mut log = Quotas::default();
+    let mut limiter = Limiter::default();
     let rule = rule(RateScope::Cluster(NoMajorityPolicy::Closed));
     let draw = |log: &mut Quotas| {
         let key = rate_key(&rule.operation, None);

@@ -83,7 +83,8 @@ impl Protocol for Panel {
             problem: InvalidOption::Unknown,
         })?;
         let solvers = solvers(table.agents.len(), &judges);
-        let (min, have) = (2, solvers.len());
+        let min = 2;
+        let have = solvers.len();
         if have < min {
             return Err(SessionError::TooFewParticipants { have, min });
         }
@@ -250,7 +251,8 @@ impl Panel {
         let dissent = winner.map(|winner| self.dissent(winner)).unwrap_or_default();
         let summary = match winner {
             Some(winner) => {
-                let (points, (_, judges)) = (self.mean(winner).unwrap_or(0), self.points(winner));
+                let points = self.mean(winner).unwrap_or(0);
+                let (_, judges) = self.points(winner);
                 let name = self.name(winner);
                 format!("{name} wins with {points} of 100 points by {judges} judges")
             }

@@ -208,7 +208,8 @@ impl Review {
     }
 
     fn finish(&self) -> RunResult {
-        let (accepted, dissent) = (self.accepted(), self.dissent());
+        let accepted = self.accepted();
+        let dissent = self.dissent();
         let settled = self.is_reviewing && accepted > 0 && dissent.is_empty();
         // The verdicts are about the previous proposal until the next review.
         let reviewed = if self.is_reviewing { None } else { self.rejected.as_ref() };

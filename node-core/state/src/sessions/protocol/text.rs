@@ -126,7 +126,8 @@ impl TokenMeter {
         let count = u64::try_from(asked.len()).unwrap_or(u64::MAX);
         let charged = self.charged.iter().copied().fold(0, u64::saturating_add);
         let tokens = self.budget.map(|budget| budget.saturating_sub(charged) / count.max(1));
-        let (cost, price) = (self.cost().unwrap_or(0), self.price_of(asked));
+        let cost = self.cost().unwrap_or(0);
+        let price = self.price_of(asked);
         let paid = self.credits.map(|credits| credits.saturating_sub(cost) / price.max(1));
         self.share = tokens.into_iter().chain(paid).min();
         for place in asked {

@@ -221,7 +221,8 @@ impl Vote {
 
     /// Returns `true` if `more` further ballots cannot change the winner.
     fn is_decided(&self, more: usize) -> bool {
-        let (counts, more) = (self.counts(), more as u64);
+        let counts = self.counts();
+        let more = more as u64;
         let Some(winner) = self.winner(&counts) else {
             return counts.iter().all(|count| count + more < self.needed());
         };

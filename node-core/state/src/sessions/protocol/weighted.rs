@@ -207,7 +207,8 @@ impl Weighted {
 
     fn finish(&self) -> RunResult {
         let support = self.support();
-        let (settled, band) = (self.is_approved(support), self.band(support));
+        let settled = self.is_approved(support);
+        let band = self.band(support);
         let sure = self
             .seats
             .iter()
@@ -283,7 +284,8 @@ fn scaled(score: u64) -> u64 {
 /// yields the same result on every node.
 fn power_seven_tenths(x: u64) -> u64 {
     let wanted = u128::from(x).pow(7) * 10_u128.pow(9);
-    let (mut low, mut high) = (0_u64, 1_000_u64);
+    let mut low = 0_u64;
+    let mut high = 1_000_u64;
     while low < high {
         let middle = (low + high).div_ceil(2);
         if u128::from(middle).pow(10) <= wanted { low = middle } else { high = middle - 1 }

@@ -34,7 +34,8 @@ fn shares_are_whole_and_max_min_fair_for_every_seed() {
         );
         let fluid = fluid(there, &wanted, &weights);
         for place in 0..count {
-            let (got, fair) = (given[place], fluid[place]);
+            let got = given[place];
+            let fair = fluid[place];
             assert!(got <= wanted[place], "seed {seed}: {given:?} of {wanted:?}");
             let apart = (f64::from(u32::try_from(got).unwrap()) - fair).abs();
             assert!(apart < 1.0 + 1e-9, "seed {seed}: {given:?}, {fluid:?}");
@@ -87,7 +88,8 @@ fn shares(there: u64, wanted: &[u64], weights: &[u64]) -> Vec<u64> {
 /// Water-filling: raises all unsatisfied shares until nothing is left.
 fn fluid(there: u64, wanted: &[u64], weights: &[u64]) -> Vec<f64> {
     let float = |number: u64| f64::from(u32::try_from(number).unwrap());
-    let (mut low, mut high) = (0.0, 1_000.0);
+    let mut low = 0.0;
+    let mut high = 1_000.0;
     let at = |level: f64| -> Vec<f64> {
         let share = |(want, weight): (&u64, &u64)| float(*want).min(level * float(*weight));
         wanted.iter().zip(weights).map(share).collect()

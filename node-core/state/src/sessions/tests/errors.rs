@@ -141,7 +141,8 @@ fn running_sessions_are_limited_by_priority() {
         while log.value.iter_running().count() < priority.capacity() {
             log.start(SessionPlan { priority, ..plan("vote", 1, &[]) });
         }
-        let (running, capacity) = (priority.capacity(), priority.capacity());
+        let running = priority.capacity();
+        let capacity = priority.capacity();
         let more = SessionPlan { priority, ..plan("vote", 1, &[]) };
         let refused = log.apply(OTHER, SessionCommand::Start(Box::new(more)));
         assert_eq!(refused, Err(SessionError::TooManySessions { running, capacity }));

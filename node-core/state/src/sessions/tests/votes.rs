@@ -66,12 +66,14 @@ fn tie_has_no_winner_or_goes_to_the_first_option() {
 #[test]
 fn vote_ends_early_only_when_the_winner_is_certain() {
     let words = [ballot("x"), ballot("y"), json!({ "abstain": true })];
-    let (mut early, rules) = (0, ["majority", "super_majority", "unanimous", "plurality"]);
+    let mut early = 0;
+    let rules = ["majority", "super_majority", "unanimous", "plurality"];
     for (rule, ties) in rules.iter().flat_map(|rule| [(rule, "first"), (rule, "none")]) {
         for said in 0..3_usize.pow(5) {
             let options = [("options", "x, y"), ("rule", rule), ("ties", ties)];
             let patient = [&options[..], &[("early", "no")]].concat();
-            let (mut log, mut other) = (Log::default(), Log::default());
+            let mut log = Log::default();
+            let mut other = Log::default();
             let vote = log.start(plan("vote", 5, &options));
             let full = other.start(plan("vote", 5, &patient));
             let word = |place: u32| words[said / 3_usize.pow(place) % 3].clone();

@@ -82,7 +82,8 @@ fn weighted_vote_ends_early_only_when_the_verdict_is_certain() {
     let words = [("approve", 100), ("approve", 50), ("neutral", 100), ("reject", 100)];
     let mut early = 0;
     for said in 0..4_usize.pow(5) {
-        let (mut log, mut other) = (Log::default(), Log::default());
+        let mut log = Log::default();
+        let mut other = Log::default();
         let vote = log.start(plan("weighted", 5, &[]));
         let full = other.start(plan("weighted", 5, &[("early", "no")]));
         for (place, agent) in (0..).zip(super::agents(5)) {
@@ -95,7 +96,8 @@ fn weighted_vote_ends_early_only_when_the_verdict_is_certain() {
             }
         }
 
-        let (ended, all) = (log.result(vote), other.result(full));
+        let ended = log.result(vote);
+        let all = other.result(full);
         assert_eq!((ended.0, &ended.1["decision"]), (all.0, &all.1["decision"]), "{said}");
     }
     assert!(early > 20, "it does end early: {early}");

@@ -30,7 +30,8 @@ fn default_of_each_setting_is_valid() {
 
 #[test]
 fn values_are_read_by_kind_and_bounds() {
-    let (min, max) = (Duration::from_secs(1), Duration::from_hours(2));
+    let min = Duration::from_secs(1);
+    let max = Duration::from_hours(2);
     let span = SettingKind::Duration { default: min, min, max };
     let count = SettingKind::Count { default: 5, min: 2, max: 9_000, unit: "" };
     let toggle = SettingKind::Boolean { default: false };

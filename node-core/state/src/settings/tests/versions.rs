@@ -30,7 +30,8 @@ fn one_invalid_change_rejects_the_whole_batch() {
         change(SettingTarget::Node(B), "log.level", Some("loud")),
     ]));
 
-    let (value, problem) = ("loud".to_owned(), SettingProblem::NotLogLevel);
+    let value = "loud".to_owned();
+    let problem = SettingProblem::NotLogLevel;
     assert_eq!(refused, Err(SettingsError::Invalid { key: key("log.level"), value, problem }));
     assert_eq!(log.settings, before);
 }

@@ -96,12 +96,17 @@ impl World {
                 TaskCommand::Cancel(vec![*id]).into()
             }
             _ if matches!(task.state, TaskState::Queued { .. }) => {
-                let (task, attempt, agent) = (*id, task.attempt + 1, name());
+                let attempt = task.attempt + 1;
+                let task = *id;
+                let agent = name();
                 let choices = vec![TaskAssignment { task, attempt, agent, price: None }];
                 TaskCommand::Assign { choices, most: 1 }.into()
             }
             _ => {
-                let (task, attempt, agent, end) = (*id, task.attempt, name(), self.run(*id));
+                let attempt = task.attempt;
+                let task = *id;
+                let agent = name();
+                let end = self.run(*id);
                 // A result may be reported twice.
                 TaskCommand::Settle(vec![Settlement { task, attempt, agent, end }; 2]).into()
             }
@@ -192,7 +197,8 @@ impl World {
 
     /// Checks the remaining effects, and returns the kind of the end.
     fn check_end(&self) -> &'static str {
-        let (seed, view) = (self.seed, self.log.workflow().view(0));
+        let seed = self.seed;
+        let view = self.log.workflow().view(0);
         assert_eq!(self.log.value.tasks().open_count(), 0, "seed {seed}");
         let has_failed = view.workflow.state == WorkflowPhase::Failed;
         for step in &view.steps {
@@ -218,7 +224,9 @@ impl World {
 /// Returns a random step that may depend on `earlier` ones.
 fn plan(chance: &mut RandomSource, name: &str, earlier: &[String]) -> StepPlan {
     let mut other = || earlier.get(chance.below(earlier.len() + 1)).cloned();
-    let (needed, listed, tested) = (other(), other(), other());
+    let needed = other();
+    let listed = other();
+    let tested = other();
     let task = |verb: &str| NewTask { attempts: 2, ..job(&format!("{verb} {name} ${{item}}")) };
     let test = ["succeeded", "failed", "exit == 0", "exit != 0"][chance.below(4)];
     let tested = tested.filter(|_| chance.below(2) == 0);

@@ -34,7 +34,8 @@ fn side_without_changes_loses_whatever_its_term() {
     let copied = desk.write(1, 0);
     let mut laptop = Disk::open(2, Some(&copied));
 
-    let (day, morning) = (desk.write(2, 0), laptop.write(1, DAY));
+    let day = desk.write(2, 0);
+    let morning = laptop.write(1, DAY);
 
     assert!(day.prevails_over(&morning) && !morning.prevails_over(&day));
 }
@@ -47,7 +48,8 @@ fn successor_prevails_unless_only_the_other_side_served() {
         let mut laptop = Disk::open(2, Some(&desk.write(1, 0)));
         (desk.serves, laptop.serves) = (desk_serves, laptop_serves);
         // The clock of the predecessor is ahead.
-        let (old, new) = (desk.write(2, DAY), laptop.write(3, 0));
+        let old = desk.write(2, DAY);
+        let new = laptop.write(3, 0);
         assert_ne!(old.prevails_over(&new), new.prevails_over(&old));
         if old.prevails_over(&new) { "desk" } else { "laptop" }
     };
@@ -62,7 +64,8 @@ fn successor_prevails_unless_only_the_other_side_served() {
 fn node_that_returns_does_not_claim_its_abandoned_snapshot() {
     let mut desk = Disk::open(1, None);
     let mut laptop = Disk::open(2, Some(&desk.write(1, 0)));
-    let (abandoned, continued) = (desk.write(2, 0), laptop.write(3, 0));
+    let abandoned = desk.write(2, 0);
+    let continued = laptop.write(3, 0);
 
     desk.start(Some(&continued));
     let next = desk.write(4, 0);

@@ -125,7 +125,9 @@ async fn auction(node: &NodeHandle) -> Result<f64, BenchError> {
     match ended.iter().find(|task| !once(task)) {
         None => Ok(took),
         Some(task) => {
-            let (number, price, paid) = (task.task, task.price, paid.get(&task.task));
+            let number = task.task;
+            let price = task.price;
+            let paid = paid.get(&task.task);
             Err(refused("task.wait", &format!("task {number}: {price:?}, paid {paid:?}")))
         }
     }

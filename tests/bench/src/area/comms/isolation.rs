@@ -32,7 +32,8 @@ pub(super) async fn ratios(
     let callers = Callers::start(node, near);
     let mut ratios = Vec::new();
     for run in 0..=RUNS {
-        let (mut without, mut with) = (0.0, 0.0);
+        let mut without = 0.0;
+        let mut with = 0.0;
         for pair in 0..PAIRS {
             if pair % 2 == 0 {
                 without += callers.rate().await;
@@ -63,8 +64,10 @@ impl Callers {
         let answered: Vec<Arc<AtomicU32>> = (0..LOCAL_CALLERS).map(|_| Arc::default()).collect();
         let mut tasks = JoinSet::new();
         for answered in &answered {
-            let (node, call) = (node.clone(), call.clone());
-            let (answered, ending) = (Arc::clone(answered), Arc::clone(&ending));
+            let node = node.clone();
+            let call = call.clone();
+            let answered = Arc::clone(answered);
+            let ending = Arc::clone(&ending);
             tasks.spawn(async move {
                 while !ending.load(Ordering::Relaxed) {
                     node.call(call.clone()).await?;
@@ -78,7 +81,8 @@ impl Callers {
 
     /// Answers per second during a window.
     async fn rate(&self) -> f64 {
-        let (begun, before) = (Instant::now(), self.count());
+        let begun = Instant::now();
+        let before = self.count();
         tokio::time::sleep(WINDOW).await;
         float(self.count().wrapping_sub(before)) / begun.elapsed().as_secs_f64()
     }
@@ -91,7 +95,7 @@ impl Callers {
     async fn end(mut self) -> Result<(), BenchError> {
         self.ending.store(true, Ordering::Relaxed);
         while let Some(caller) = self.tasks.join_next().await {
-            caller.ok().ok_or_else(ended)??;
+            caller.map_err(|_| ended())??;
         }
         Ok(())
     }
@@ -106,7 +110,9 @@ struct Sleeper {
 impl Sleeper {
     fn start(node: &NodeHandle, slow: &RpcCall) -> Self {
         let ending = Arc::new(AtomicBool::new(false));
-        let (node, slow, end) = (node.clone(), slow.clone(), Arc::clone(&ending));
+        let node = node.clone();
+        let slow = slow.clone();
+        let end = Arc::clone(&ending);
         let task = tokio::spawn(async move {
             while !end.load(Ordering::Relaxed) {
                 node.call(slow.clone()).await?;
@@ -119,7 +125,7 @@ impl Sleeper {
     /// Waits for the last sleep to end.
     async fn end(self) -> Result<(), BenchError> {
         self.ending.store(true, Ordering::Relaxed);
-        self.task.await.ok().ok_or_else(ended)?
+        self.task.await.map_err(|_| ended())?
     }
 }
 

@@ -48,7 +48,8 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         let [gate, lost, _] = &nodes;
         let number = u32::try_from(copies.len()).unwrap_or_default();
         let target = run(gate, lost, name, number, None).await?;
-        let (mut failed, mut waits) = (Vec::new(), Vec::new());
+        let mut failed = Vec::new();
+        let mut waits = Vec::new();
         for run in 0..=RUNS {
             place(&nodes, copies).await?;
             let requests = tokio::spawn(ask(target.clone()));

@@ -50,7 +50,8 @@ pub(super) async fn measure(
     relays: &Target,
     bare: &mut BareStream,
 ) -> Result<(), BenchError> {
-    let (mut round_trips, mut relayed) = (Vec::new(), Vec::new());
+    let mut round_trips = Vec::new();
+    let mut relayed = Vec::new();
     for (connections, names) in [(1, ONE), (64, MANY)] {
         let mut loads: Vec<Vec<Load>> = vec![Vec::new(); targets.len()];
         for run in 0..=RUNS {

@@ -129,7 +129,8 @@ async fn serve(mut accepted: IncomingStreams) {
 
 /// Answers requests until the client closes the stream.
 async fn answer(mut stream: Stream) -> io::Result<()> {
-    let (mut request, part) = (vec![0; REQUEST], vec![0; PART]);
+    let mut request = vec![0; REQUEST];
+    let part = vec![0; PART];
     loop {
         stream.read_exact(&mut request).await?;
         let mut left = request.first_chunk().map_or(0, |length| usize::from_be_bytes(*length));

@@ -22,7 +22,8 @@ pub(super) fn start(
     });
     let models = json!([{ "model_name": MODEL, "litellm_params": server }]);
     // YAML contains JSON.
-    let (path, settings) = (site.path().join("litellm.yaml"), json!({ "model_list": models }));
+    let path = site.path().join("litellm.yaml");
+    let settings = json!({ "model_list": models });
     let written = fs::write(&path, settings.to_string());
     written.map_err(BenchError::io("write the settings of LiteLLM"))?;
     let workers = available_parallelism().map_or(1, NonZero::get).to_string();

@@ -128,9 +128,10 @@ fn found(
     agents: &[Name],
     lost: Option<NodeId>,
 ) -> impl Future<Output = Result<Duration, BenchError>> + use<> {
-    let (node, agents) = (node.clone(), agents.to_vec());
+    let node = node.clone();
+    let agents = agents.to_vec();
     let looks = tokio::task::spawn_blocking(move || resolve(&node, &agents, lost));
-    async { looks.await.ok().ok_or_else(|| BenchError::Ended { node: "a look".to_owned() })? }
+    async { looks.await.map_err(|_| BenchError::Ended { node: "a look".to_owned() })? }
 }
 
 /// Starts all agents, [`ORDERS`] at a time.

@@ -78,7 +78,9 @@ impl Caller<'_> {
     /// without an answer. A lost or doubled count ends the measurement.
     async fn until_answered_by(&mut self, holder: Option<NodeId>) -> Result<Duration, BenchError> {
         let begun = Instant::now();
-        let (mut longest, mut last, mut moved) = (Duration::ZERO, begun, None);
+        let mut longest = Duration::ZERO;
+        let mut last = begun;
+        let mut moved = None;
         loop {
             let params = Bytes::from_static(br#"{"by":1}"#);
             let answer =
@@ -104,7 +106,8 @@ impl Caller<'_> {
                 return Ok(longest);
             }
             if now - begun > PATIENCE {
-                let (what, state) = ("it moves".to_owned(), format!("{} answers", self.count));
+                let what = "it moves".to_owned();
+                let state = format!("{} answers", self.count);
                 return Err(BenchError::Late { what, within: PATIENCE, state });
             }
         }

@@ -88,7 +88,8 @@ impl Scene {
 
     fn changes(&mut self) -> Result<(), String> {
         let tries = (COPIES / self.figures.nodes).clamp(3, 50);
-        let (mut times, mut sent) = (Vec::new(), Tally::default());
+        let mut times = Vec::new();
+        let mut sent = Tally::default();
         for _ in 0..tries {
             let before = self.world.tallies();
             times.extend(self.change()?);
@@ -135,7 +136,8 @@ impl Scene {
 
     fn join(&mut self) -> Result<(), String> {
         let newcomer = self.figures.nodes;
-        let (begun, before) = (self.world.now(), self.world.tallies());
+        let begun = self.world.now();
+        let before = self.world.tallies();
         self.world.boot(newcomer);
         let holds = |world: &World| {
             let print = |index| world.node(index).map(covey_core::Node::fingerprint);
@@ -179,7 +181,8 @@ impl Scene {
                 gone = Some((index, self.world.now()));
                 next = self.world.now() + pause;
             }
-            let (begun, before) = (self.world.now(), self.world.tallies());
+            let begun = self.world.now();
+            let before = self.world.tallies();
             let times = self.change()?;
             let slowest = times.into_iter().fold(0.0, f64::max);
             self.figures.churn_change_max_ms = self.figures.churn_change_max_ms.max(slowest);

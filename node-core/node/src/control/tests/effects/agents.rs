@@ -7,9 +7,11 @@ use crate::control::{ErrorCode, tests::start};
 
 /// Leaves `adder` running, which counts.
 pub(super) async fn agents(person: &Person<'_>) {
-    let (name, none) = (json!({ "name": "adder" }), json!({}));
+    let name = json!({ "name": "adder" });
+    let none = json!({});
     let runtime = json!({ "kind": "builtin", "agent": "counter" });
-    let (capabilities, handoff) = (json!(["add"]), json!({ "state": true }));
+    let capabilities = json!(["add"]);
+    let handoff = json!({ "state": true });
     let spec = json!({
         "name": "adder", "runtime": runtime, "capabilities": capabilities, "handoff": handoff,
     });

@@ -176,7 +176,8 @@ pub(super) async fn nodes(person: &Person<'_>) {
     person.finds(("status.get", json!({})), |status| status["frozen"].is_null()).await;
 
     assert_eq!(person.run("rebalance.preview", json!({})).await["moves"], json!([]));
-    let (from, to) = (person.me(), person.me());
+    let from = person.me();
+    let to = person.me();
     let moves = json!([{ "name": "nobody", "from": from, "to": to, "reason": "a try" }]);
     person.run("rebalance.start", json!({ "moves": moves })).await;
     person.run("rebalance.steer", json!({ "step": "pause" })).await;

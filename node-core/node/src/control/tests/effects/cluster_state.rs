@@ -127,7 +127,8 @@ async fn ask(agent: &Caller, command: &str, arguments: Value) -> Value {
 
 /// Leaves the owner and `adder` with credits.
 pub(super) async fn credits(person: &Person<'_>) {
-    let (adder, me) = (trader(person), format!("owner/{}", person.me()));
+    let adder = trader(person);
+    let me = format!("owner/{}", person.me());
     let balance = async |account: &str, amount: i64| {
         let row = person.lists("ledger.accounts", "account", account).await;
         assert_eq!(row["balance"], amount, "{account}");
@@ -174,7 +175,8 @@ pub(super) async fn auctions(person: &Person<'_>) {
     assert!(won["outcome"]["won"].is_object(), "{won}");
 
     let sealed = sells("vickrey", json!({})).await;
-    let (me, amount) = (Account::Owner(person.control.node.id()), Credits::new(5).unwrap());
+    let me = Account::Owner(person.control.node.id());
+    let amount = Credits::new(5).unwrap();
     let commitment = commitment(sealed.as_u64().unwrap(), &me, amount, &[7; 32]);
     let commitment = covey_types::ids::hex(&commitment);
     let opening = json!({ "amount": 6, "nonce": "07".repeat(32) });

@@ -110,7 +110,9 @@ mod tests {
 
     #[test]
     fn agent_that_arrives_during_the_reveal_phase_reveals_its_bid() {
-        let (node, name, epoch) = (NodeId([1; 32]), Name::new("a").unwrap(), Epoch(1));
+        let node = NodeId([1; 32]);
+        let name = Name::new("a").unwrap();
+        let epoch = Epoch(1);
         let terms = AuctionTerms {
             kind: "vickrey".to_owned(),
             lot: "a chair".to_owned(),
@@ -119,7 +121,8 @@ mod tests {
             qualification: AuctionQualification::default(),
             solicits: false,
         };
-        let (to, seller) = (Account::Agent(name.clone()), Party::Owner);
+        let to = Account::Agent(name.clone());
+        let seller = Party::Owner;
         let bidder = Party::Agent { name: name.clone(), epoch };
         let offers = vec![(bidder, AuctionOffer::Commit([7; 32]))];
         let acts: [EconomicsCommand; 4] = [

@@ -85,7 +85,8 @@ impl BiddingAgents {
         });
         let view = view.flatten()?;
         let is_eligible = |agent: &AgentIdentity| {
-            let (of, account) = (&view.qualification, Account::Agent(agent.name.clone()));
+            let of = &view.qualification;
+            let account = Account::Agent(agent.name.clone());
             let trading = TradingParty::Agent(agent.clone());
             let able = of.capability.as_ref().is_none_or(|asked| trading.is_capable(asked));
             account != view.seller && able && of.admits(&account)
@@ -272,7 +273,8 @@ mod tests {
     #[test]
     fn agents_that_left_make_no_offers() {
         let agent = |name: &str, epoch| {
-            let (name, epoch) = (Name::new(name).unwrap(), Epoch(epoch));
+            let name = Name::new(name).unwrap();
+            let epoch = Epoch(epoch);
             AgentIdentity { name, epoch, capabilities: [].into() }
         };
         let mut agents = BTreeMap::new();

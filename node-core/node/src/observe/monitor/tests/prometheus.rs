@@ -123,7 +123,8 @@ impl Page {
 /// Parses the text format, and panics on invalid input.
 fn parse(text: &str) -> Page {
     assert!(text.ends_with('\n'));
-    let (mut page, mut seen) = (Page::default(), BTreeSet::new());
+    let mut page = Page::default();
+    let mut seen = BTreeSet::new();
     for line in text.lines() {
         if let Some(comment) = line.strip_prefix("# ") {
             let (kind, rest) = comment.split_once(' ').unwrap();

@@ -57,7 +57,8 @@ impl Mechanism for Dutch {
     }
 
     fn open(options: &AuctionOptions, opened: u64, closes: u64) -> Result<Self, AuctionError> {
-        let (start, floor) = (options.credits("start"), options.credits("floor"));
+        let start = options.credits("start");
+        let floor = options.credits("floor");
         if floor > start {
             return Err(AuctionError::OptionOutOfRange {
                 option: "floor".to_owned(),
@@ -66,7 +67,8 @@ impl Mechanism for Dutch {
                 max: start.get(),
             });
         }
-        let (step, interval) = (options.credits("step"), options.nanos("interval"));
+        let step = options.credits("step");
+        let interval = options.nanos("interval");
         Ok(Self { start, floor, step, interval, opened, closes, taken: None })
     }
 

@@ -94,7 +94,8 @@ impl Mechanism for English {
     }
 
     fn open(options: &AuctionOptions, opened: u64, closes: u64) -> Result<Self, AuctionError> {
-        let (reserve, buy_now) = (options.credits("reserve"), options.credits("buy_now"));
+        let reserve = options.credits("reserve");
+        let buy_now = options.credits("buy_now");
         if !buy_now.is_zero() && buy_now < reserve {
             return Err(AuctionError::OptionOutOfRange {
                 option: "buy_now".to_owned(),

@@ -231,7 +231,8 @@ impl Sealed {
         let deposit = tenth(room.balance(bidder));
         let hold = room.hold(bidder, deposit)?;
         self.places.insert(bidder.clone(), self.envelopes.len());
-        let (bidder, at) = (bidder.clone(), room.clock());
+        let bidder = bidder.clone();
+        let at = room.clock();
         self.envelopes.push(Envelope {
             bidder,
             commitment,
