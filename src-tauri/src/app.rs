@@ -129,12 +129,12 @@ fn start(app: &App, arguments: &Arguments) {
 /// Quits after a requested stop; shows a notice after a fault.
 fn on_end(app: &AppHandle, end: End) {
     let handle = app.clone();
-    let told = app.run_on_main_thread(move || match end {
+    let result = app.run_on_main_thread(move || match end {
         End::Asked => closing::quit(&handle),
         End::Duplicate(detail) => on_stopped(&handle, &duplicate(detail)),
         End::Fault(detail) => on_stopped(&handle, &stopped(detail)),
     });
-    if let Err(error) = told {
+    if let Err(error) = result {
         tracing::debug!(%error, "app is ending");
     }
 }

@@ -70,7 +70,7 @@ impl Core {
         let (ready, is_ready) = mpsc::sync_channel(1);
         let run = move || {
             let end = runtime.block_on(async {
-                let (doors, open) = match open(options).await {
+                let (endpoints, open) = match open(options).await {
                     Ok(opened) => opened,
                     Err(failure) => {
                         // The caller still waits on `is_ready`.
@@ -78,8 +78,8 @@ impl Core {
                         return None;
                     }
                 };
-                let node = doors.node.clone();
-                drop(ready.send(Ok(doors)));
+                let node = endpoints.node.clone();
+                drop(ready.send(Ok(endpoints)));
                 Some(serve(node, open).await)
             });
             if let Some(end) = end {
@@ -93,13 +93,13 @@ impl Core {
         let gone = |_: mpsc::RecvError| {
             StartFailure::Thread(io::Error::other("the thread ended before the node started"))
         };
-        let doors = is_ready.recv().map_err(gone)??;
+        let endpoints = is_ready.recv().map_err(gone)??;
         let title = match profile {
             StartOptions::DEFAULT_PROFILE => "Covey".to_owned(),
             other => format!("Covey: {other}"),
         };
         let thread = Mutex::new(Some(thread));
-        Ok(Self { title, folder, endpoints: doors, runtime: handle, thread })
+        Ok(Self { title, folder, endpoints, runtime: handle, thread })
     }
 
     /// Deletes the identity of the stopped node, so that the next start creates a new one.
@@ -152,7 +152,7 @@ async fn open(options: StartOptions) -> Result<(NodeEndpoints, OpenResources), S
     let address = options.control;
     let node = covey_node::start(options).await?;
     let control = Control::new(node.clone());
-    let (door, posted) = match HttpEndpoint::open_in(control.clone(), address, &folder).await {
+    let (endpoint, posted) = match HttpEndpoint::open_in(control.clone(), address, &folder).await {
         Ok(opened) => opened,
         Err(failure) => {
             node.stop("its control interface did not start").await;
@@ -161,10 +161,10 @@ async fn open(options: StartOptions) -> Result<(NodeEndpoints, OpenResources), S
     };
     let local = Local::new(control.clone(), Handle::current());
     let panel = posted.endpoint().panel();
-    let port = door.address().port();
+    let port = endpoint.address().port();
     Ok((
         NodeEndpoints { node, local, panel, port },
-        OpenResources { control, http_endpoint: door, endpoint_file: posted },
+        OpenResources { control, http_endpoint: endpoint, endpoint_file: posted },
     ))
 }
 
@@ -204,8 +204,8 @@ async fn termination_signal() {
             }
         }
         std::future::poll_fn(|context| {
-            let told = waits.iter_mut().any(|signal| signal.poll_recv(context).is_ready());
-            if told { std::task::Poll::Ready(()) } else { std::task::Poll::Pending }
+            let is_signalled = waits.iter_mut().any(|signal| signal.poll_recv(context).is_ready());
+            if is_signalled { std::task::Poll::Ready(()) } else { std::task::Poll::Pending }
         })
         .await;
     }

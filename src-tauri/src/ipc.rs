@@ -30,7 +30,6 @@ pub(crate) async fn call(
 }
 
 /// Sends the frames of a topic to the page until the page unsubscribes or closes.
-#[expect(clippy::too_many_arguments, reason = "Tauri passes what a command needs as arguments")]
 #[tauri::command]
 pub(crate) fn subscribe(
     window: WebviewWindow,

@@ -185,8 +185,8 @@ fn state(status: Option<&Status>) -> TrayState {
     }
 }
 
-fn icon(standing: TrayState) -> Image<'static> {
-    match standing {
+fn icon(state: TrayState) -> Image<'static> {
+    match state {
         TrayState::Fine => include_image!("../icons/tray-ok.png"),
         TrayState::Attention => include_image!("../icons/tray-attention.png"),
         TrayState::Frozen => include_image!("../icons/tray-frozen.png"),

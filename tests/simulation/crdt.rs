@@ -264,5 +264,5 @@ fn set(value: &str) -> Command {
 }
 
 fn change(variable: &str, reach: CrdtScope, act: VariableCommand) -> Command {
-    Command::Merged(CrdtCommand::Variable { variable: name(variable), reach, act })
+    Command::Merged(CrdtCommand::Variable { variable: name(variable), reach, command: act })
 }

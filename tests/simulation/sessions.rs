@@ -77,7 +77,7 @@ struct Node {
 enum Travelling {
     Question { to: usize, from: usize, round: u32 },
     Answer { to: usize, agent: usize, round: u32, word: String, life: u64 },
-    Proposal { from: usize, act: SessionCommand },
+    Proposal { from: usize, command: SessionCommand },
 }
 
 struct Scene {
@@ -90,7 +90,7 @@ struct Scene {
     clock: u64,
     travelling: VecDeque<Travelling>,
     /// Responses of each agent by key, since the last restart.
-    said: BTreeMap<(usize, u32), String>,
+    answer: BTreeMap<(usize, u32), String>,
     lives: [u64; 5],
     /// Acknowledged answers.
     taken: Vec<(u32, Name, String)>,
@@ -110,7 +110,7 @@ impl Scene {
             session: 1,
             clock: MS,
             travelling: VecDeque::new(),
-            said: BTreeMap::new(),
+            answer: BTreeMap::new(),
             lives: [1; 5],
             taken: Vec::new(),
             planted,
@@ -164,7 +164,7 @@ impl Scene {
                     // The new instance chooses its answers again.
                     let agent = self.dice.index(AGENTS.len());
                     self.lives[agent] += 1;
-                    self.said.retain(|(who, _), _| *who != agent);
+                    self.answer.retain(|(who, _), _| *who != agent);
                 }
             }
         }
@@ -223,11 +223,11 @@ impl Scene {
             .collect();
         if !heard.is_empty() {
             let act = SessionCommand::Hear { session: self.session, round, heard };
-            self.travelling.push_back(Travelling::Proposal { from: node, act });
+            self.travelling.push_back(Travelling::Proposal { from: node, command: act });
         }
         if self.clock >= session.round_deadline {
             let act = SessionCommand::Time { session: self.session, round };
-            self.travelling.push_back(Travelling::Proposal { from: node, act });
+            self.travelling.push_back(Travelling::Proposal { from: node, command: act });
         }
     }
 
@@ -237,7 +237,7 @@ impl Scene {
                 let session = self.truth.get(self.session).cloned();
                 let Some(session) = session.filter(|it| it.round == round) else { return };
                 let fresh = self.think(&session);
-                let word = self.said.entry((to, round)).or_insert(fresh).clone();
+                let word = self.answer.entry((to, round)).or_insert(fresh).clone();
                 let life = self.lives[to];
                 self.travelling.push_back(Travelling::Answer {
                     to: from,
@@ -251,11 +251,11 @@ impl Scene {
                 let epoch = Epoch(life);
                 let node = NodeId([9; 32]);
                 let said = ParticipantAnswer::Word { epoch, node, word, seal: None };
-                let heard = ParticipantResponse { agent: name(AGENTS[agent]), said };
+                let heard = ParticipantResponse { agent: name(AGENTS[agent]), answer: said };
                 self.nodes[to].heard.push((round, heard));
             }
             // A proposal in flight arrives even if its proposer was killed, and perhaps twice.
-            Travelling::Proposal { from, act } => {
+            Travelling::Proposal { from, command: act } => {
                 self.land(from, act.clone());
                 if self.dice.chance(200) {
                     self.land(from, act);

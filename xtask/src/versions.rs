@@ -26,9 +26,9 @@ const ADDED: [(&str, &str, &str); 14] = [
     ),
     (
         "node-core/core/src/node/machine/start.rs",
-        "        self.out.fact(EventKind::NodeStarted {",
-        "        self.out.fact(EventKind::TideTurned { metres: 7 });
-        self.out.fact(EventKind::NodeStarted {",
+        "        self.out.event(EventKind::NodeStarted {",
+        "        self.out.event(EventKind::TideTurned { metres: 7 });
+        self.out.event(EventKind::NodeStarted {",
     ),
     // New last field of a specification, shown with the capabilities.
     (
@@ -54,8 +54,8 @@ const ADDED: [(&str, &str, &str); 14] = [
     ),
     (
         "node-core/core/src/message.rs",
-        "Self::Detect(_) | Self::Events(_) =>",
-        "Self::Detect(_) | Self::Events(_) | Self::Tide(_) =>",
+        "Self::Detector(_) | Self::Events(_) =>",
+        "Self::Detector(_) | Self::Events(_) | Self::Tide(_) =>",
     ),
     (
         "node-core/core/src/node/machine.rs",

@@ -328,8 +328,8 @@ pub(super) async fn wait_for(
         let Some(agent) = agents.rows.get(name.as_str()) else {
             return ControlFlow::Continue(format!("{name} is not listed yet"));
         };
-        let life = |agent: &AgentView| (agent.node, agent.since);
-        let is_new = before.is_none_or(|before| life(before) != life(agent));
+        let instance = |agent: &AgentView| (agent.node, agent.since);
+        let is_new = before.is_none_or(|before| instance(before) != instance(agent));
         match agent.phase {
             Some(_) if is_new && is_done(agent) => ControlFlow::Break(Ok(agent.clone())),
             Some(AgentPhase::Failed | AgentPhase::Finished) if is_new => {
@@ -367,25 +367,29 @@ async fn explain(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
 
 fn print_placement(out: &Out, reply: &PlacementView) {
     out.result(reply, || {
-        let row = |place: &CandidateView| {
+        let row = |candidate: &CandidateView| {
             vec![
-                place.name.clone(),
-                if place.hosts { "here" } else { "-" }.to_owned(),
-                place.colocated_replicas.to_string(),
-                rating(place),
-                if place.excluded.is_empty() { "-".to_owned() } else { place.excluded.join("; ") },
+                candidate.name.clone(),
+                if candidate.hosts { "here" } else { "-" }.to_owned(),
+                candidate.colocated_replicas.to_string(),
+                rating(candidate),
+                if candidate.excluded.is_empty() {
+                    "-".to_owned()
+                } else {
+                    candidate.excluded.join("; ")
+                },
             ]
         };
         let rows: Vec<_> = reply.candidates.iter().map(row).collect();
         let places = table(&["NODE", "AGENT", ">COPIES", ">SCORE", "EXCLUDED"], &rows);
-        let waiting = reply.waiting.iter().map(|why| format!("{why}\n"));
+        let waiting = reply.waiting.iter().map(|reason| format!("{reason}\n"));
         format!("{}{places}", waiting.collect::<String>())
     });
 }
 
 /// Formats the placement criterion: the score, or the ask of the node.
-fn rating(place: &CandidateView) -> String {
-    match (place.score, place.ask) {
+fn rating(candidate: &CandidateView) -> String {
+    match (candidate.score, candidate.ask) {
         (None, _) => "-".to_owned(),
         (Some(_), Some(ask)) => format!("{} credits/s", node::thousandths(u64::from(ask.get()))),
         (Some(score), None) => score.to_string(),

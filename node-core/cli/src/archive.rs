@@ -42,11 +42,12 @@ fn rows(plan: &JoinPlan) -> [ArchiveTableRow<'_>; 10] {
 /// Formats a join plan.
 pub(super) fn plan(plan: &JoinPlan) -> String {
     let mut lines = vec![format!("Joining leaves the cluster {}:", plan.cluster_name)];
-    for (what, listed, fate) in rows(plan).into_iter().filter(|(_, listed, _)| listed.count > 0) {
+    for (what, listed, outcome) in rows(plan).into_iter().filter(|(_, listed, _)| listed.count > 0)
+    {
         let Listed { count, names } = listed;
         let more = usize::try_from(*count).is_ok_and(|count| count > names.len());
         let more = if more { ", …" } else { "" };
-        lines.push(format!("  {what} ({count}) {fate}: {}{more}", names.join(", ")));
+        lines.push(format!("  {what} ({count}) {outcome}: {}{more}", names.join(", ")));
     }
     lines.push(format!("  Events of this node ({}) move with it", plan.events));
     if plan.others > 0 {

@@ -210,10 +210,10 @@ impl Client {
     /// Subscribes to a topic.
     pub(super) async fn watch(&self, topic: &Topic) -> CliResult<Feed> {
         let mut socket = self.socket("subscribe").await?;
-        let wish = serde_json::json!({
+        let request = serde_json::json!({
             "subscribe": { "id": 1, "topic": topic.name(), "params": topic.params() }
         });
-        let sent = socket.send(Message::text(wish.to_string())).await;
+        let sent = socket.send(Message::text(request.to_string())).await;
         sent.map_err(|_lost| CliError::Garbled)?;
         Ok(Feed { socket, frames: VecDeque::new() })
     }

@@ -135,14 +135,14 @@ async fn wait_at(
             Ok(())
         }
         BarrierOutcome::Broken { by, cause } => {
-            let why = match cause {
+            let reason = match cause {
                 BarrierBreak::TimedOut => "timed out",
                 BarrierBreak::Left => "left",
                 BarrierBreak::NodeLost => "lost its node",
                 BarrierBreak::Interrupted => "interrupted it",
             };
             let node = node::names(client).await?.of(by.node);
-            Err(CliError::Failed(format!("{name} is broken: {} on {node} {why}", by.session)))
+            Err(CliError::Failed(format!("{name} is broken: {} on {node} {reason}", by.session)))
         }
     }
 }

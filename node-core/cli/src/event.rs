@@ -172,9 +172,12 @@ mod tests {
         let origin = NodeId([1; 32]);
         let names = NodeNameTable([(origin, "attic".to_owned())].into());
         let line_of = |json| {
-            let fact = EventKind::from_json(json).unwrap();
+            let kind = EventKind::from_json(json).unwrap();
             let stamp = Stamp { wall: Wall(60_000), counter: 0, node: origin };
-            line(&Arc::new(EventRecord { origin, seq: 1, stamp, actor: None, fact }).into(), &names)
+            line(
+                &Arc::new(EventRecord { origin, seq: 1, stamp, actor: None, fact: kind }).into(),
+                &names,
+            )
         };
 
         assert_eq!(

@@ -48,19 +48,19 @@ struct ImportSource<'a> {
 const NO_SERVICE: &str = "the file has no service that can be an agent";
 
 /// Shows the plan, and starts the agents after consent.
-pub(super) async fn run(place: &NodeSelector, out: &Out, args: &ImportArgs) -> CliResult<()> {
+pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -> CliResult<()> {
     let environment = env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect();
     let plan = match &args.file {
         Some(file) => read(file, args, environment).map_err(CliError::Usage)?,
-        None => running::plan(&place.client()?).await?,
+        None => running::plan(&selector.client()?).await?,
     };
     if args.consent.plan {
         out.result(&plan, || plan.text());
         return Ok(());
     }
-    let client = place.client()?;
+    let client = selector.client()?;
     if !out.json {
         out.line(&plan.text());
     }

@@ -48,8 +48,8 @@ struct AssistantSession {
 
 /// Passes the lines of an assistant on to the node, and prints the answers, until the input ends. Waits
 /// for a node that restarts: assistants do not start the command again.
-pub(super) async fn run(place: &NodeSelector, out: &Out, args: McpArgs) -> CliResult<()> {
-    let client = place.client()?;
+pub(super) async fn run(selector: &NodeSelector, out: &Out, args: McpArgs) -> CliResult<()> {
+    let client = selector.client()?;
     let McpArgs { agent, offer: OfferArgs { search, allow_changes }, key } = args;
     let mode = search.then_some("mode=search");
     if key {
@@ -72,7 +72,7 @@ pub(super) async fn run(place: &NodeSelector, out: &Out, args: McpArgs) -> CliRe
     let mut lines = read_lines();
     while !pass_on(socket, &session, &mut lines, out).await {
         session.lock().fail(LOST).iter().for_each(|answer| out.text(answer));
-        let connected = reconnect(place, &path, &session, &mut lines, out).await;
+        let connected = reconnect(selector, &path, &session, &mut lines, out).await;
         let Some(connected) = connected else { break };
         socket = connected;
     }
@@ -115,7 +115,7 @@ async fn pass_on(
 /// Connects to the node once it runs again; `None` if the input ends before. Requests are refused
 /// meanwhile.
 async fn reconnect(
-    place: &NodeSelector,
+    selector: &NodeSelector,
     path: &str,
     session: &Mutex<AssistantSession>,
     lines: &mut mpsc::Receiver<String>,
@@ -125,7 +125,7 @@ async fn reconnect(
         loop {
             sleep(RETRY).await;
             // The restarted node may have another port.
-            if let Ok(client) = place.client()
+            if let Ok(client) = selector.client()
                 && let Ok(socket) = client.socket(path).await
             {
                 return socket;

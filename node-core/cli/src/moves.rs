@@ -106,7 +106,7 @@ async fn follow(
 ) -> CliResult<()> {
     let start = Instant::now();
     let mut progress = Progress::default();
-    let mut said = String::new();
+    let mut last_message = String::new();
     loop {
         let request = FollowEvents { position, limit: Some(EventQuery::MAX_LIMIT), wait_ms: 0 };
         let followed = client.request(&request).await?;
@@ -125,9 +125,9 @@ async fn follow(
         if start.elapsed() >= limit {
             return Err(CliError::TimedOut(format!("timed out: {waits_for}")));
         }
-        if start.elapsed() >= wait::SILENCE && said != waits_for {
+        if start.elapsed() >= wait::SILENCE && last_message != waits_for {
             out.note(&format!("waiting: {waits_for} ..."));
-            said = waits_for;
+            last_message = waits_for;
         }
         sleep(POLL_INTERVAL).await;
     }

@@ -33,43 +33,51 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 const STOP_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs a node; with a verb, executes the command.
-pub(super) async fn run(place: &NodeSelector, out: &Out, args: NodeArgs) -> CliResult<()> {
+pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> CliResult<()> {
     let Some(verb) = args.verb else {
-        return headless::run(place.options()?, args, out).await;
+        return Box::pin(headless::run(selector.options()?, args, out)).await;
     };
     match verb {
-        NodeVerb::Ls => members(&place.client()?, out).await,
-        NodeVerb::Show { node } => show(&place.client()?, out, node.as_deref()).await,
-        NodeVerb::Nearby => pairing::nearby(&place.client()?, out).await,
-        NodeVerb::Requests => pairing::requests(&place.client()?, out).await,
-        NodeVerb::Ask(ask) => pairing::ask(&place.client()?, out, ask).await,
-        NodeVerb::Withdraw => pairing::withdraw(&place.client()?, out).await,
-        NodeVerb::Refuse { node } => pairing::refuse(&place.client()?, out, &node).await,
-        NodeVerb::Invite { role, ttl } => pairing::invite(&place.client()?, out, role, ttl).await,
-        NodeVerb::Uninvite { id } => pairing::uninvite(&place.client()?, out, id).await,
-        NodeVerb::Leave { force } => pairing::leave(&place.client()?, out, force).await,
-        NodeVerb::Role { node, role: new } => role(&place.client()?, out, &node, new).await,
-        NodeVerb::Revoke { node, force } => revoke(&place.client()?, out, &node, force).await,
-        NodeVerb::Allow { programs } => allow(&place.client()?, out, programs).await,
-        NodeVerb::Portable { choice } => portable(&place.client()?, out, choice).await,
-        NodeVerb::Home { forget } => home(&place.client()?, out, SetHome { home: !forget }).await,
-        NodeVerb::Rename { name } => rename(&place.client()?, out, name).await,
-        NodeVerb::Label { labels, none: _ } => label(&place.client()?, out, labels).await,
-        NodeVerb::Cordon { node } => scheduling::cordon(&place.client()?, out, &node, true).await,
+        NodeVerb::Ls => members(&selector.client()?, out).await,
+        NodeVerb::Show { node } => show(&selector.client()?, out, node.as_deref()).await,
+        NodeVerb::Nearby => pairing::nearby(&selector.client()?, out).await,
+        NodeVerb::Requests => pairing::requests(&selector.client()?, out).await,
+        NodeVerb::Ask(ask) => pairing::ask(&selector.client()?, out, ask).await,
+        NodeVerb::Withdraw => pairing::withdraw(&selector.client()?, out).await,
+        NodeVerb::Refuse { node } => pairing::refuse(&selector.client()?, out, &node).await,
+        NodeVerb::Invite { role, ttl } => {
+            pairing::invite(&selector.client()?, out, role, ttl).await
+        }
+        NodeVerb::Uninvite { id } => pairing::uninvite(&selector.client()?, out, id).await,
+        NodeVerb::Leave { force } => pairing::leave(&selector.client()?, out, force).await,
+        NodeVerb::Role { node, role: new } => role(&selector.client()?, out, &node, new).await,
+        NodeVerb::Revoke { node, force } => revoke(&selector.client()?, out, &node, force).await,
+        NodeVerb::Allow { programs } => allow(&selector.client()?, out, programs).await,
+        NodeVerb::Portable { choice } => portable(&selector.client()?, out, choice).await,
+        NodeVerb::Home { forget } => {
+            home(&selector.client()?, out, SetHome { home: !forget }).await
+        }
+        NodeVerb::Rename { name } => rename(&selector.client()?, out, name).await,
+        NodeVerb::Label { labels, none: _ } => label(&selector.client()?, out, labels).await,
+        NodeVerb::Cordon { node } => {
+            scheduling::cordon(&selector.client()?, out, &node, true).await
+        }
         NodeVerb::Uncordon { node } => {
-            scheduling::cordon(&place.client()?, out, &node, false).await
+            scheduling::cordon(&selector.client()?, out, &node, false).await
         }
-        NodeVerb::Drain(args) => moves::drain(&place.client()?, out, args).await,
-        NodeVerb::Wake { node } => wake(&place.client()?, out, &node).await,
-        NodeVerb::Freeze => scheduling::freeze(&place.client()?, out, true).await,
-        NodeVerb::Unfreeze => scheduling::freeze(&place.client()?, out, false).await,
+        NodeVerb::Drain(args) => moves::drain(&selector.client()?, out, args).await,
+        NodeVerb::Wake { node } => wake(&selector.client()?, out, &node).await,
+        NodeVerb::Freeze => scheduling::freeze(&selector.client()?, out, true).await,
+        NodeVerb::Unfreeze => scheduling::freeze(&selector.client()?, out, false).await,
         NodeVerb::Logs { node, lines, search } => {
-            log(&place.client()?, out, node.as_deref(), lines, search).await
+            log(&selector.client()?, out, node.as_deref(), lines, search).await
         }
-        NodeVerb::WhatIf { node } => what_if(&place.client()?, out, &node).await,
-        NodeVerb::Rebalance { verb } => scheduling::rebalance(&place.client()?, out, verb).await,
-        NodeVerb::Store { verb } => store::run(&place.options()?, out, &verb).await,
-        NodeVerb::Stop { force } => stop(&place.client()?, out, &place.data_folder()?, force).await,
+        NodeVerb::WhatIf { node } => what_if(&selector.client()?, out, &node).await,
+        NodeVerb::Rebalance { verb } => scheduling::rebalance(&selector.client()?, out, verb).await,
+        NodeVerb::Store { verb } => store::run(&selector.options()?, out, &verb).await,
+        NodeVerb::Stop { force } => {
+            stop(&selector.client()?, out, &selector.data_folder()?, force).await
+        }
     }
 }
 
@@ -267,14 +275,14 @@ async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
     client.request(&StopNode { force }).await?;
     let gone = async {
-        let mut told = false;
+        let mut is_printed = false;
         for look in 1_u32.. {
             if !matches!(Endpoint::find(data), Ok(Some(_))) {
                 return;
             }
-            if !told && STOP_POLL_INTERVAL * look > Duration::from_secs(1) {
+            if !is_printed && STOP_POLL_INTERVAL * look > Duration::from_secs(1) {
                 out.note("waiting: the node stops its agents ...");
-                told = true;
+                is_printed = true;
             }
             tokio::time::sleep(STOP_POLL_INTERVAL).await;
         }
@@ -307,17 +315,17 @@ async fn log(
 async fn what_if(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
     let node = find::node(text, &find::named(&nodes))?;
-    let refuges = client.request(&WhatIfLost { node }).await?;
+    let targets = client.request(&WhatIfLost { node }).await?;
     let names = NodeNameTable(nodes.into_iter().map(|node| (node.id, node.name)).collect());
-    out.result(&refuges, || {
-        if refuges.is_empty() {
+    out.result(&targets, || {
+        if targets.is_empty() {
             return format!("{text} runs no agents");
         }
-        let row = |refuge: &FailoverTargetView| {
-            let to = refuge.to.map_or_else(|| "-".to_owned(), |node| names.of(node));
-            vec![refuge.agent.to_string(), to, refuge.waiting.join("; ")]
+        let row = |target: &FailoverTargetView| {
+            let to = target.to.map_or_else(|| "-".to_owned(), |node| names.of(node));
+            vec![target.agent.to_string(), to, target.waiting.join("; ")]
         };
-        table(&["AGENT", "NEW NODE", "REASON"], &refuges.iter().map(row).collect::<Vec<_>>())
+        table(&["AGENT", "NEW NODE", "REASON"], &targets.iter().map(row).collect::<Vec<_>>())
     });
     Ok(())
 }

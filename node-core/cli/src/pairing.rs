@@ -396,10 +396,10 @@ async fn join_node(
     let near = pairing.nearby.iter().find(|near| near.node == host);
     let shares_key = near.is_some_and(|near| near.join_key == KeyMatch::Same);
     match send_join_request(client, out, host, wait_for_answer).await {
-        Err(refused) if shares_key || is_member(client, host).await? => {
+        Err(error) if shares_key || is_member(client, host).await? => {
             match member(client, out, host, JOIN_KEY_TIMEOUT).await {
                 Ok(()) => print_membership(client, out).await,
-                Err(_) => Err(refused),
+                Err(_) => Err(error),
             }
         }
         result => result,

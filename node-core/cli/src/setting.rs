@@ -65,24 +65,24 @@ async fn list(client: &Client, out: &Out, text: &str) -> CliResult<()> {
 }
 
 fn list_text(view: &SettingsView, names: &NodeNameTable) -> String {
-    let row = |there: &SettingView| {
-        let from = layer(there.layer).to_owned();
-        let by = there.layers.last();
+    let row = |existing: &SettingView| {
+        let from = layer(existing.layer).to_owned();
+        let by = existing.layers.last();
         let by = by.map_or_else(String::new, |set| editor(set, names));
-        vec![there.key.clone(), there.value.clone(), from, by]
+        vec![existing.key.clone(), existing.value.clone(), from, by]
     };
     let rows: Vec<_> = view.settings.iter().map(row).collect();
     let mut parts = vec![table(&["SETTING", "VALUE", "FROM", "BY"], &rows)];
     if !view.unknown.is_empty() {
-        let row = |there: &covey_state::settings::UnknownSettingView| {
-            vec![there.key.to_string(), there.value.clone(), target(there.target, names)]
+        let row = |existing: &covey_state::settings::UnknownSettingView| {
+            vec![existing.key.to_string(), existing.value.clone(), target(existing.target, names)]
         };
         let rows: Vec<_> = view.unknown.iter().map(row).collect();
         parts.push(table(&["UNKNOWN SETTING", "VALUE", "FOR"], &rows));
     }
     if !view.pending.is_empty() {
-        let row = |there: &covey_node::settings::PendingView| {
-            vec![there.id.clone(), there.change.clone(), text::format_time(there.expires)]
+        let row = |existing: &covey_node::settings::PendingView| {
+            vec![existing.id.clone(), existing.change.clone(), text::format_time(existing.expires)]
         };
         let rows: Vec<_> = view.pending.iter().map(row).collect();
         parts.push(table(&["QUEUED", "CHANGE", "EXPIRES"], &rows));
@@ -169,9 +169,9 @@ async fn watch(client: &Client, out: &Out, after: Option<u64>) -> CliResult<()> 
                 out.json_line(&row);
                 continue;
             }
-            let there: SettingsVersionView =
+            let existing: SettingsVersionView =
                 serde_json::from_value(row).map_err(|_| CliError::Garbled)?;
-            version(&there, &names).lines().for_each(|line| out.line(line));
+            version(&existing, &names).lines().for_each(|line| out.line(line));
         }
     }
     Ok(())
@@ -193,22 +193,26 @@ fn outcome(changed: &SettingsChanged) -> String {
     }
 }
 
-fn version(there: &SettingsVersionView, names: &NodeNameTable) -> String {
-    let how = match there.how {
+fn version(existing: &SettingsVersionView, names: &NodeNameTable) -> String {
+    let how = match existing.how {
         SettingsHow::Changed => String::new(),
         SettingsHow::RolledBack { to } => format!(", rolled back to {to}"),
         SettingsHow::Reset => ", reset".to_owned(),
     };
-    let head =
-        format!("{}  {}  {}{how}", there.version, text::format_time(there.at), names.of(there.by));
-    let edits = there.edits.iter().map(|there| format!("    {}", edit(there, names)));
+    let head = format!(
+        "{}  {}  {}{how}",
+        existing.version,
+        text::format_time(existing.at),
+        names.of(existing.by)
+    );
+    let edits = existing.edits.iter().map(|there| format!("    {}", edit(there, names)));
     [head].into_iter().chain(edits).collect::<Vec<_>>().join("\n")
 }
 
-fn edit(there: &SettingEdit, names: &NodeNameTable) -> String {
+fn edit(existing: &SettingEdit, names: &NodeNameTable) -> String {
     let word = |value: &Option<String>| value.clone().unwrap_or_else(|| "unset".to_owned());
-    let SettingEdit { key, old, new, .. } = there;
-    format!("{key} {}: {} → {}", target(there.target, names), word(old), word(new))
+    let SettingEdit { key, old, new, .. } = existing;
+    format!("{key} {}: {} → {}", target(existing.target, names), word(old), word(new))
 }
 
 fn target(target: SettingTarget, names: &NodeNameTable) -> String {

@@ -49,7 +49,7 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
         expires,
         timeout,
         attempts,
-        key: said,
+        key: args,
         pay,
         check,
         times,
@@ -57,8 +57,8 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
         session,
     } = args;
     let no_key = || CliError::Failed("a key has 1 to 64 bytes".to_owned());
-    let key = said.map(|text| key(&text).ok_or_else(no_key)).transpose()?;
-    let wish = NewTaskRequest {
+    let key = args.map(|text| key(&text).ok_or_else(no_key)).transpose()?;
+    let request = NewTaskRequest {
         capabilities: cap,
         method,
         params,
@@ -70,7 +70,8 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
         pay,
         check,
     };
-    let tasks = std::iter::repeat_n(wish, usize::try_from(times).unwrap_or(usize::MAX)).collect();
+    let tasks =
+        std::iter::repeat_n(request, usize::try_from(times).unwrap_or(usize::MAX)).collect();
     let done = client.request(&SubmitTasks { tasks, session, traceparent: None }).await?;
     if waits {
         return wait(client, out, done.tasks, MAX_WAIT).await;
@@ -245,20 +246,20 @@ fn preview_table(previews: &[PreviewView]) -> String {
         };
     let rows: Vec<_> = shares.iter().enumerate().map(row).collect();
     let ends = previews.iter().map(|preview| {
-        let why = preview.stuck.map_or("", obstacle);
+        let reason = preview.stuck.map_or("", obstacle);
         let word = preview.strategy;
         let spread = preview.spread_percent;
         let left = preview.unassigned;
         let left =
-            if left == 0 { String::new() } else { format!("; {left} tasks stay queued: {why}") };
+            if left == 0 { String::new() } else { format!("; {left} tasks stay queued: {reason}") };
         format!("{word}: the busiest agent gets {spread} % of the mean{left}")
     });
     let ends: Vec<_> = ends.collect();
     format!("{}\n\n{}", table(&head, &rows), ends.join("\n"))
 }
 
-fn obstacle(why: Stuck) -> &'static str {
-    match why {
+fn obstacle(reason: Stuck) -> &'static str {
+    match reason {
         Stuck::NoSuitableAgent => "no agent has the required capabilities",
         Stuck::AllOverloaded => "all agents are at their limits",
         Stuck::NoBids => "no bids: agents are being probed, or their nodes accept no work",

@@ -28,14 +28,14 @@ pub(super) async fn until<R: DeserializeOwned, T>(
     let mut feed = client.watch(topic).await?;
     let mut rows = TopicTable::new();
     let mut waits_for = String::new();
-    let mut said = String::new();
+    let mut last_message = String::new();
     loop {
         let speak = start + SILENCE;
         let frame = tokio::select! {
             frame = timeout_at(start + limit, feed.next()) => frame,
-            () = sleep_until(speak), if said != waits_for => {
+            () = sleep_until(speak), if last_message != waits_for => {
                 out.note(&format!("waiting: {waits_for} ..."));
-                said.clone_from(&waits_for);
+                last_message.clone_from(&waits_for);
                 continue;
             }
         };

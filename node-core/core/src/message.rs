@@ -31,11 +31,11 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// Failure detection.
-    Detect(DetectorMessage),
+    Detector(DetectorMessage),
     /// Anti-entropy.
     Repair(SyncMessage),
     /// Migration, or transfer of a snapshot.
-    Move(MigrationMessage),
+    Migration(MigrationMessage),
     /// Acknowledgements of events.
     Events(EventSync),
 }
@@ -67,9 +67,9 @@ impl Message {
     #[must_use]
     pub fn lane(&self) -> Lane {
         match self {
-            Self::Detect(_) | Self::Events(_) => Lane::Detect,
+            Self::Detector(_) | Self::Events(_) => Lane::Detect,
             Self::Repair(_) => Lane::Repair,
-            Self::Move(_) => Lane::Move,
+            Self::Migration(_) => Lane::Move,
         }
     }
 }

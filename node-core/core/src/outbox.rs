@@ -96,7 +96,7 @@ pub enum InternalEvent {
     /// No agent is left that a hand-over would move.
     HandedOver,
     /// Event for the event store, and the node whose user caused the event.
-    Fact(Option<NodeId>, EventKind),
+    Event(Option<NodeId>, EventKind),
 }
 
 /// Liveness of a node; the record of an absent node is ignored.
@@ -191,13 +191,13 @@ impl Outbox {
     }
 
     /// Queues an event for the event store that no user caused.
-    pub fn fact(&mut self, fact: EventKind) {
-        self.internal_event(InternalEvent::Fact(None, fact));
+    pub fn event(&mut self, kind: EventKind) {
+        self.internal_event(InternalEvent::Event(None, kind));
     }
 
     /// Queues an event for the event store that a user of `actor` caused.
-    pub fn fact_by(&mut self, actor: NodeId, fact: EventKind) {
-        self.internal_event(InternalEvent::Fact(Some(actor), fact));
+    pub fn event_by(&mut self, actor: NodeId, kind: EventKind) {
+        self.internal_event(InternalEvent::Event(Some(actor), kind));
     }
 
     /// Queues a record; all records of a step are written together.

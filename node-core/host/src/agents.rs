@@ -69,7 +69,7 @@ impl Host {
         expect(clippy::needless_pass_by_value, reason = "programs run on Unix, and own it there")
     )]
     pub fn start(config: HostConfig) -> (Self, mpsc::Receiver<HostEvent>) {
-        let (events, told) = mpsc::channel(EVENT_CAPACITY);
+        let (events, sender) = mpsc::channel(EVENT_CAPACITY);
         let container_network = watch::Sender::new(None);
         let tasks = TaskSet::default();
         let inner = HostInner {
@@ -85,7 +85,7 @@ impl Host {
             tasks,
             container_network,
         };
-        (Self(Arc::new(inner)), told)
+        (Self(Arc::new(inner)), sender)
     }
 
     /// Returns the tasks of the host, which loses track of agents after a [panic](TaskSet::panic).

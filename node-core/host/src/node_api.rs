@@ -95,8 +95,12 @@ impl NodeApiError {
 
     /// Creates the error for invalid parameters.
     #[must_use]
-    pub fn invalid_params(why: &str) -> Self {
-        Self { code: LocalCallError::INVALID_PARAMS, message: why.to_owned(), data: Bytes::new() }
+    pub fn invalid_params(reason: &str) -> Self {
+        Self {
+            code: LocalCallError::INVALID_PARAMS,
+            message: reason.to_owned(),
+            data: Bytes::new(),
+        }
     }
 
     /// Creates the error for too many concurrent requests.

@@ -39,16 +39,16 @@ use super::{
 };
 
 /// Interval for listing interfaces and retrying failed sockets.
-const LOOK: Duration = Duration::from_secs(5);
+const INTERFACE_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Time a check waits for answers: longer than [`state::PAUSE`], as a node may have sent a
 /// beacon.
 const ANSWER: Duration = Duration::from_millis(700);
 /// Questions per check: a datagram may be lost.
-const QUESTIONS: usize = 2;
+const QUERIES_PER_CHECK: usize = 2;
 /// Polling interval of a check.
 const STEP: Duration = Duration::from_millis(20);
 /// Capacity of the queue of received beacons: nodes of a large network answer at once.
-const ARRIVALS: usize = 256;
+const RECEIVE_CAPACITY: usize = 256;
 
 /// Address at which a duplicate identity was seen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,7 +108,7 @@ impl Beacons {
     /// link.
     pub(super) async fn check(&self) -> Vec<MulticastCheck> {
         let begun = Instant::now();
-        for _ in 0..QUESTIONS {
+        for _ in 0..QUERIES_PER_CHECK {
             let until = Instant::now() + ANSWER;
             self.with(|state| state.schedule_queries(Instant::now()));
             self.0.wake.notify_one();
@@ -122,8 +122,8 @@ impl Beacons {
         self.with(|state| state.checks(begun))
     }
 
-    fn with<R>(&self, act: impl FnOnce(&mut BeaconState) -> R) -> R {
-        act(&mut self.0.state.lock())
+    fn with<R>(&self, change: impl FnOnce(&mut BeaconState) -> R) -> R {
+        change(&mut self.0.state.lock())
     }
 }
 
@@ -143,14 +143,14 @@ pub(super) async fn run(
     book: AddressBook,
     sightings: mpsc::Sender<DuplicateSighting>,
 ) {
-    let (arrivals, mut arrived) = mpsc::channel(ARRIVALS);
-    let mut ears = BTreeMap::new();
+    let (arrivals, mut arrived) = mpsc::channel(RECEIVE_CAPACITY);
+    let mut listeners = BTreeMap::new();
     let mut look = Instant::now();
     loop {
         let now = Instant::now();
         if now >= look {
-            look = now + LOOK;
-            listen(&beacons, &mut ears, &arrivals);
+            look = now + INTERFACE_POLL_INTERVAL;
+            listen(&beacons, &mut listeners, &arrivals);
         }
         for (link, port, asks) in beacons.with(|state| state.due(now)) {
             let beacon = Beacon { node, instance, port, index: link.index, is_query: asks };
@@ -185,28 +185,28 @@ pub(super) async fn run(
 /// Updates the set of links and opens missing sockets.
 fn listen(
     beacons: &Beacons,
-    ears: &mut BTreeMap<MulticastLink, Task>,
+    listeners: &mut BTreeMap<MulticastLink, Task>,
     arrivals: &mpsc::Sender<ReceivedBeacon>,
 ) {
     let links = interfaces::links().unwrap_or_else(|error| {
         tracing::debug!(%error, "interfaces cannot be listed");
         Vec::new()
     });
-    ears.retain(|link, ear| links.contains(link) && !ear.is_finished());
+    listeners.retain(|link, ear| links.contains(link) && !ear.is_finished());
     beacons.with(|state| state.set_links(&links, Instant::now()));
     for link in links {
-        if ears.contains_key(&link) {
+        if listeners.contains_key(&link) {
             continue;
         }
-        let deaf = match socket::open(&link) {
+        let receive_error = match socket::open(&link) {
             Ok(socket) => {
                 let hearing = Task::spawn(receive_beacons(socket, link.clone(), arrivals.clone()));
-                ears.insert(link.clone(), hearing);
+                listeners.insert(link.clone(), hearing);
                 None
             }
             Err(error) => Some(MulticastFailure::from(&error)),
         };
-        beacons.with(|state| state.set_receive_state(&link, deaf, Instant::now()));
+        beacons.with(|state| state.set_receive_state(&link, receive_error, Instant::now()));
     }
 }
 

@@ -205,8 +205,8 @@ impl AddressBook {
         });
     }
 
-    fn with<R>(&self, act: impl FnOnce(&mut BookNetworks) -> R) -> R {
-        act(&mut self.0.lock())
+    fn with<R>(&self, change: impl FnOnce(&mut BookNetworks) -> R) -> R {
+        change(&mut self.0.lock())
     }
 }
 

@@ -44,18 +44,18 @@ const PAUSE: Duration = Duration::from_secs(5);
 /// Maximum number of remembered addresses.
 const MAX_ASKED: usize = 256;
 /// Difference of uptimes that counts as a tie: longer than a question takes.
-const TIE: Duration = Duration::from_secs(6);
+const UPTIME_TOLERANCE: Duration = Duration::from_secs(6);
 /// Time for which a stopping node still answers: a question takes some hundred milliseconds at
 /// most.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 /// Time for which a detected duplicate is reported.
-const REMEMBERED: Duration = Duration::from_mins(5);
+const REPORT_TTL: Duration = Duration::from_mins(5);
 
 impl ProcessInstance {
     /// Returns `true` if this process stops in favour of the duplicate.
     fn yields_to(&self, other: u64, other_up: Duration) -> bool {
         let up = self.uptime();
-        if up.abs_diff(other_up) < TIE { self.number > other } else { up < other_up }
+        if up.abs_diff(other_up) < UPTIME_TOLERANCE { self.number > other } else { up < other_up }
     }
 }
 
@@ -68,7 +68,7 @@ impl DetectedDuplicate {
     pub(super) fn get(&self) -> Option<DuplicateIdentity> {
         let met = self.0.lock();
         met.as_ref()
-            .filter(|(_, at)| at.elapsed() < REMEMBERED)
+            .filter(|(_, at)| at.elapsed() < REPORT_TTL)
             .map(|(duplicate, _)| duplicate.clone())
     }
 

@@ -198,11 +198,11 @@ impl Fabric {
 
     /// Reports the disconnect at once, because a dead connection may take minutes to close.
     fn disconnect(&mut self, node: NodeId) {
-        let Some((peer, told)) = self.members.forget(node) else { return };
+        let Some((peer, notified)) = self.members.forget(node) else { return };
         if self.swarm.disconnect_peer_id(peer).is_err() {
             tracing::debug!(peer = ?node, "no connection was left");
         }
-        if told {
+        if notified {
             self.outbox.send(Input::Disconnected { peer: node });
         }
     }
@@ -330,14 +330,14 @@ impl Fabric {
                 message_id,
                 message,
             }) => {
-                let (acceptance, said) =
+                let (acceptance, verdict) =
                     gossip::check(&message, |node| self.allowed.contains(&node));
                 self.swarm.behaviour_mut().gossip.report_message_validation_result(
                     &message_id,
                     &propagation_source,
                     acceptance,
                 );
-                if let Some((from, publication)) = said {
+                if let Some((from, publication)) = verdict {
                     self.outbox.offer(Input::Published { from, publication });
                 }
             }

@@ -116,6 +116,11 @@ fn is_up(found: &Interface) -> bool {
     found.is_oper_up() || (cfg!(windows) && found.oper_status == IfOperStatus::Unknown)
 }
 
+/// Returns `true` for addresses valid on a single interface only (RFC 4291, section 2.5.6).
+pub(super) fn is_link_local(ip: IpAddr) -> bool {
+    matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local())
+}
+
 #[cfg(test)]
 #[cfg(unix)]
 mod tests {
@@ -189,9 +194,4 @@ mod tests {
         assert_eq!(first[..2], [(1, [10, 0, 0, 1].into()), (2, "fd77::1".parse().unwrap())]);
         assert!(is_link_local(first[2].1));
     }
-}
-
-/// Returns `true` for addresses valid on a single interface only (RFC 4291, section 2.5.6).
-pub(super) fn is_link_local(ip: IpAddr) -> bool {
-    matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local())
 }

@@ -16,9 +16,9 @@ use super::{
 
 /// Interval of checks for a port that another program holds. The port must be free twice in a row,
 /// because the program may be a Covey instance that restarts.
-const LOOK: Duration = Duration::from_secs(15);
+const PORT_POLL_INTERVAL: Duration = Duration::from_secs(15);
 /// Attempts to find a port that is free on every address.
-const TRIES: usize = 16;
+const BIND_ATTEMPTS: usize = 16;
 
 /// Listeners of one network.
 #[derive(Debug)]
@@ -74,7 +74,7 @@ impl Listeners {
         missing: Option<u16>,
     ) -> Result<Self, NetError> {
         let ids = listen(swarm, network, &ips, port(&ips))?;
-        let next = Instant::now() + LOOK;
+        let next = Instant::now() + PORT_POLL_INTERVAL;
         let missing = missing.map(|port| MissingPort { port, next, free: false });
         Ok(Self { network, ips, ids, missing })
     }
@@ -86,7 +86,7 @@ impl Listeners {
         if now < *next {
             return;
         }
-        *next = now + LOOK;
+        *next = now + PORT_POLL_INTERVAL;
         let was_free = std::mem::replace(free, check_free(*network, ips, *port).is_ok());
         if !(was_free && *free) {
             return;
@@ -145,7 +145,7 @@ fn any_port(ips: &[IpAddr]) -> u16 {
         return 0;
     }
     let candidate = || TcpListener::bind((*first, 0)).and_then(|bound| bound.local_addr()).ok();
-    let mut candidates = (0..TRIES).filter_map(|_| candidate()).map(|at| at.port());
+    let mut candidates = (0..BIND_ATTEMPTS).filter_map(|_| candidate()).map(|at| at.port());
     let free = |port: &u16| others.iter().all(|ip| TcpListener::bind((*ip, *port)).is_ok());
     candidates.find(free).unwrap_or(0)
 }
@@ -194,7 +194,7 @@ mod tests {
             Listeners::begin(&mut swarm, Network::Lobby, ips, any_port, Some(wanted)).unwrap();
         let mut now = Instant::now();
         let mut look = |swarm: &mut _| {
-            now += 2 * LOOK;
+            now += 2 * PORT_POLL_INTERVAL;
             listeners.reclaim(swarm, now);
             listeners.missing.is_some()
         };

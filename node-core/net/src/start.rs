@@ -24,7 +24,7 @@ use super::{
 };
 
 /// Capacity of the queue of duplicate-identity sightings: a single sighting suffices.
-const SIGHTINGS: usize = 8;
+const DUPLICATE_CAPACITY: usize = 8;
 
 /// Fabric that listens, and waits for the receiver of its frames. That receiver usually needs the
 /// [`Net`], and so cannot be an argument of [`start`].
@@ -83,7 +83,7 @@ pub fn start(
             dns::run(search.names.clone(), config.dns_servers.clone(), looked_sender),
         );
     }
-    let (sightings, seen) = mpsc::channel(SIGHTINGS);
+    let (sightings, seen) = mpsc::channel(DUPLICATE_CAPACITY);
     let beacons = Beacons::default();
     let duplicates = DetectedDuplicate::default();
     // Held by the lobby: the tasks below end with the lobby.

@@ -44,9 +44,9 @@ use crate::{
 pub use covey_net::DialAddressError;
 pub use crdt::{Named, ScopedPrimitives};
 pub use replay::{ArchivedKind, ReplayConflict, ReplayError, Replayed, ReplayedItem};
-pub use sessions::Convener;
+pub use sessions::SessionClient;
 pub use settings::{ChangeError, SettingRequest, SettingsChanged};
-pub use tasks::Workload;
+pub use tasks::TaskClient;
 
 /// Handle of a running node; cheap to clone.
 ///
@@ -140,8 +140,8 @@ impl NodeHandle {
     /// `limit`; see [`AskError`].
     pub async fn wait_for(&self, name: Name, limit: Duration) -> Result<NameOwner, AskError> {
         let actor = self.id;
-        let wish = NameCommand::WaitFor { name, timeout: limit };
-        let command = Command::Name(wish);
+        let command = NameCommand::WaitFor { name, timeout: limit };
+        let command = Command::Name(command);
         let request = |reply| DriverRequest::Command { actor, command, reply };
         let asked = self.messages.request_queue().request(request);
         match timeout(limit.saturating_add(COMMAND_TIMEOUT), asked).await {
@@ -224,8 +224,9 @@ impl NodeHandle {
         let ports = evidence.ports.clone();
         let peers: Vec<_> = evidence.peers.iter().filter_map(|peer| peer.address).collect();
         let mut links = evidence.multicast.iter().flatten();
-        let deaf = links.any(|check| check.receive_error == Some(MulticastFailure::PortTaken));
-        let look = move || doctor::collect_evidence(&ports, &peers, deaf);
+        let receive_error =
+            links.any(|check| check.receive_error == Some(MulticastFailure::PortTaken));
+        let look = move || doctor::collect_evidence(&ports, &peers, receive_error);
         let machine = tokio::task::spawn_blocking(look).await.unwrap_or_default();
         let facts = doctor::DoctorFacts {
             evidence: &evidence,

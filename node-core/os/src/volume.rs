@@ -27,7 +27,7 @@ pub enum VolumeRefusal {
 /// SQLite between two checkpoints of a quiet node, so that the store does not stop again at once.
 pub const ROOM: u64 = 8 * 1024 * 1024;
 /// Size of the test write in bytes.
-const TRIAL: usize = 4_096;
+const TEST_WRITE_BYTES: usize = 4_096;
 
 /// Tests write access to `folder` with a temporary file.
 ///
@@ -60,7 +60,7 @@ fn refusal(error: &io::Error, free_bytes: u64) -> VolumeRefusal {
 
 fn write(path: &Path) -> io::Result<()> {
     let mut file = fs::File::create(path)?;
-    file.write_all(&[0; TRIAL])?;
+    file.write_all(&[0; TEST_WRITE_BYTES])?;
     file.sync_all()
 }
 

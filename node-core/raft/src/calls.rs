@@ -100,12 +100,12 @@ impl RaftCalls {
     /// must not match a request of this process.
     pub(super) fn new(
         transport: Arc<dyn RaftTransport>,
-        of: RaftGroupId,
+        group_id: RaftGroupId,
     ) -> Result<Self, entropy::EntropyError> {
         let next = AtomicU64::new(u64::from_be_bytes(entropy::bytes()?));
         Ok(Self {
             transport,
-            group: of,
+            group: group_id,
             tasks: TaskSet::default(),
             next,
             waiting: Mutex::default(),

@@ -47,7 +47,7 @@ pub(super) enum LogWrite {
     /// Removes the entries up to this index.
     Purge(u64),
     /// Sets the value of a key.
-    Fact(&'static str, Vec<u8>),
+    Meta(&'static str, Vec<u8>),
 }
 
 /// Target of commits: a store, or its substitute in tests.
@@ -163,8 +163,8 @@ impl LogDisk {
 
     /// Writes all or none, after all earlier writes, and waits until they are durable.
     pub(super) async fn write_durable(&self, writes: Vec<LogWrite>) -> io::Result<()> {
-        let (told, result) = oneshot::channel();
-        let job = LogJob { writes, leads: false, reply: Some(told) };
+        let (sender, result) = oneshot::channel();
+        let job = LogJob { writes, leads: false, reply: Some(sender) };
         self.jobs.send(DiskOrder::Write(job)).await.map_err(|_unsent| closed())?;
         result.await.unwrap_or_else(|_| Err(closed()))
     }
@@ -182,8 +182,8 @@ impl LogDisk {
 
     /// Completes the queued writes, and releases the store for another handle.
     pub(super) async fn close(&self) {
-        let (told, closed) = oneshot::channel();
-        if self.jobs.send(DiskOrder::Close(told)).await.is_ok() {
+        let (sender, closed) = oneshot::channel();
+        if self.jobs.send(DiskOrder::Close(sender)).await.is_ok() {
             // The task drops the channel at the latest when it ends.
             drop(closed.await);
         }
@@ -221,7 +221,7 @@ async fn write(
                     writes += job.writes.len();
                     batch.push(job);
                 }
-                DiskOrder::Close(told) => closing = Some(told),
+                DiskOrder::Close(reply) => closing = Some(reply),
             }
             let more = writes < MAX_BATCH && closing.is_none();
             next = if more { orders.try_recv().ok() } else { None };
@@ -235,16 +235,16 @@ async fn write(
                 }
             }
         }
-        for told in batch.into_iter().filter_map(|job| job.reply) {
+        for reply in batch.into_iter().filter_map(|job| job.reply) {
             // The caller may be gone.
-            drop(told.send(durable.check()));
+            drop(reply.send(durable.check()));
         }
-        if let Some(told) = closing {
+        if let Some(reply) = closing {
             medium.note().await;
             drop(medium);
             durable.fail(closed().to_string());
             // The caller may be gone.
-            let _gone = told.send(());
+            let _gone = reply.send(());
             return;
         }
     }

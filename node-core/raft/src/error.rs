@@ -51,8 +51,8 @@ pub enum ProposeError {
 }
 
 impl From<CoordinationError> for ProposeError {
-    fn from(refused: CoordinationError) -> Self {
-        Self::Refused(refused.into())
+    fn from(error: CoordinationError) -> Self {
+        Self::Refused(error.into())
     }
 }
 

@@ -82,10 +82,10 @@ impl GroupFollower {
 
     async fn update_membership(&mut self, cluster: ClusterId, membership: MembershipSnapshot) {
         let of = RaftGroupId { cluster, number: membership.generation };
-        if let Some((open, around)) = &self.target
+        if let Some((open, snapshot)) = &self.target
             && *open == of
         {
-            around.send_replace(membership);
+            snapshot.send_replace(membership);
             return;
         }
         self.leave().await;
@@ -105,14 +105,14 @@ impl GroupFollower {
     /// Opens the store. A damaged store is quarantined and replaced, if other members can refill
     /// it.
     async fn open(&self) {
-        let Some((of, around)) = &self.target else { return };
+        let Some((of, membership)) = &self.target else { return };
         let path = self.folder.join(of.to_string());
         let Err(error) = self.try_open(&path).await else {
             self.fault.send_replace(None);
             return;
         };
         let reason = describe(&error);
-        let alone = around.borrow().members.len() < 2;
+        let alone = membership.borrow().members.len() < 2;
         if error.is_damage() && !alone {
             tracing::warn!(reason, "Raft store is damaged");
             if let Err(error) = self.replace_store(&path).await {
@@ -129,11 +129,11 @@ impl GroupFollower {
     }
 
     async fn try_open(&self, path: &Path) -> Result<(), ConsensusError> {
-        let Some((of, around)) = &self.target else { return Ok(()) };
-        let around = around.subscribe();
+        let Some((of, membership)) = &self.target else { return Ok(()) };
+        let membership = membership.subscribe();
         let thresholds = self.thresholds.clone();
         let transport = Arc::clone(&self.transport);
-        let group = RaftGroup::open(path, *of, self.me, transport, around, thresholds).await?;
+        let group = RaftGroup::open(path, *of, self.me, transport, membership, thresholds).await?;
         self.current.store(Some(group));
         self.opened.send_replace(());
         Ok(())
@@ -141,9 +141,9 @@ impl GroupFollower {
 
     /// Quarantines the damaged store, and opens an empty one with a new Raft id.
     async fn replace_store(&self, path: &Path) -> std::io::Result<()> {
-        let aside = disk::quarantine_store(path)?;
+        let quarantine_path = disk::quarantine_store(path)?;
         self.try_open(path).await.map_err(std::io::Error::other)?;
-        self.set_fault(RaftStoreFault::Filling { aside });
+        self.set_fault(RaftStoreFault::Filling { aside: quarantine_path });
         Ok(())
     }
 
@@ -163,8 +163,8 @@ impl GroupFollower {
         let stopped = group.as_ref().is_none_or(|group| group.has_stopped());
         match (fault, group) {
             (Some(RaftStoreFault::Damaged { .. }), _) => {
-                let alone = |(_, around): &(RaftGroupId, watch::Sender<MembershipSnapshot>)| {
-                    around.borrow().members.len() < 2
+                let alone = |(_, membership): &(RaftGroupId, watch::Sender<MembershipSnapshot>)| {
+                    membership.borrow().members.len() < 2
                 };
                 // New members can refill an empty store.
                 if !self.target.as_ref().is_some_and(alone) {
@@ -193,10 +193,10 @@ impl GroupFollower {
     /// is not required, since that node may be gone.
     async fn start_new_generation(&self) -> Result<NewGeneration, QuarantineError> {
         let damaged = matches!(&*self.fault.borrow(), Some(RaftStoreFault::Damaged { .. }));
-        let Some((of, around)) = self.target.as_ref().filter(|_| damaged) else {
+        let Some((of, membership)) = self.target.as_ref().filter(|_| damaged) else {
             return Err(QuarantineError::Whole);
         };
-        if around.borrow().members.get(&self.me) < Some(&Role::Admin) {
+        if membership.borrow().members.get(&self.me) < Some(&Role::Admin) {
             return Err(QuarantineError::Forbidden);
         }
         let bytes = entropy::bytes().map_err(ConsensusError::from)?;

@@ -48,7 +48,7 @@ use super::{
     disk::LogDisk,
     error::{ConsensusError, ProposeError},
     log::RaftLog,
-    network::{HEARD, RaftLinks},
+    network::{RECENT_ACK_WINDOW, RaftLinks},
     numbers::{ProposalNumber, ProposalNumbers},
     packet::{RaftRequest, RaftResponse},
     state::{AppliedEnd, StateMachine},
@@ -138,7 +138,7 @@ impl RaftGroup {
     /// Timeout of one chunk of a snapshot.
     const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(5);
 
-    /// Opens this node's member of a Raft group, with the store in the folder `path`. `around`
+    /// Opens this node's member of a Raft group, with the store in the folder `path`. `membership`
     /// supplies the cluster's membership, and `thresholds` the delays before a change of voters.
     ///
     /// # Errors
@@ -146,10 +146,10 @@ impl RaftGroup {
     /// See [`ConsensusError`].
     pub async fn open(
         path: &Path,
-        of: RaftGroupId,
+        group_id: RaftGroupId,
         me: NodeId,
         transport: Arc<dyn RaftTransport>,
-        around: watch::Receiver<MembershipSnapshot>,
+        membership: watch::Receiver<MembershipSnapshot>,
         thresholds: watch::Receiver<VoterThresholds>,
     ) -> Result<Arc<Self>, ConsensusError> {
         let (disk, mut loaded) = LogDisk::open(path).await?;
@@ -158,10 +158,11 @@ impl RaftGroup {
             ConsensusError::Damaged { path: path.to_owned(), what: "the state", source }
         })?;
         let log = RaftLog::new(disk, &mut loaded);
-        let overlay = OverlayStore::open(path, of.cluster, me).await?;
+        let overlay = OverlayStore::open(path, group_id.cluster, me).await?;
         let store = LoadedStore { id, log, state, overlay };
         let group =
-            Self::start(store, of, me, transport, around, thresholds, Self::config()).await?;
+            Self::start(store, group_id, me, transport, membership, thresholds, Self::config())
+                .await?;
         group.follow_majority();
         Ok(group)
     }
@@ -169,15 +170,15 @@ impl RaftGroup {
     /// Starts the member from a loaded store.
     pub(super) async fn start(
         store: LoadedStore,
-        of: RaftGroupId,
+        group_id: RaftGroupId,
         me: NodeId,
         transport: Arc<dyn RaftTransport>,
-        around: watch::Receiver<MembershipSnapshot>,
+        membership: watch::Receiver<MembershipSnapshot>,
         thresholds: watch::Receiver<VoterThresholds>,
         config: Config,
     ) -> Result<Arc<Self>, ConsensusError> {
         let LoadedStore { id, log, state, overlay } = store;
-        let calls = Arc::new(RaftCalls::new(transport, of)?);
+        let calls = Arc::new(RaftCalls::new(transport, group_id)?);
         let links = RaftLinks { calls: Arc::clone(&calls), disk: log.disk().clone() };
         let raft = Raft::new(id, Arc::new(config), links, log.clone(), state.clone()).await;
         let raft = raft.map_err(|error| ConsensusError::Raft(error.to_string()))?;
@@ -186,7 +187,7 @@ impl RaftGroup {
         let numbers = Arc::new(ProposalNumbers::new()?);
         let leader = follow_leader(&calls.tasks, raft.server_metrics());
         let yields = AtomicBool::new(false);
-        let writes = ProposalBatcher::new(raft.clone(), around.clone(), &calls);
+        let writes = ProposalBatcher::new(raft.clone(), membership.clone(), &calls);
         let reads = ReadIndexBatcher::new(raft.clone(), &calls);
         let group = Arc::new(Self {
             me,
@@ -197,7 +198,7 @@ impl RaftGroup {
             writes,
             reads,
             calls,
-            membership: around,
+            membership,
             initial_end: state.initial_end(),
             state,
             overlay: Arc::new(overlay),
@@ -220,13 +221,13 @@ impl RaftGroup {
     #[cfg(test)]
     pub(super) async fn open_with(
         path: &Path,
-        of: RaftGroupId,
+        group_id: RaftGroupId,
         me: NodeId,
         transport: Arc<dyn RaftTransport>,
-        around: watch::Receiver<MembershipSnapshot>,
+        membership: watch::Receiver<MembershipSnapshot>,
         thresholds: VoterThresholds,
     ) -> Result<Arc<Self>, ConsensusError> {
-        Self::open(path, of, me, transport, around, watch::channel(thresholds).1).await
+        Self::open(path, group_id, me, transport, membership, watch::channel(thresholds).1).await
     }
 
     pub(super) fn config() -> Config {
@@ -401,7 +402,7 @@ impl RaftGroup {
     ///
     /// See [`RaftGroup::read_linearizable`].
     pub async fn follow_tasks(&self, ids: &[u64]) -> Result<(), ProposeError> {
-        let known = |agreed: &ClusterState| ids.iter().all(|id| agreed.tasks().was_accepted(*id));
+        let known = |state: &ClusterState| ids.iter().all(|id| state.tasks().was_accepted(*id));
         if !self.read_tasks(known) && !self.has_overlay() {
             self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await?;
         }
@@ -451,7 +452,7 @@ impl RaftGroup {
 
     /// Reads the cluster state as applied by this node, and its revision; both may be stale.
     pub fn read_local<T>(&self, look: impl FnOnce(&ClusterState) -> T) -> (T, u64) {
-        self.state.read(|agreed| (look(agreed), agreed.revision()))
+        self.state.read(|state| (look(state), state.revision()))
     }
 
     /// Returns `true` while this member applies entries again after a start, or refills its store.
@@ -501,7 +502,7 @@ impl RaftGroup {
     pub fn changes_after(&self, known: u64) -> Vec<EventRecord> {
         let RaftGroupId { cluster, number } = self.of();
         let origin = ChangeLog::origin(cluster, number);
-        self.state.read(|agreed| agreed.change_log().after(known, origin))
+        self.state.read(|state| state.change_log().after(known, origin))
     }
 
     /// Number of the last change, as it grows.
@@ -620,7 +621,7 @@ impl RaftGroup {
         let mute = metrics.state == ServerState::Leader
             && quorum.need > 1
             && metrics.millis_since_quorum_ack.is_some_and(|ms| {
-                u128::from(ms) > (self.ack_timeout().saturating_sub(HEARD)).as_millis()
+                u128::from(ms) > (self.ack_timeout().saturating_sub(RECENT_ACK_WINDOW)).as_millis()
             });
         if quorum.is_reached() && !mute {
             return Ok(());
@@ -663,7 +664,7 @@ impl fmt::Debug for RaftGroup {
 /// Lowest role that may submit the proposal.
 pub(super) fn required_role(proposal: &Proposal) -> Role {
     match proposal {
-        Proposal::Coordination(act) if act.is_forced() => Role::Operator,
+        Proposal::Coordination(command) if command.is_forced() => Role::Operator,
         Proposal::Tasks(
             balancer::TaskCommand::Choose { .. } | balancer::TaskCommand::Cancel(_),
         ) => Role::Operator,
@@ -675,14 +676,14 @@ pub(super) fn required_role(proposal: &Proposal) -> Role {
             Role::Operator
         }
         Proposal::Coordination(_)
-        | Proposal::Portion(_)
+        | Proposal::Quota(_)
         | Proposal::Names(_)
         | Proposal::Tasks(_) => Role::Worker,
         Proposal::Settings(_) | Proposal::ResetRate(_) => Role::Operator,
-        Proposal::Economics(act) => act.required_role(),
-        Proposal::Sessions(act) if act.is_forced() => Role::Operator,
+        Proposal::Economics(command) => command.required_role(),
+        Proposal::Sessions(command) if command.is_forced() => Role::Operator,
         Proposal::Sessions(_) => Role::Worker,
-        Proposal::Schedules(act) if act.is_planned() => Role::Worker,
+        Proposal::Schedules(command) if command.is_planned() => Role::Worker,
         Proposal::Schedules(ScheduleCommand::Enter { added: None, .. }) => Role::Worker,
         Proposal::Schedules(_) => Role::Operator,
         // An observer changes nothing.

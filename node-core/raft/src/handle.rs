@@ -21,7 +21,7 @@ use super::{
 };
 
 /// Capacity for requests to quarantine a store.
-const ORDERS: usize = 4;
+const QUARANTINE_CAPACITY: usize = 4;
 
 /// Handle to the Raft group of the node's current cluster; cheap to clone. After a change of
 /// cluster, the old group is closed, and its store stays.
@@ -47,10 +47,10 @@ impl ConsensusHandle {
     #[must_use]
     pub fn start(folder: PathBuf, me: NodeId, transport: Arc<dyn RaftTransport>) -> Self {
         let current = Arc::default();
-        let (around, changes) = watch::channel(None);
+        let (membership, changes) = watch::channel(None);
         let (opened, thresholds) = <(watch::Sender<()>, watch::Sender<_>)>::default();
         let (saying, fault) = watch::channel(None);
-        let (orders, queue) = mpsc::channel(ORDERS);
+        let (orders, queue) = mpsc::channel(QUARANTINE_CAPACITY);
         let follow = GroupFollower {
             folder: folder.clone(),
             me,
@@ -64,18 +64,38 @@ impl ConsensusHandle {
         let tasks = TaskSet::default();
         let task = Task::spawn(tasks.critical("consensus", follow.run(changes, queue)));
         let task = Arc::new(tokio::sync::Mutex::new(Some(task)));
-        Self { current, opened, context: around, folder, thresholds, fault, orders, task, tasks }
+        Self {
+            current,
+            opened,
+            context: membership,
+            folder,
+            thresholds,
+            fault,
+            orders,
+            task,
+            tasks,
+        }
     }
 
     /// Wraps an open group.
     #[cfg(test)]
     pub(super) fn of(group: Arc<RaftGroup>) -> Self {
         let current = Arc::new(ArcSwapOption::from(Some(group)));
-        let (around, opened, thresholds) = Default::default();
+        let (membership, opened, thresholds) = Default::default();
         let (orders, _) = mpsc::channel(1);
         let fault = watch::channel(None).1;
         let (folder, task, tasks) = Default::default();
-        Self { current, opened, context: around, folder, thresholds, fault, orders, task, tasks }
+        Self {
+            current,
+            opened,
+            context: membership,
+            folder,
+            thresholds,
+            fault,
+            orders,
+            task,
+            tasks,
+        }
     }
 
     /// Returns the sets of tasks of consensus, which does not work after a [panic](TaskSet::panic) in one.
@@ -88,10 +108,10 @@ impl ConsensusHandle {
 
     /// Updates the membership of the cluster.
     pub fn update_membership(&self, cluster: ClusterId, membership: MembershipSnapshot) {
-        self.context.send_if_modified(|around| {
+        self.context.send_if_modified(|snapshot| {
             let next = Some((cluster, membership));
-            let differs = *around != next;
-            *around = next;
+            let differs = *snapshot != next;
+            *snapshot = next;
             differs
         });
     }

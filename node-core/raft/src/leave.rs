@@ -29,9 +29,9 @@ impl RaftGroup {
     /// voter among portable ones: they would carry the vote out of the house.
     pub async fn leave_for_a_while(&self, limit: Duration) {
         let keeps_vote = {
-            let around = self.membership.borrow();
-            let is_fixed = |node: &&NodeId| !around.portable.contains(node);
-            around.members.keys().filter(is_fixed).eq([&self.me])
+            let membership = self.membership.borrow();
+            let is_fixed = |node: &&NodeId| !membership.portable.contains(node);
+            membership.members.keys().filter(is_fixed).eq([&self.me])
         };
         if !keeps_vote || voters(&self.raft.metrics().borrow()).len() > 1 {
             self.leave(limit).await;

@@ -144,7 +144,7 @@ impl RaftLogStorage<Types> for RaftLog {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
-        let write = LogWrite::Fact(LogDisk::VOTE, encode(ErrorSubject::Vote, vote)?);
+        let write = LogWrite::Meta(LogDisk::VOTE, encode(ErrorSubject::Vote, vote)?);
         let written = self.disk.write_durable(vec![write]).await;
         written.map_err(|error| failed(ErrorSubject::Vote, &error))?;
         self.cache.lock().vote = Some(*vote);
@@ -195,7 +195,7 @@ impl RaftLogStorage<Types> for RaftLog {
             kept.entries = rest;
         }
         let subject = || ErrorSubject::Log(log_id);
-        let purged = LogWrite::Fact(LogDisk::PURGED, encode(subject(), &log_id)?);
+        let purged = LogWrite::Meta(LogDisk::PURGED, encode(subject(), &log_id)?);
         let writes = vec![purged, LogWrite::Purge(log_id.index)];
         let written = self.disk.purge(log_id.index, writes).await;
         written.map_err(|error| failed(subject(), &error))

@@ -26,7 +26,7 @@ const BACKOFF: Duration = Duration::from_millis(100);
 /// A member that acknowledged entries within this time receives the commit index without a
 /// response. A leader may thus overrate its last contact by this time, which
 /// [`Group::ACK_TIMEOUT`](super::RaftGroup) allows for.
-pub(super) const HEARD: Duration = Duration::from_millis(100);
+pub(super) const RECENT_ACK_WINDOW: Duration = Duration::from_millis(100);
 
 /// Creates links to members.
 #[derive(Clone, Debug)]
@@ -118,7 +118,7 @@ impl RaftNetwork<Types> for RaftPeer {
             lasts.map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
         }
         let commit = rpc.leader_commit;
-        let heard = self.last_ack.is_some_and(|heard| heard.elapsed() < HEARD);
+        let heard = self.last_ack.is_some_and(|heard| heard.elapsed() < RECENT_ACK_WINDOW);
         if !rpc.entries.is_empty() {
             self.stream.entry_follows();
         } else if heard && self.stream.is_newer_commit(commit) {

@@ -44,7 +44,7 @@ pub struct CoordinationView {
     pub group: Option<GroupView>,
     /// Index of the last applied log entry; all other fields are as of this entry.
     pub index: u64,
-    /// Held locks, elections, semaphores and leases of nodes, at most [`Primitives::LISTED`].
+    /// Held locks, elections, semaphores and leases of nodes, at most [`Primitives::MAX_LISTED`].
     pub locks: Vec<LockView>,
     /// Barriers, same limit.
     pub barriers: Vec<BarrierView>,
@@ -70,7 +70,7 @@ pub enum Freshness {
 
 impl Primitives {
     /// Maximum number of listed items of each kind.
-    pub const LISTED: usize = 1_000;
+    pub const MAX_LISTED: usize = 1_000;
 
     /// Returns the primitives for the user of node `me`.
     #[must_use]
@@ -101,25 +101,26 @@ impl Primitives {
     /// See [`ProposeError`].
     pub async fn propose(
         &self,
-        act: CoordinationCommand,
+        command: CoordinationCommand,
         key: Option<IdempotencyKey>,
     ) -> Result<CoordinationResponse, ProposeError> {
-        self.propose_with_timeout(act, key, PROPOSE_TIMEOUT).await
+        self.propose_with_timeout(command, key, PROPOSE_TIMEOUT).await
     }
 
     /// Proposes a change like [`Self::propose`], with a longer timeout if `limit` exceeds the
     /// default.
     pub(super) async fn propose_with_timeout(
         &self,
-        act: CoordinationCommand,
+        command: CoordinationCommand,
         key: Option<IdempotencyKey>,
         limit: Duration,
     ) -> Result<CoordinationResponse, ProposeError> {
-        act.check_for_user()?;
+        command.check_for_user()?;
         let group = self.open_group().await?;
         let limit = limit.max(PROPOSE_TIMEOUT);
-        let granted =
-            group.propose_as(&group.number(), self.agent.as_ref(), act.into(), key, limit).await?;
+        let granted = group
+            .propose_as(&group.number(), self.agent.as_ref(), command.into(), key, limit)
+            .await?;
         if let ApplyResponse::Coordination(done) = granted {
             Ok(done)
         } else {
@@ -184,9 +185,9 @@ impl Primitives {
     #[must_use]
     pub fn view(&self) -> CoordinationView {
         let Ok(group) = self.group() else { return CoordinationView::default() };
-        let look = |agreed: &ClusterState| CoordinationView {
-            names: names(agreed),
-            ..listed(agreed.coordination())
+        let look = |state: &ClusterState| CoordinationView {
+            names: names(state),
+            ..listed(state.coordination())
         };
         let (view, index) = group.read_local(look);
         CoordinationView { group: Some(group.view()), index, ..view }
@@ -198,7 +199,7 @@ impl Primitives {
         freshness: Freshness,
         look: impl FnOnce(&Coordination) -> T,
     ) -> Result<(T, u64), ProposeError> {
-        self.read_all(freshness, |agreed| look(agreed.coordination())).await
+        self.read_all(freshness, |state| look(state.coordination())).await
     }
 
     /// Reads the cluster state, and returns the log index of the read as well.
@@ -244,8 +245,8 @@ impl Primitives {
 }
 
 fn listed(state: &Coordination) -> CoordinationView {
-    const MOST: usize = Primitives::LISTED;
-    let locks = state.places().take(MOST).map(|(lock, seats)| LockView::new(lock, seats));
+    const MOST: usize = Primitives::MAX_LISTED;
+    let locks = state.places().take(MOST).map(|(lock, lock_state)| LockView::new(lock, lock_state));
     let barriers = state.barriers().take(MOST).map(|(name, there)| BarrierView::new(name, there));
     let counters = state.counters().take(MOST).map(|(name, at)| CounterView::new(name, *at));
     let variables = state.variables().take(MOST).map(|(name, held)| VariableRow::new(name, held));
@@ -262,7 +263,7 @@ fn listed(state: &Coordination) -> CoordinationView {
     }
 }
 
-fn names(agreed: &ClusterState) -> Vec<NameLeaseView> {
-    let held = agreed.name_leases().iter().take(Primitives::LISTED);
+fn names(state: &ClusterState) -> Vec<NameLeaseView> {
+    let held = state.name_leases().iter().take(Primitives::MAX_LISTED);
     held.map(|(name, held)| NameLeaseView::new(name, held)).collect()
 }

@@ -94,7 +94,7 @@ impl RaftGroup {
             }
         }
         let voters = members.voter_ids().filter_map(|id| Some((id, members.get_node(&id)?.node())));
-        let (agreed, unconfirmed) = self.latest_state();
+        let (state, unconfirmed) = self.latest_state();
         let lost: BTreeSet<NodeId> = voters
             .filter(|(id, node)| !self.is_reachable(*id, *node))
             .map(|(_, node)| node)
@@ -103,7 +103,7 @@ impl RaftGroup {
             voters_reachable: quorum.have,
             voters_needed: quorum.need,
             lost: lost.into_iter().collect(),
-            revision: agreed.revision(),
+            revision: state.revision(),
             unconfirmed,
         })
     }
@@ -111,18 +111,18 @@ impl RaftGroup {
     /// Cluster state with all entries of this member, committed or not, and the number of proposals
     /// that are not known to be committed.
     pub(super) fn latest_state(&self) -> (ClusterState, u64) {
-        let (mut agreed, applied) = self.state.copy();
-        let before = agreed.revision();
+        let (mut state, applied) = self.state.copy();
+        let before = state.revision();
         for entry in self.log.after(applied) {
             if let EntryPayload::Normal(ProposalBatch(proposals)) = entry.payload {
                 for proposal in proposals.iter() {
                     // The response has no recipient.
-                    drop(agreed.apply(proposal.clone()));
+                    drop(state.apply(proposal.clone()));
                 }
             }
         }
-        let unconfirmed = agreed.revision() - before;
-        (agreed, unconfirmed)
+        let unconfirmed = state.revision() - before;
+        (state, unconfirmed)
     }
 
     /// Writes the data of this member to a new store at `path`, as a new generation with this node
@@ -136,29 +136,29 @@ impl RaftGroup {
         if self.membership.borrow().members.get(&self.me) < Some(&Role::Admin) {
             return Err(RecoveryError::Forbidden);
         }
-        let (mut agreed, _) = self.latest_state();
-        agreed.begin_generation();
+        let (mut state, _) = self.latest_state();
+        state.begin_generation();
         let (term, index) = self.log.last();
         let last = LogId::new(openraft::CommittedLeaderId::new(term, self.id), index);
-        begin(path, self.me, &agreed, last).await?;
-        Ok(agreed.revision())
+        begin(path, self.me, &state, last).await?;
+        Ok(state.revision())
     }
 }
 
 /// Writes a generation with an empty cluster state to a new store at `path`; `me` is the only
 /// voter.
 pub(super) async fn create_empty_generation(path: &Path, me: NodeId) -> Result<(), ConsensusError> {
-    let mut agreed = ClusterState::default();
-    agreed.begin_generation();
+    let mut state = ClusterState::default();
+    state.begin_generation();
     let first = LogId::new(openraft::CommittedLeaderId::new(0, 0), 0);
-    begin(path, me, &agreed, first).await
+    begin(path, me, &state, first).await
 }
 
-/// Writes a generation with the cluster state `agreed`, as of entry `last`; `me` is the only voter.
+/// Writes a generation with the cluster state `state`, as of entry `last`; `me` is the only voter.
 async fn begin(
     path: &Path,
     me: NodeId,
-    agreed: &ClusterState,
+    state: &ClusterState,
     last: LogId,
 ) -> Result<(), ConsensusError> {
     let (disk, loaded) = LogDisk::open(path).await?;
@@ -169,21 +169,21 @@ async fn begin(
         last_membership: openraft::StoredMembership::new(Some(last), alone),
         snapshot_id: format!("recovered-{}", last.index),
     };
-    let fact = |key, bytes: Result<Vec<u8>, wire::FormatError>| {
+    let write_meta = |key, bytes: Result<Vec<u8>, wire::FormatError>| {
         let bytes = bytes.map_err(|source| ConsensusError::Damaged {
             path: path.to_owned(),
             what: "what was to be written",
             source,
         });
-        bytes.map(|bytes| LogWrite::Fact(key, bytes))
+        bytes.map(|bytes| LogWrite::Meta(key, bytes))
     };
-    let state = wire::to_bytes(agreed);
+    let state = wire::to_bytes(state);
     let snapshot = state.and_then(|state| wire::to_bytes(&(meta, state)));
     let vote = Vote::new(last.leader_id.term + 1, loaded.id);
     let writes = vec![
-        fact(LogDisk::SNAPSHOT, snapshot)?,
-        fact(LogDisk::PURGED, wire::to_bytes(&last))?,
-        fact(LogDisk::VOTE, wire::to_bytes(&vote))?,
+        write_meta(LogDisk::SNAPSHOT, snapshot)?,
+        write_meta(LogDisk::PURGED, wire::to_bytes(&last))?,
+        write_meta(LogDisk::VOTE, wire::to_bytes(&vote))?,
     ];
     let written = disk.write_durable(writes).await;
     disk.close().await;

@@ -16,7 +16,7 @@ use super::{
 };
 
 /// Time after a commit in which the next entry is expected to carry the commit index.
-const SOON: Duration = Duration::from_millis(1);
+const COMMIT_PIGGYBACK_DELAY: Duration = Duration::from_millis(1);
 
 type AppendRequest = AppendEntriesRequest<Types>;
 
@@ -66,7 +66,7 @@ impl ReplicationStream {
 
     /// Drops the waiting message, since an entry carries the commit index.
     pub(super) fn entry_follows(&mut self) {
-        self.follows = self.last_message.is_some_and(|at| at.elapsed() < SOON);
+        self.follows = self.last_message.is_some_and(|at| at.elapsed() < COMMIT_PIGGYBACK_DELAY);
         self.waiting.lock().next = None;
     }
 
@@ -85,7 +85,7 @@ impl ReplicationStream {
         }
         let minded = {
             let mut late = self.waiting.lock();
-            late.next = Some((now + SOON, append));
+            late.next = Some((now + COMMIT_PIGGYBACK_DELAY, append));
             std::mem::replace(&mut late.is_scheduled, true)
         };
         if !minded {

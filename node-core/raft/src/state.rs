@@ -191,8 +191,8 @@ impl StateMachine {
     fn notify(&self, changed: &[StatePart]) {
         let (index, revision, last) = {
             let kept = self.stored.read();
-            let StoredSnapshot { state: agreed, applied, .. } = &*kept;
-            (applied.map_or(0, |id| id.index), agreed.revision(), agreed.change_log().last())
+            let StoredSnapshot { state, applied, .. } = &*kept;
+            (applied.map_or(0, |id| id.index), state.revision(), state.change_log().last())
         };
         let differs = |now: &mut u64, next: u64| std::mem::replace(now, next) != next;
         self.applied.send_replace(index);
@@ -207,9 +207,9 @@ impl StateMachine {
     async fn store_snapshot(&self, meta: SnapshotMeta, bytes: Vec<u8>) -> Result<(), StorageError> {
         let subject = || ErrorSubject::Snapshot(Some(meta.signature()));
         let both = (meta.clone(), bytes);
-        let fact = LogWrite::Fact(LogDisk::SNAPSHOT, encode(subject(), &both)?);
+        let write_meta = LogWrite::Meta(LogDisk::SNAPSHOT, encode(subject(), &both)?);
         let upto = meta.last_log_id.map_or(0, |id| id.index);
-        let written = self.disk.write_snapshot(upto, fact).await;
+        let written = self.disk.write_snapshot(upto, write_meta).await;
         written.map_err(|error| failed(subject(), &error))?;
         self.stored.write().snapshot = Some(both);
         Ok(())
@@ -278,13 +278,13 @@ impl RaftStateMachine<Types> for StateMachine {
         snapshot: Box<Cursor<Vec<u8>>>,
     ) -> Result<(), StorageError> {
         let bytes = snapshot.into_inner();
-        let agreed = wire::from_bytes(&bytes).map_err(|error| {
+        let state = wire::from_bytes(&bytes).map_err(|error| {
             StorageIOError::read_snapshot(Some(meta.signature()), openraft::AnyError::new(&error))
         })?;
         self.store_snapshot(meta.clone(), bytes).await?;
         {
             let mut kept = self.stored.write();
-            kept.state = agreed;
+            kept.state = state;
             kept.idle = IdleTime::begin();
             kept.applied = meta.last_log_id;
             kept.membership = meta.last_membership.clone();

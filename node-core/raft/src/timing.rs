@@ -60,7 +60,7 @@ impl Timing {
     /// Shortest election timeout: four heartbeats.
     pub(super) const MIN_ELECTION_TIMEOUT: Duration = Duration::from_millis(900);
     /// Delay up to which the constant timeouts of this crate hold.
-    const FAST: Duration = Duration::from_millis(375);
+    const MAX_FAST_DELAY: Duration = Duration::from_millis(375);
 
     pub(super) fn new() -> Self {
         let (round_trips, pauses, leaders) = Default::default();
@@ -93,7 +93,7 @@ impl Timing {
 
     /// Scales a timeout that suits a fast network by the delay of this one.
     pub(super) fn stretch(&self, timeout: Duration) -> Duration {
-        let factor = self.delay().div_duration_f64(Self::FAST);
+        let factor = self.delay().div_duration_f64(Self::MAX_FAST_DELAY);
         if factor > 1.0 { timeout.mul_f64(factor) } else { timeout }
     }
 

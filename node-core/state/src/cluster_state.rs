@@ -34,7 +34,7 @@ mod workflow_tasks;
 pub use change_log::ChangeLog;
 pub use entry::{ApplyError, ApplyResponse, ApplyResult, Proposal, ProposalEntry, StatePart};
 pub use keys::KeyError;
-pub use lease_update::{LeaseUpdate, NameCommandError, PATIENCE, Voters};
+pub use lease_update::{LeaseUpdate, NameCommandError, RENEWAL_TIMEOUT, Voters};
 pub use machine::ClusterState;
 pub use overlay::Overlay;
 pub use proposals::ProposalId;

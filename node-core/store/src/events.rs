@@ -85,11 +85,11 @@ pub(super) struct Encoded<'a> {
 
 impl<'a> Encoded<'a> {
     pub(super) fn new(event: &'a EventRecord) -> Result<Self, sql::Error> {
-        let fact = serde_json::to_string(&event.fact)
+        let kind_json = serde_json::to_string(&event.fact)
             .map_err(|error| sql::Error::Encode(Box::new(error)))?;
         let actor = event.actor.as_ref().map(|it| it.0.as_slice());
-        let sum = checksum(event.origin.0.as_slice(), actor, numbers_of(event), &fact);
-        Ok(Self { event, fact, sum })
+        let sum = checksum(event.origin.0.as_slice(), actor, numbers_of(event), &kind_json);
+        Ok(Self { event, fact: kind_json, sum })
     }
 }
 
@@ -118,7 +118,7 @@ pub(super) struct EventRow {
 impl EventRow {
     /// Creates the row of an event; nodes and kinds without an id get one in `to`.
     pub(super) async fn new(
-        Encoded { event, fact, sum }: Encoded<'_>,
+        Encoded { event, fact: kind, sum }: Encoded<'_>,
         ids: &mut Ids,
         to: &mut SqliteConnection,
     ) -> Result<Self, sql::Error> {
@@ -136,13 +136,13 @@ impl EventRow {
             seq,
             wall,
             counter,
-            kind: ids.kind(kind_of(&event.fact, &fact), to).await?,
+            kind: ids.kind(kind_of(&event.fact, &kind), to).await?,
             actor,
             agent: agent_of(&event.fact),
             correlation: event.correlation().map(Cow::into_owned),
             parent,
             sum,
-            fact,
+            fact: kind,
         })
     }
 
@@ -159,12 +159,12 @@ impl EventRow {
 
 /// CRC-32 of an event: origin, actor, numbers and fact. A fast checksum suffices against errors of
 /// the disk, and thousands are computed per second.
-fn checksum(origin: &[u8], actor: Option<&[u8]>, numbers: [i64; 3], fact: &str) -> i64 {
+fn checksum(origin: &[u8], actor: Option<&[u8]>, numbers: [i64; 3], kind_json: &str) -> i64 {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(origin);
     hasher.update(actor.unwrap_or_default());
     hasher.update(numbers.map(i64::to_be_bytes).as_flattened());
-    hasher.update(fact.as_bytes());
+    hasher.update(kind_json.as_bytes());
     i64::from(hasher.finalize())
 }
 
@@ -191,16 +191,16 @@ fn read(row: &SqliteRow) -> Option<EventRecord> {
         Some(_) => Some(node(4)?),
         None => None,
     };
-    let fact = EventKind::from_json(row.try_get(5).ok()?).ok()?;
+    let kind = EventKind::from_json(row.try_get(5).ok()?).ok()?;
     let wall = Wall(number(2)?);
     let counter = u32::try_from(number(3)?).ok()?;
     let stamp = Stamp { wall, counter, node: origin };
-    Some(EventRecord { origin, seq: number(1)?, stamp, actor, fact })
+    Some(EventRecord { origin, seq: number(1)?, stamp, actor, fact: kind })
 }
 
 /// Kind of a fact with the given JSON: that of the application, or of Covey.
-pub(super) fn kind_of<'a>(fact: &'a EventKind, json: &'a str) -> &'a str {
-    if let EventKind::Reported(AppEvent { kind, .. }) = fact.known() {
+pub(super) fn kind_of<'a>(kind: &'a EventKind, json: &'a str) -> &'a str {
+    if let EventKind::Reported(AppEvent { kind, .. }) = kind.known() {
         return kind.as_str();
     }
     // The tag of a fact is its first field.
@@ -208,9 +208,9 @@ pub(super) fn kind_of<'a>(fact: &'a EventKind, json: &'a str) -> &'a str {
 }
 
 /// Returns the agent or name that a fact is about, as its column has it.
-pub(super) fn agent_of(fact: &EventKind) -> Option<String> {
-    if fact.repeats().is_some_and(|repeats| !repeats.names.is_empty()) {
+pub(super) fn agent_of(kind: &EventKind) -> Option<String> {
+    if kind.repeats().is_some_and(|repeats| !repeats.names.is_empty()) {
         return Some(SEVERAL.to_owned());
     }
-    fact.subject()?.agent().map(|name| name.as_str().to_owned())
+    kind.subject()?.agent().map(|name| name.as_str().to_owned())
 }

@@ -21,11 +21,11 @@ pub(super) async fn check_all_but_events(
 ) -> Result<(), StoreError> {
     for table in SMALL {
         let check = AssertSqlSafe(format!("PRAGMA quick_check({table})"));
-        let said: Vec<String> = sql::query_scalar(check)
+        let report: Vec<String> = sql::query_scalar(check)
             .fetch_all(&mut *from)
             .await
             .map_err(|source| StoreError::at(path, source))?;
-        if let Some(fault) = said.into_iter().find(|line| line != "ok") {
+        if let Some(fault) = report.into_iter().find(|line| line != "ok") {
             let path = path.to_owned();
             let source = Damage::Page(fault);
             return Err(StoreError::Damaged { path, source });
@@ -44,8 +44,9 @@ pub(super) async fn fault_in_events(from: &SqlitePool) -> Option<String> {
 }
 
 async fn find_fault_in_events(from: &SqlitePool) -> Result<Option<String>, sql::Error> {
-    let said: Vec<String> = sql::query_scalar("PRAGMA quick_check(event)").fetch_all(from).await?;
-    let fault = said.into_iter().find(|line| line != "ok");
+    let report: Vec<String> =
+        sql::query_scalar("PRAGMA quick_check(event)").fetch_all(from).await?;
+    let fault = report.into_iter().find(|line| line != "ok");
     Ok(if fault.is_some() { fault } else { find_corrupt_event(from).await? })
 }
 

@@ -125,8 +125,8 @@ pub(super) async fn extents(from: &mut SqliteConnection) -> LoadedRows<BTreeMap<
         if least.unwrap_or(first) != first || most.unwrap_or(last) != last {
             return Err(BadRow("node"));
         }
-        let extent = SeqRange { first: number(first)?, last: number(last)? };
-        Ok((node_of(&node, "node")?, extent))
+        let range = SeqRange { first: number(first)?, last: number(last)? };
+        Ok((node_of(&node, "node")?, range))
     };
     Ok(stored.into_iter().map(row).collect())
 }

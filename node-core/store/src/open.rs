@@ -89,14 +89,14 @@ impl Store {
         options: SqliteConnectOptions,
     ) -> Result<(Self, StoredState), StoreError> {
         let fail = |source| StoreError::at(path, source);
-        let mut keeper = RecoveryFileWriter::find(path, me)?;
-        check_existing(path, &keeper).await?;
+        let mut recovery_file = RecoveryFileWriter::find(path, me)?;
+        check_existing(path, &recovery_file).await?;
         let mut connection = options.clone().connect().await.map_err(fail)?;
         schema::migrate(&mut connection, path).await?;
         integrity::check_all_but_events(&mut connection, path).await?;
-        keeper.fill(&mut connection).await.map_err(fail)?;
+        recovery_file.fill(&mut connection).await.map_err(fail)?;
         let loaded = load(&mut connection, path).await?;
-        keeper.compare(path, &loaded)?;
+        recovery_file.compare(path, &loaded)?;
         let ids = Ids::load(&mut connection).await.map_err(fail)?;
         let readers = SqlitePoolOptions::new()
             .max_connections(READERS)
@@ -105,7 +105,7 @@ impl Store {
         let (jobs, queue) = mpsc::channel(QUEUE_CAPACITY);
         let (commits, news) = watch::channel(0);
         let (say, fault) = watch::channel(None);
-        let file = DatabaseFile { connection, options, ids, recovery_file: keeper };
+        let file = DatabaseFile { connection, options, ids, recovery_file };
         let writer = StoreWriter::new(file, queue, events.clone(), commits, say);
         writer.start().map_err(|error| fail(error.into()))?;
         let check = Task::spawn(check_soon(readers.clone(), jobs.downgrade()));
@@ -321,7 +321,7 @@ pub(super) fn writing(path: &Path) -> SqliteConnectOptions {
 /// content is not started from empty. Unreadable content is reported later.
 pub(super) async fn check_existing(
     path: &Path,
-    keeper: &RecoveryFileWriter,
+    recovery_file: &RecoveryFileWriter,
 ) -> Result<(), StoreError> {
     if !tokio::fs::try_exists(path).await.unwrap_or(false) {
         return Ok(());
@@ -330,13 +330,13 @@ pub(super) async fn check_existing(
     let mut connection = common(path).read_only(true).connect().await.map_err(fail)?;
     let found = schema::format(&mut connection).await.map_err(fail)?;
     schema::check(path, found)?;
-    if found == 0 && keeper.expects_database() {
+    if found == 0 && recovery_file.expects_database() {
         return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Gone });
     }
     if found == schema::FORMAT
         && let Ok(Ok(Some(incarnation))) = load::incarnation(&mut connection).await
-        && let Ok(Ok(extents)) = load::extents(&mut connection).await
-        && keeper.expects_newer_data(incarnation, &extents)
+        && let Ok(Ok(ranges)) = load::extents(&mut connection).await
+        && recovery_file.expects_newer_data(incarnation, &ranges)
     {
         return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Older });
     }

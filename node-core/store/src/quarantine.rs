@@ -22,7 +22,7 @@ use super::{
 /// Separates the name of a database from the time of its quarantine.
 const MARK: &str = "-damaged-";
 /// Quarantined databases that are kept for inspection.
-const KEPT: usize = 2;
+const MAX_QUARANTINED: usize = 2;
 /// Files that SQLite keeps beside a database.
 const COMPANIONS: [&str; 2] = ["-wal", "-shm"];
 
@@ -86,22 +86,22 @@ pub async fn quarantine_database(
     });
     // The file goes first: without its mark, a missing database is refused.
     RecoveryFile { aside: true, ..kept }.write(&file)?;
-    let aside = named(path, &format!("{MARK}{:016}", now.0));
-    let moved = rename(path, &aside)?;
+    let quarantine_path = named(path, &format!("{MARK}{:016}", now.0));
+    let moved = rename(path, &quarantine_path)?;
     for companion in COMPANIONS {
-        rename(&named(path, companion), &named(&aside, companion))?;
+        rename(&named(path, companion), &named(&quarantine_path, companion))?;
     }
     forget_oldest(path)?;
-    Ok(QuarantinedDatabase { path: moved.then_some(aside), knows_cluster, others_fill })
+    Ok(QuarantinedDatabase { path: moved.then_some(quarantine_path), knows_cluster, others_fill })
 }
 
 /// Reads the whole database.
 async fn examine(path: &Path, me: NodeId) -> Result<(), StoreError> {
-    let mut keeper = RecoveryFileWriter::find(path, me)?;
+    let mut recovery_file = RecoveryFileWriter::find(path, me)?;
     if !path.exists() {
         return Ok(());
     }
-    check_existing(path, &keeper).await?;
+    check_existing(path, &recovery_file).await?;
     let fail = |source| StoreError::at(path, source);
     let damaged = |source| Err(StoreError::Damaged { path: path.to_owned(), source });
     let pool = SqlitePool::connect_lazy_with(common(path).read_only(true));
@@ -113,7 +113,7 @@ async fn examine(path: &Path, me: NodeId) -> Result<(), StoreError> {
         return Ok(());
     }
     let loaded = load(&mut connection, path).await?;
-    keeper.compare(path, &loaded)?;
+    recovery_file.compare(path, &loaded)?;
     drop(connection);
     let check = match statistics::check(&pool).await {
         Ok(check) => check,
@@ -124,8 +124,8 @@ async fn examine(path: &Path, me: NodeId) -> Result<(), StoreError> {
 }
 
 async fn fault_in_pages(from: &mut SqliteConnection) -> Result<Option<String>, sql::Error> {
-    let said: Vec<String> = sql::query_scalar("PRAGMA quick_check").fetch_all(from).await?;
-    Ok(said.into_iter().find(|line| line != "ok"))
+    let report: Vec<String> = sql::query_scalar("PRAGMA quick_check").fetch_all(from).await?;
+    Ok(report.into_iter().find(|line| line != "ok"))
 }
 
 fn named(path: &Path, end: &str) -> PathBuf {
@@ -156,7 +156,7 @@ fn forget_oldest(path: &Path) -> io::Result<()> {
         }
     }
     before.sort();
-    for oldest in before.iter().rev().skip(KEPT) {
+    for oldest in before.iter().rev().skip(MAX_QUARANTINED) {
         fs::remove_file(oldest)?;
         for companion in COMPANIONS.map(|end| named(oldest, end)) {
             match fs::remove_file(companion) {

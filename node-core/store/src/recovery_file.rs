@@ -137,7 +137,7 @@ pub(super) struct RecoveryFileWriter {
 
 impl RecoveryFileWriter {
     /// Least and greatest size of a reservation of event numbers.
-    const ROOM: (u64, u64) = (64, 65_536);
+    const RESERVATION_RANGE: (u64, u64) = (64, 65_536);
     /// Intended duration of a reservation.
     const RESERVATION_SPAN: Duration = Duration::from_secs(10);
     /// Delay between an event and its record in the file: a truncated write-ahead log can lose only
@@ -175,14 +175,14 @@ impl RecoveryFileWriter {
     pub(super) fn expects_newer_data(
         &self,
         incarnation: Incarnation,
-        extents: &BTreeMap<NodeId, SeqRange>,
+        ranges: &BTreeMap<NodeId, SeqRange>,
     ) -> bool {
         let kept = &self.content;
-        !kept.aside && (incarnation < kept.incarnation || self.held_of(extents) < kept.held)
+        !kept.aside && (incarnation < kept.incarnation || self.held_of(ranges) < kept.held)
     }
 
-    fn held_of(&self, extents: &BTreeMap<NodeId, SeqRange>) -> u64 {
-        extents.get(&self.me).map_or(0, |held| held.last)
+    fn held_of(&self, ranges: &BTreeMap<NodeId, SeqRange>) -> u64 {
+        ranges.get(&self.me).map_or(0, |held| held.last)
     }
 
     /// Copies the recovery file into a new database that replaces a quarantined one.
@@ -283,7 +283,7 @@ impl RecoveryFileWriter {
 
     /// Size of the next reservation: doubled if the last one was soon used up.
     fn next_reservation(&mut self) -> u64 {
-        let (least, most) = Self::ROOM;
+        let (least, most) = Self::RESERVATION_RANGE;
         let now = Instant::now();
         let (room, since) = self.reserved;
         let soon = since.is_some_and(|since| now.duration_since(since) < Self::RESERVATION_SPAN);

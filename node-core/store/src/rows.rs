@@ -288,11 +288,11 @@ fn encoded(events: &[Arc<EventRecord>]) -> Result<Vec<Encoded<'_>>, sql::Error> 
 }
 
 async fn insert_events(rows: Vec<EventRow>, to: &mut SqliteConnection) -> Result<(), sql::Error> {
-    let teller = rows.first().map(EventRow::origin_and_actor);
-    if let Some(teller) = teller
-        && rows.iter().all(|row| row.is_plain() && row.origin_and_actor() == teller)
+    let source = rows.first().map(EventRow::origin_and_actor);
+    if let Some(source) = source
+        && rows.iter().all(|row| row.is_plain() && row.origin_and_actor() == source)
     {
-        return insert_plain(rows, teller, to).await;
+        return insert_plain(rows, source, to).await;
     }
     let count = rows.len();
     let mut insert = QueryBuilder::<Sqlite>::new(

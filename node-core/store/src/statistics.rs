@@ -92,8 +92,8 @@ pub(super) async fn statistics(
 
 pub(super) async fn check(from: &SqlitePool) -> Result<EventCheck, EventReadError> {
     let mut check = EventCheck::default();
-    let said: Vec<String> = sql::query_scalar("PRAGMA quick_check").fetch_all(from).await?;
-    said.into_iter().filter(|line| line != "ok").for_each(|line| check.note(line));
+    let report: Vec<String> = sql::query_scalar("PRAGMA quick_check").fetch_all(from).await?;
+    report.into_iter().filter(|line| line != "ok").for_each(|line| check.note(line));
     contiguity(from, &mut check).await?;
     check_facts(from, &mut check).await?;
     Ok(check)

@@ -412,12 +412,12 @@ impl StoreWriter {
 
     async fn write(&mut self, batch: &RecordBatch) -> Result<u64, sql::Error> {
         self.undamaged()?;
-        let DatabaseFile { connection, ids, recovery_file: keeper, .. } = &mut self.file;
-        keeper.prepare(batch).await.map_err(sql::Error::Io)?;
+        let DatabaseFile { connection, ids, recovery_file, .. } = &mut self.file;
+        recovery_file.prepare(batch).await.map_err(sql::Error::Io)?;
         let mut transaction = connection.begin().await?;
         let size = batch.write(ids, &mut transaction).await?;
         transaction.commit().await?;
-        keeper.on_written(batch);
+        recovery_file.on_written(batch);
         Ok(size)
     }
 

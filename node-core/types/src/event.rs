@@ -300,17 +300,17 @@ impl EventRecord {
     /// cluster state.
     #[must_use]
     pub fn correlation(&self) -> Option<Cow<'_, str>> {
-        let told = self.report().and_then(|report| report.correlation.as_deref());
+        let reported = self.report().and_then(|report| report.correlation.as_deref());
         let subject =
             || self.fact.changed_object().map(|name| Cow::Owned(name.as_str().to_owned()));
-        told.map(Cow::Borrowed).or_else(subject)
+        reported.map(Cow::Borrowed).or_else(subject)
     }
 
     /// Returns the approximate size in a message, in bytes.
     #[must_use]
     pub fn weight(&self) -> usize {
-        if let EventKind::Extended(fact) = &self.fact {
-            return Self::WEIGHT + fact.text().len();
+        if let EventKind::Extended(kind) = &self.fact {
+            return Self::WEIGHT + kind.text().len();
         }
         self.report().map_or(Self::WEIGHT, |report| Self::WEIGHT + report.weight())
     }

@@ -218,20 +218,18 @@ pub(crate) fn follow(app: &AppHandle, core: &Core) -> Result<[Watching; 2], Box<
     let status = {
         let app = app.clone();
         let last = Arc::clone(&last);
-        let mut picture = TopicView::default();
+        let mut view = TopicView::default();
         core.local().subscribe(0, "status", json!({}), move |frame| {
-            on_frame(&app, &last, row(&mut picture, frame), |before, row| {
-                Status::read(row, before)
-            });
+            on_frame(&app, &last, row(&mut view, frame), |before, row| Status::read(row, before));
             true
         })?
     };
     let pairing = {
         let app = app.clone();
         let last = Arc::clone(&last);
-        let mut picture = TopicView::default();
+        let mut view = TopicView::default();
         core.local().subscribe(0, "pairing", json!({}), move |frame| {
-            on_frame(&app, &last, row(&mut picture, frame), |before, row| {
+            on_frame(&app, &last, row(&mut view, frame), |before, row| {
                 let requests = Vec::deserialize(row.get("requests")?).ok()?;
                 let mut status = before.cloned().unwrap_or_default();
                 row.get("nearby")?.as_array()?.iter().for_each(|near| status.add_offer(near));
@@ -244,9 +242,9 @@ pub(crate) fn follow(app: &AppHandle, core: &Core) -> Result<[Watching; 2], Box<
 }
 
 /// Applies `frame` and returns the only row of the topic.
-fn row(picture: &mut TopicView, frame: Frame) -> Option<&Value> {
-    picture.apply(frame).ok()?;
-    picture.0.values().next()
+fn row(view: &mut TopicView, frame: Frame) -> Option<&Value> {
+    view.apply(frame).ok()?;
+    view.0.values().next()
 }
 
 /// Merges `row` into the last status, updates the tray and sends notifications.
@@ -338,9 +336,13 @@ mod tests {
         let again = crashing("photos", Some(9));
         let second = crashing("mail", Some(9));
 
-        let told = told(&[&[], &[&open], &[&alerted], &[], &[&alerted], &[&again, &second]]);
+        let is_signalled =
+            told(&[&[], &[&open], &[&alerted], &[], &[&alerted], &[&again, &second]]);
 
-        assert_eq!(told, ["2 photos keeps crashing: cause", "5 photos keeps crashing: And 1 more"]);
+        assert_eq!(
+            is_signalled,
+            ["2 photos keeps crashing: cause", "5 photos keeps crashing: And 1 more"]
+        );
         assert_eq!(self::told(&[&[&alerted], &[&alerted]]), [""; 0]);
     }
 
@@ -363,15 +365,15 @@ mod tests {
     /// Returns the notifications for a series of lists, each with the index of its list.
     fn told(lists: &[&[&Value]]) -> Vec<String> {
         let mut last = None;
-        let mut told = Vec::new();
+        let mut is_signalled = Vec::new();
         for (index, problems) in lists.iter().enumerate() {
             let now = Status::read(&json!({ "problems": problems }), last.as_ref()).unwrap();
             for News { title, text, .. } in now.news_since(last.as_ref()) {
-                told.push(format!("{index} {title}: {}", text.split(';').next().unwrap()));
+                is_signalled.push(format!("{index} {title}: {}", text.split(';').next().unwrap()));
             }
             last = Some(now);
         }
-        told
+        is_signalled
     }
 
     #[test]

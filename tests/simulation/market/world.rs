@@ -75,7 +75,7 @@ pub(super) struct Node {
 #[derive(Clone, Debug)]
 pub(super) struct Wanted {
     by: usize,
-    act: EconomicsCommand,
+    command: EconomicsCommand,
     tries: u64,
     answered: Option<ApplyResult>,
 }
@@ -272,7 +272,7 @@ impl Bazaar {
             let Some(answer) = &wanted.answered else { continue };
             let once = usize::from(changed(answer));
             if done < once || done > 1 {
-                let what = format!("{:?} was done {done} times: {answer:?}", wanted.act);
+                let what = format!("{:?} was done {done} times: {answer:?}", wanted.command);
                 return Err(violation("acknowledged is done once", what));
             }
         }
@@ -346,7 +346,7 @@ impl Bazaar {
     }
 
     fn arrive(&mut self, number: usize, tries: u64) {
-        let Wanted { by, act, .. } = self.wanted[number].clone();
+        let Wanted { by, command: act, .. } = self.wanted[number].clone();
         if !self.reaches(by) {
             return;
         }
@@ -363,7 +363,7 @@ impl Bazaar {
 
     /// Reveals a sealed bid after its commitment was accepted.
     fn answer(&mut self, number: usize) {
-        let Wanted { by, act, answered, .. } = self.wanted[number].clone();
+        let Wanted { by, command: act, answered, .. } = self.wanted[number].clone();
         let EconomicsCommand::Auction(auction::AuctionCommand::Offer { auction, offers }) = act
         else {
             return;
@@ -489,7 +489,7 @@ impl Bazaar {
 
     pub(super) fn want_after(&mut self, delay: u64, by: usize, act: EconomicsCommand) {
         let number = self.wanted.len();
-        self.wanted.push(Wanted { by, act, tries: 0, answered: None });
+        self.wanted.push(Wanted { by, command: act, tries: 0, answered: None });
         self.after(delay, Turn::Ask(number));
     }
 

@@ -37,11 +37,11 @@ fn false_accusation_ends_with_everyone_agreeing_on_alive() {
         let before = world.starts.clone();
         let sign =
             LivenessStamp { incarnation: world.machine(accused).disk.incarnation, refuted: 0 };
-        let accusation = DetectorMessage::Accusation { target: world.id(accused), sign };
+        let accusation = DetectorMessage::Accusation { target: world.id(accused), stamp: sign };
 
         for index in (0..4).filter(|index| *index != accuser) {
             let from = world.id(accuser);
-            let message = Message::Detect(accusation);
+            let message = Message::Detector(accusation);
             world.tell(index, Input::Message { from, message });
         }
 

@@ -36,10 +36,10 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
     let call = CallAgent { name, method, params, timeout_ms, session, key, traceparent };
     if notice {
         let name = call.name.clone();
-        let told = client.request_within(&NotifyAgent(call), limit).await?;
-        let took = text::span(Duration::from_micros(told.duration_us));
-        let text = || format!("delivered to {name} on node {} in {took}", told.node.short());
-        out.result(&told, text);
+        let result = client.request_within(&NotifyAgent(call), limit).await?;
+        let took = text::span(Duration::from_micros(result.duration_us));
+        let text = || format!("delivered to {name} on node {} in {took}", result.node.short());
+        out.result(&result, text);
         return Ok(());
     }
     if later {
@@ -124,7 +124,7 @@ fn check_all_reached(failed: usize, all: usize) -> CliResult<()> {
 
 fn outcome_table(outcomes: &[TargetOutcome], names: &NodeNameTable) -> String {
     let row = |outcome: &TargetOutcome| {
-        let (node, took, said) = match (&outcome.answer, &outcome.error) {
+        let (node, took, text) = match (&outcome.answer, &outcome.error) {
             (Some(answer), _) => {
                 let took = text::span(Duration::from_micros(answer.duration_us));
                 (names.of(answer.node), took, answer.value.to_string())
@@ -132,7 +132,7 @@ fn outcome_table(outcomes: &[TargetOutcome], names: &NodeNameTable) -> String {
             (None, Some(error)) => ("-".to_owned(), "-".to_owned(), error.to_string()),
             (None, None) => Default::default(),
         };
-        vec![outcome.name.to_string(), node, took, said]
+        vec![outcome.name.to_string(), node, took, text]
     };
     let rows: Vec<_> = outcomes.iter().map(row).collect();
     let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();

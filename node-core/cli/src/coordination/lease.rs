@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// Long-poll timeout of one request for changes.
-const WATCH: Duration = Duration::from_mins(5);
+const WATCH_TIMEOUT: Duration = Duration::from_mins(5);
 
 pub(super) async fn lock(client: &Client, out: &Out, verb: LockVerb) -> CliResult<()> {
     match verb {
@@ -122,7 +122,7 @@ async fn observe(client: &Client, out: &Out, lock: LockKey, once: bool) -> CliRe
             return Ok(());
         }
         known = token;
-        wait = WATCH;
+        wait = WATCH_TIMEOUT;
     }
     Ok(())
 }

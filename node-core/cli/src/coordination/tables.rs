@@ -30,20 +30,20 @@ pub(super) fn text(view: &CoordinationView, names: &NodeNameTable) -> String {
 }
 
 fn summary(group: &GroupView, names: &NodeNameTable) -> String {
-    if let Some(why) = &group.stopped {
-        return format!("Consensus has stopped on this node: {why}");
+    if let Some(reason) = &group.stopped {
+        return format!("Consensus has stopped on this node: {reason}");
     }
     let GroupView { voters_reachable, voters_needed, term, applied, last, .. } = group;
     let leader = match group.leader {
         Some(leader) => format!("leader {}, term {term}", names.of(leader)),
         None => format!("no leader, term {term}"),
     };
-    let sight = if voters_reachable >= voters_needed {
+    let reachability = if voters_reachable >= voters_needed {
         format!("{voters_reachable} voters reachable, {voters_needed} needed")
     } else {
         format!("NO QUORUM: {voters_reachable} voters reachable, {voters_needed} needed")
     };
-    format!("{leader}; {sight}; {applied} of {last} entries applied")
+    format!("{leader}; {reachability}; {applied} of {last} entries applied")
 }
 
 fn row(member: &RaftMemberView, names: &NodeNameTable) -> Vec<String> {

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Long-poll timeout of one request for changes.
-const WATCH: Duration = Duration::from_mins(5);
+const WATCH_TIMEOUT: Duration = Duration::from_mins(5);
 
 pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliResult<()> {
     match verb {
@@ -65,9 +65,10 @@ async fn watch(client: &Client, out: &Out, variable: Name, since: u64) -> CliRes
     let mut known = since;
     while !out.closed() {
         let variable = variable.clone();
-        let wait_ms = text::millis(WATCH);
+        let wait_ms = text::millis(WATCH_TIMEOUT);
         let asked = WatchVariable { variable, scope: None, known, wait_ms };
-        let found = client.request_within(&asked, WATCH.saturating_add(ANSWER_TIMEOUT)).await?;
+        let found =
+            client.request_within(&asked, WATCH_TIMEOUT.saturating_add(ANSWER_TIMEOUT)).await?;
         if !found.complete {
             out.note("some writes are missing: only recent ones are stored");
         }

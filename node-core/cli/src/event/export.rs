@@ -46,7 +46,7 @@ pub(super) async fn run(
 
 /// Formats an event as a CSV row with the columns of [`HEAD`].
 fn row(event: &EventRecord) -> String {
-    let fact = covey_node::control::to_json(&event.fact);
+    let kind = covey_node::control::to_json(&event.fact);
     let report = event.report();
     let text = |value: Option<&str>| value.unwrap_or_default().to_owned();
     let cells = [
@@ -56,11 +56,11 @@ fn row(event: &EventRecord) -> String {
         event.stamp.wall.0.to_string(),
         event.stamp.counter.to_string(),
         event.actor.map(|actor| actor.to_string()).unwrap_or_default(),
-        text(fact.get("kind").and_then(serde_json::Value::as_str)),
+        text(kind.get("kind").and_then(serde_json::Value::as_str)),
         text(report.map(|report| report.kind.as_str())),
         text(report.and_then(|report| report.correlation.as_deref())),
         report.and_then(|it| it.parent).map(|parent| parent.to_string()).unwrap_or_default(),
-        fact.to_string(),
+        kind.to_string(),
     ];
     csv::row(cells)
 }

@@ -48,7 +48,7 @@ struct JobDownload {
 impl FetchPattern {
     /// Checks a pattern before its job runs.
     pub(super) fn new(pattern: &str, folder: &Path) -> CliResult<Self> {
-        let invalid = |why: &str| CliError::Usage(format!("cannot fetch {pattern}: {why}"));
+        let invalid = |reason: &str| CliError::Usage(format!("cannot fetch {pattern}: {reason}"));
         let outside = || invalid("only files in the folder of the job are fetched");
         let pattern = JobSpec::relative_pattern(pattern).ok_or_else(outside)?;
         Pattern::new(&pattern).map_err(|error| invalid(error.msg))?;

@@ -15,7 +15,7 @@ pub enum CrdtCommand {
         by: i64,
     },
     /// Changes a variable.
-    Variable { variable: Name, reach: CrdtScope, act: VariableCommand },
+    Variable { variable: Name, reach: CrdtScope, command: VariableCommand },
 }
 
 /// Replication scope of a variable without consensus.

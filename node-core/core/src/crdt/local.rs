@@ -38,13 +38,13 @@ impl LocalVariables {
         wall: u64,
         actor: NodeId,
         variable: &Name,
-        act: VariableCommand,
+        command: VariableCommand,
     ) -> Result<Option<&LocalVariable>, CoordinationError> {
         let there = self.variables.get(variable);
         let version = there.map_or(0, |there| there.version);
-        act.check_version(variable, version)?;
+        command.check_version(variable, version)?;
         let terms = there.map(|there| there.terms.clone());
-        let (value, terms) = match act {
+        let (value, terms) = match command {
             VariableCommand::Register { value, merge } => (Some(value), merge.terms),
             VariableCommand::Write { value, .. } => (Some(value), terms.unwrap_or_default()),
             VariableCommand::Erase { .. } => (None, terms.unwrap_or_default()),

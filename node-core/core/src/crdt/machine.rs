@@ -96,26 +96,26 @@ impl CrdtState {
     ) -> Result<CrdtOutcome, CoordinationError> {
         match command {
             CrdtCommand::Count { counter, by } => self.count(now, counter, by, gossip, out),
-            CrdtCommand::Variable { variable, reach: CrdtScope::Local, act } => {
+            CrdtCommand::Variable { variable, reach: CrdtScope::Local, command } => {
                 if self.variable(&variable, gossip).is_some() {
                     return Err(CoordinationError::OtherScope {
                         name: variable,
                         scope: ReplicationScope::Global,
                     });
                 }
-                let changed = self.locals.change(now.wall.0, actor, &variable, act)?.cloned();
+                let changed = self.locals.change(now.wall.0, actor, &variable, command)?.cloned();
                 let version = changed.as_ref().map(|it| it.version);
                 out.record(StoreRecord::Local(variable, changed));
                 Ok(version.map_or(CrdtOutcome::Erased, |version| CrdtOutcome::Wrote { version }))
             }
-            CrdtCommand::Variable { variable, reach: CrdtScope::Global, act } => {
+            CrdtCommand::Variable { variable, reach: CrdtScope::Global, command } => {
                 if self.locals.get(&variable).is_some() {
                     return Err(CoordinationError::OtherScope {
                         name: variable,
                         scope: ReplicationScope::Local,
                     });
                 }
-                self.change(now, actor, variable, act, gossip, out)
+                self.change(now, actor, variable, command, gossip, out)
             }
         }
     }
@@ -147,15 +147,15 @@ impl CrdtState {
         now: Now,
         actor: NodeId,
         variable: Name,
-        act: VariableCommand,
+        command: VariableCommand,
         gossip: &GossipState,
         out: &mut Outbox,
     ) -> Result<CrdtOutcome, CoordinationError> {
-        let words = self.variable_entries(&variable, gossip);
-        let there = words.read();
-        act.check_version(&variable, there.as_ref().map_or(0, |_| words.version()))?;
+        let entries = self.variable_entries(&variable, gossip);
+        let there = entries.read();
+        command.check_version(&variable, there.as_ref().map_or(0, |_| entries.version()))?;
         let merge = there.as_ref().map(|there| there.merge.clone());
-        let (value, merge) = match act {
+        let (value, merge) = match command {
             VariableCommand::Register { value, merge } => (Some(value), merge),
             VariableCommand::Write { value, .. } => (Some(value), merge.unwrap_or_default()),
             VariableCommand::Erase { .. } => match merge {
@@ -173,7 +173,7 @@ impl CrdtState {
             if !merge.terms.rule.allows(value) || !merge.strategy.supports(value) {
                 return Err(CoordinationError::InvalidValue { variable });
             }
-            fits(value.len(), self.index.bytes() - self.own_bytes(&words))?;
+            fits(value.len(), self.index.bytes() - self.own_bytes(&entries))?;
             if !self.index.has_variable(&variable) {
                 room(self.index.variables().len())?;
             }
@@ -182,9 +182,9 @@ impl CrdtState {
         let writer = self.writer(now, out);
         let stamp = out.stamp(now);
         let at = (stamp.wall, stamp.counter);
-        let clock = words.clock(writer);
-        let said = VariableEntry::Write(CrdtWrite { value, clock, at, merge });
-        self.write(now, SharedKey::Variable(variable.clone(), writer), variable_of(said), out);
+        let clock = entries.clock(writer);
+        let entry = VariableEntry::Write(CrdtWrite { value, clock, at, merge });
+        self.write(now, SharedKey::Variable(variable.clone(), writer), variable_of(entry), out);
         if erased {
             return Ok(CrdtOutcome::Erased);
         }
@@ -205,9 +205,9 @@ impl CrdtState {
         self.index.note(key, value);
         let (SharedKey::Variable(variable, _), Some(since)) = (key, self.since) else { return };
         let writer = WriterId { node: self.me, since };
-        let words = self.variable_entries(variable, gossip);
-        if words.is_superseded(writer) {
-            let count = words.0.get(&writer).map_or(0, |said| said.count(&writer));
+        let entries = self.variable_entries(variable, gossip);
+        if entries.is_superseded(writer) {
+            let count = entries.0.get(&writer).map_or(0, |entry| entry.count(&writer));
             let key = SharedKey::Variable(variable.clone(), writer);
             self.write(now, key, variable_of(VariableEntry::Withdrawn { count }), out);
         }
@@ -258,6 +258,6 @@ fn room(there: usize) -> Result<(), CoordinationError> {
     if there < capacity { Ok(()) } else { Err(CoordinationError::Full { capacity }) }
 }
 
-fn variable_of(said: VariableEntry) -> SharedValue {
-    SharedValue::Variable(Arc::new(said))
+fn variable_of(entry: VariableEntry) -> SharedValue {
+    SharedValue::Variable(Arc::new(entry))
 }

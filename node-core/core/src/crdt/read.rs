@@ -33,8 +33,8 @@ impl CrdtState {
         if !self.index.has_variable(variable) {
             return None;
         }
-        let words = self.variable_entries(variable, gossip);
-        Some((words.read()?, words.version()))
+        let entries = self.variable_entries(variable, gossip);
+        Some((entries.read()?, entries.version()))
     }
 
     /// Returns the names of all variables ever written, including removed variables.
@@ -66,10 +66,10 @@ impl CrdtState {
     ) -> VariableEntries {
         let key = |writer| SharedKey::Variable(variable.clone(), writer);
         let entries = self.entries(key(WriterId::FIRST)..=key(WriterId::LAST), gossip);
-        let said = |(key, value): (&SharedKey, &SharedValue)| {
+        let entry = |(key, value): (&SharedKey, &SharedValue)| {
             Some((*key.writer()?, variable_entry(value)?.clone()))
         };
-        VariableEntries(entries.into_iter().filter_map(said).collect())
+        VariableEntries(entries.into_iter().filter_map(entry).collect())
     }
 
     /// Returns the entry of this node for a counter.
@@ -81,9 +81,9 @@ impl CrdtState {
     }
 
     /// Returns the bytes that another write by this node would free.
-    pub(super) fn own_bytes(&self, words: &VariableEntries) -> usize {
+    pub(super) fn own_bytes(&self, entries: &VariableEntries) -> usize {
         let own = self.since.map(|since| WriterId { node: self.me, since });
-        own.and_then(|own| words.0.get(&own)).map_or(0, VariableEntry::bytes)
+        own.and_then(|own| entries.0.get(&own)).map_or(0, VariableEntry::bytes)
     }
 
     /// Returns the entries in a key range, including pending entries of this node.

@@ -24,19 +24,19 @@ pub(super) struct VariableEntries(pub(super) BTreeMap<WriterId, VariableEntry>);
 impl VariableEntries {
     /// Returns the number of known writes, which grows with every received write.
     pub(super) fn version(&self) -> u64 {
-        self.0.iter().map(|(writer, said)| said.count(writer)).fold(0, u64::saturating_add)
+        self.0.iter().map(|(writer, entry)| entry.count(writer)).fold(0, u64::saturating_add)
     }
 
     /// Returns the writes that no other known write supersedes, newest last.
     fn current_writes(&self) -> Vec<(WriterId, &CrdtWrite)> {
-        let writes = || self.0.iter().filter_map(|(writer, said)| write_of(*writer, said));
+        let writes = || self.0.iter().filter_map(|(writer, entry)| write_of(*writer, entry));
         let superseded = |writer: WriterId| {
-            let count = self.0.get(&writer).map_or(0, |said| said.count(&writer));
+            let count = self.0.get(&writer).map_or(0, |entry| entry.count(&writer));
             writes().any(|(other, write)| other != writer && write.clock.count(&writer) >= count)
         };
-        let mut standing: Vec<_> = writes().filter(|(writer, _)| !superseded(*writer)).collect();
-        standing.sort_by_key(|(writer, write)| (write.at, *writer));
-        standing
+        let mut current: Vec<_> = writes().filter(|(writer, _)| !superseded(*writer)).collect();
+        current.sort_by_key(|(writer, write)| (write.at, *writer));
+        current
     }
 
     /// Returns `true` if another write supersedes the write of `writer`.
@@ -47,9 +47,9 @@ impl VariableEntries {
 
     /// Merges all writes; `None` if the variable does not exist.
     pub(super) fn read(&self) -> Option<MergedValue> {
-        let standing = self.current_writes();
-        let (_, last) = standing.last()?;
-        let merge = match standing.iter().rev().find(|(_, write)| write.value.is_some()) {
+        let current = self.current_writes();
+        let (_, last) = current.last()?;
+        let merge = match current.iter().rev().find(|(_, write)| write.value.is_some()) {
             Some((_, write)) => write.merge.clone(),
             None => return None,
         };
@@ -57,9 +57,9 @@ impl VariableEntries {
             return None;
         }
         let values: Vec<&str> =
-            standing.iter().filter_map(|(_, write)| write.value.as_deref()).collect();
+            current.iter().filter_map(|(_, write)| write.value.as_deref()).collect();
         let value = merge.strategy.merge(&values);
-        let writes = standing.into_iter().filter(|(_, write)| write.value.is_some());
+        let writes = current.into_iter().filter(|(_, write)| write.value.is_some());
         let writes = writes.map(|(writer, write)| (writer, write.clone())).collect();
         Some(MergedValue { value, writes, merge })
     }
@@ -69,11 +69,11 @@ impl VariableEntries {
     /// Withdrawn writes are left out, because their tombstones keep them from reappearing.
     pub(super) fn clock(&self, writer: WriterId) -> VectorClock {
         let mut clock = VectorClock::default();
-        for (other, said) in &self.0 {
-            if let VariableEntry::Write(write) = said {
+        for (other, entry) in &self.0 {
+            if let VariableEntry::Write(write) = entry {
                 clock.merge(&write.clock);
             }
-            clock.observe(*other, said.count(other));
+            clock.observe(*other, entry.count(other));
         }
         clock.prune(|other| {
             *other != writer && matches!(self.0.get(other), Some(VariableEntry::Withdrawn { .. }))
@@ -83,8 +83,8 @@ impl VariableEntries {
     }
 }
 
-fn write_of(writer: WriterId, said: &VariableEntry) -> Option<(WriterId, &CrdtWrite)> {
-    match said {
+fn write_of(writer: WriterId, entry: &VariableEntry) -> Option<(WriterId, &CrdtWrite)> {
+    match entry {
         VariableEntry::Write(write) => Some((writer, write)),
         VariableEntry::Withdrawn { .. } => None,
     }
@@ -92,5 +92,5 @@ fn write_of(writer: WriterId, said: &VariableEntry) -> Option<(WriterId, &CrdtWr
 
 /// Returns the variable entry of a shared value, if present.
 pub(super) fn variable_entry(value: &SharedValue) -> Option<&VariableEntry> {
-    if let SharedValue::Variable(said) = value { Some(said) } else { None }
+    if let SharedValue::Variable(entry) = value { Some(entry) } else { None }
 }

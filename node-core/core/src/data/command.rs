@@ -12,7 +12,7 @@ use crate::{
     data::{DataError, DataService, takeover::restate},
     outbox::Outbox,
     records::{Discarded, SharedKey, SharedValue},
-    supervision::{DataGate, Lineage, Tables, desired_state, discarded, status_of, summary_of},
+    supervision::{DataGate, Lineage, LocalView, desired_state, discarded, status_of, summary_of},
 };
 
 impl DataService {
@@ -26,17 +26,17 @@ impl DataService {
         &mut self,
         actor: NodeId,
         name: Name,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), DataError> {
-        let lineage = Lineage::of(&name, tables);
+        let lineage = Lineage::of(&name, view);
         let (DataGate::Awaits(node), Some(holder), Some(version)) =
             (lineage.gate(), lineage.holder(), lineage.head_version())
         else {
             return Err(DataError::NotWaiting { name });
         };
-        self.touch(tables.now, &name).holder = Some(restate(holder, HolderState::Lost(version)));
-        out.fact_by(actor, EventKind::DataLossAccepted { name, node });
+        self.touch(view.now, &name).holder = Some(restate(holder, HolderState::Lost(version)));
+        out.event_by(actor, EventKind::DataLossAccepted { name, node });
         Ok(())
     }
 
@@ -49,20 +49,20 @@ impl DataService {
         actor: NodeId,
         name: Name,
         id: SnapshotId,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), DataError> {
-        let lineage = Lineage::of(&name, tables);
+        let lineage = Lineage::of(&name, view);
         let Some(tip) = lineage.conflicts().chain(lineage.earlier()).find(|tip| tip.id() == id)
         else {
             return Err(DataError::NotDiscardable { name, id });
         };
         let kept = lineage.head_version().filter(|_| lineage.is_current(&tip.version));
-        let mut all = discarded(tables.gossip, &name).to_vec();
+        let mut all = discarded(view.gossip, &name).to_vec();
         all.drain(..all.len().saturating_sub(Discarded::CAPACITY - 1));
         all.push(Discarded { version: tip.version.clone(), kept });
         out.write_shared(SharedKey::Discarded(name.clone()), SharedValue::Discarded(Arc::new(all)));
-        out.fact_by(actor, EventKind::DataDiscarded { name, snapshot: id });
+        out.event_by(actor, EventKind::DataDiscarded { name, snapshot: id });
         Ok(())
     }
 
@@ -71,16 +71,16 @@ impl DataService {
     /// # Errors
     ///
     /// The agent has no folder, has not stopped, or its present state is in no reachable snapshot.
-    pub fn base(name: &Name, tables: Tables<'_>) -> Result<DataStart, DataError> {
-        let lineage = Lineage::of(name, tables);
+    pub fn base(name: &Name, view: LocalView<'_>) -> Result<DataStart, DataError> {
+        let lineage = Lineage::of(name, view);
         let owned = || name.clone();
         let start = lineage.start().ok_or_else(|| DataError::NoFolder { name: owned() })?;
         let runs_on = |node| {
-            let status = status_of(tables.gossip, node, name);
-            tables.membership.is_present(node) && status.is_some_and(|it| it.phase.is_active())
+            let status = status_of(view.gossip, node, name);
+            view.membership.is_present(node) && status.is_some_and(|it| it.phase.is_active())
         };
-        let should_run = desired_state(tables.gossip, name).is_some_and(|it| it.intent.run);
-        if should_run || tables.roster.iter().any(|(node, _)| runs_on(node)) {
+        let should_run = desired_state(view.gossip, name).is_some_and(|it| it.intent.run);
+        if should_run || view.roster.iter().any(|(node, _)| runs_on(node)) {
             return Err(DataError::InUse { name: owned() });
         }
         match lineage.gate() {
@@ -91,7 +91,7 @@ impl DataService {
                 Err(DataError::SnapshotFailed { name: owned(), reason: reason.unwrap_or_default() })
             }
             DataGate::Awaits(node) => {
-                let summary = summary_of(tables.gossip, node);
+                let summary = summary_of(view.gossip, node);
                 let node = summary.map_or_else(|| node.short(), |summary| summary.name.clone());
                 Err(DataError::HolderAbsent { name: owned(), node })
             }

@@ -27,7 +27,7 @@ use crate::{
     outbox::{Effect, InternalEvent, Liveness, Outbox},
     records::{NodeRecord, NodeRecordKey, SharedKey},
     supervision::{
-        DataGate, DesiredState, Lineage, Supervision, Tables, data_record, desired_state,
+        DataGate, DesiredState, Lineage, LocalView, Supervision, data_record, desired_state,
         placement::PlacementCandidate, status_of,
     },
 };
@@ -56,7 +56,7 @@ struct Evaluation<'a> {
     /// See [`LossEvidence::is_informed`].
     is_informed: bool,
     candidates: &'a [PlacementCandidate<'a>],
-    tables: Tables<'a>,
+    view: LocalView<'a>,
 }
 
 impl DataService {
@@ -99,7 +99,7 @@ impl DataService {
     pub fn on_internal_event(
         &mut self,
         event: &InternalEvent,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         #[expect(
@@ -110,7 +110,7 @@ impl DataService {
             InternalEvent::RecordChanged(node, NodeRecordKey::Data(name))
                 if *node != self.me || self.agents.contains_key(name) =>
             {
-                self.touch(tables.now, name);
+                self.touch(view.now, name);
             }
             InternalEvent::RecordChanged(_, NodeRecordKey::Agent(name))
             | InternalEvent::SharedChanged(SharedKey::Intent(name) | SharedKey::Discarded(name))
@@ -119,7 +119,7 @@ impl DataService {
                 self.dirty.insert(name.clone());
             }
             InternalEvent::AgentAwaitsData(name, epoch) => {
-                self.give_data(name, *epoch, tables, out);
+                self.give_data(name, *epoch, view, out);
             }
             InternalEvent::Synced(node) => drop(self.synced.insert(*node)),
             InternalEvent::LivenessChanged(node, liveness) => {
@@ -138,20 +138,20 @@ impl DataService {
 
     /// Passes its data to an instance that starts here. A restart is not placed again, so its
     /// precondition may have ended: the instance is then released.
-    fn give_data(&self, name: &Name, epoch: Epoch, tables: Tables<'_>, out: &mut Outbox) {
-        let lineage = Lineage::of(name, tables);
+    fn give_data(&self, name: &Name, epoch: Epoch, view: LocalView<'_>, out: &mut Outbox) {
+        let lineage = Lineage::of(name, view);
         let Some(start) = lineage.start_on(self.me) else {
             return out.internal_event(InternalEvent::AgentReleased(name.clone()));
         };
         let is_lost = |holder: &Holder| {
             matches!(holder.state, HolderState::Open | HolderState::Lost(_))
-                && !tables.membership.is_present(holder.node)
+                && !view.membership.is_present(holder.node)
         };
         if let Some(snapshot) = &start.snapshot
             && lineage.holder().is_some_and(is_lost)
         {
-            let age_ms = tables.now.wall.0.saturating_sub(snapshot.taken.0);
-            out.fact(EventKind::DataRestored { name: name.clone(), node: snapshot.node, age_ms });
+            let age_ms = view.now.wall.0.saturating_sub(snapshot.taken.0);
+            out.event(EventKind::DataRestored { name: name.clone(), node: snapshot.node, age_ms });
         }
         let state = Some(AgentState::from(&start));
         out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state });
@@ -173,17 +173,17 @@ impl DataService {
     }
 
     /// Evaluates the agents whose data may have changed.
-    pub fn advance(&mut self, supervision: &Supervision, tables: Tables<'_>, out: &mut Outbox) {
+    pub fn advance(&mut self, supervision: &Supervision, view: LocalView<'_>, out: &mut Outbox) {
         let is_sweeping = std::mem::take(&mut self.is_sweeping);
         if self.dirty.is_empty() {
             return;
         }
-        let candidates = supervision.candidates(tables);
+        let candidates = supervision.candidates(view);
         let mut unsynced = BTreeSet::new();
         for name in std::mem::take(&mut self.dirty) {
             let Some(local) = self.agents.get_mut(&name) else { continue };
-            let wanted = desired_state(tables.gossip, &name).filter(|it| it.spec.data.is_some());
-            let lineage = Lineage::of(&name, tables);
+            let desired = desired_state(view.gossip, &name).filter(|it| it.spec.data.is_some());
+            let lineage = Lineage::of(&name, view);
             let me = self.me;
             let name = &name;
             let candidates = &candidates[..];
@@ -191,14 +191,14 @@ impl DataService {
             let is_informed = holder.is_some_and(|node| self.synced.contains(&node));
             unsynced.extend(holder.filter(|it| is_sweeping && !is_informed && *it != me));
             let evaluation =
-                Evaluation { me, name, wanted, lineage, is_informed, candidates, tables };
+                Evaluation { me, name, wanted: desired, lineage, is_informed, candidates, view };
             evaluation.follow(local);
             if supervision.is_settled() && !supervision.is_leaving() {
                 evaluation.judge(local, is_sweeping);
             }
             evaluation.operate(local, supervision, out);
             let record = local.record();
-            if record.as_ref() != data_record(tables.gossip, me, name) {
+            if record.as_ref() != data_record(view.gossip, me, name) {
                 publish(name, local, out);
             } else if record.is_none()
                 && !local.is_fetching()
@@ -207,7 +207,7 @@ impl DataService {
                 self.agents.remove(name);
             }
         }
-        for node in unsynced.into_iter().filter(|node| tables.membership.is_present(*node)) {
+        for node in unsynced.into_iter().filter(|node| view.membership.is_present(*node)) {
             out.internal_event(InternalEvent::Outdated(node));
         }
     }
@@ -215,15 +215,14 @@ impl DataService {
     /// Returns `true` if other members have all that they can get of this node's data, and know the
     /// folders that it has closed.
     #[must_use]
-    pub fn is_handed_over(&self, supervision: &Supervision, tables: Tables<'_>) -> bool {
-        let candidates = supervision.candidates(tables);
+    pub fn is_handed_over(&self, supervision: &Supervision, view: LocalView<'_>) -> bool {
+        let candidates = supervision.candidates(view);
         self.agents.iter().all(|(name, local)| {
-            let lineage = Lineage::of(name, tables);
-            let Some((wanted, head)) = desired_state(tables.gossip, name).zip(lineage.head())
-            else {
+            let lineage = Lineage::of(name, view);
+            let Some((desired, head)) = desired_state(view.gossip, name).zip(lineage.head()) else {
                 return true;
             };
-            let others = keepers(head, &wanted, &lineage, &candidates, tables);
+            let others = keepers(head, &desired, &lineage, &candidates, view);
             let mut others = others.into_iter().filter(|node| *node != self.me).peekable();
             let sources = lineage.sources(&head.version);
             let has_all = |node: NodeId| {
@@ -248,21 +247,21 @@ impl DataService {
 
     /// Returns the state of an agent's data; `None` if no member reports any.
     #[must_use]
-    pub fn status(&self, name: &Name, tables: Tables<'_>) -> Option<DataStatus> {
+    pub fn status(&self, name: &Name, view: LocalView<'_>) -> Option<DataStatus> {
         let local = self.agents.get(name)?;
-        let lineage = Lineage::of(name, tables);
+        let lineage = Lineage::of(name, view);
         let mut status = DataStatus::of(&lineage);
         let lasts =
-            |since: Option<Instant>, time| since.is_some_and(|it| tables.now.at.since(it) >= time);
+            |since: Option<Instant>, time| since.is_some_and(|it| view.now.at.since(it) >= time);
         let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
         status.risk.take_if(|risk| {
             let is_copying = !is_running && !lasts(local.uncopied_since, Self::COPY_TIME);
             matches!(risk, DataRisk::NoSecondCopy { .. }) && is_copying
         });
-        let wanted = desired_state(tables.gossip, name).filter(|wanted| wanted.intent.run);
-        let folder = wanted.as_ref().and_then(|wanted| wanted.spec.data.as_ref());
+        let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run);
+        let folder = desired.as_ref().and_then(|wanted| wanted.spec.data.as_ref());
         if let (DataGate::Awaits(holder), Some(folder)) = (lineage.gate(), folder) {
-            let is_decided = match tables.membership.loss(tables.now, holder) {
+            let is_decided = match view.membership.loss(view.now, holder) {
                 Some(Loss::Announced) => lasts(local.waiting_since, Self::VERDICT_TIME),
                 Some(Loss::Seen { silent_for }) => {
                     silent_for >= takeover_wait(folder) + Self::VERDICT_TIME
@@ -277,15 +276,15 @@ impl DataService {
     /// Returns the agents whose data the loss of `node` would destroy, or set back by more than the
     /// changes that a takeover may lose.
     #[must_use]
-    pub fn only_on(&self, node: NodeId, tables: Tables<'_>) -> Vec<Name> {
-        self.names().filter(|name| is_only_on(&Lineage::of(name, tables), node)).cloned().collect()
+    pub fn only_on(&self, node: NodeId, view: LocalView<'_>) -> Vec<Name> {
+        self.names().filter(|name| is_only_on(&Lineage::of(name, view), node)).cloned().collect()
     }
 }
 
 impl Evaluation<'_> {
     /// Adopts the latest holder, and measures the waits.
     fn follow(&self, local: &mut LocalData) {
-        let now = self.tables.now.at;
+        let now = self.view.now.at;
         let lineage = &self.lineage;
         let folder = self.wanted.as_ref().and_then(|wanted| wanted.spec.data.as_ref());
         local.expire(now, folder.map(DataFolder::max_loss).unwrap_or_default());
@@ -305,7 +304,7 @@ impl Evaluation<'_> {
     fn judge(&self, local: &mut LocalData, is_sweeping: bool) {
         let known = self.lineage.holder().filter(|known| Some(*known) == local.holder.as_ref());
         let Some((wanted, known)) = self.wanted.as_ref().zip(known) else { return };
-        let Tables { now, membership, .. } = self.tables;
+        let LocalView { now, membership, .. } = self.view;
         let own =
             local.catalog.folder.as_ref().filter(|_| self.phase() == Some(AgentPhase::Running));
         if let Some(refuted) = own.and_then(|folder| refutation(self.me, folder, known, membership))
@@ -320,7 +319,7 @@ impl Evaluation<'_> {
         {
             let evidence =
                 LossEvidence { loss, waited: now.at.since(since), is_informed: self.is_informed };
-            let state = verdict(&self.lineage, wanted, evidence, self.tables);
+            let state = verdict(&self.lineage, wanted, evidence, self.view);
             if let Some(state) = state.filter(|state| *state != known.state) {
                 local.holder = Some(restate(known, state));
             }
@@ -329,7 +328,7 @@ impl Evaluation<'_> {
 
     /// Requests the operations that the host has to perform.
     fn operate(&self, local: &mut LocalData, supervision: &Supervision, out: &mut Outbox) {
-        let now = self.tables.now;
+        let now = self.view.now;
         let catalog = Arc::clone(&local.catalog);
         let is_unused = self.phase().is_none_or(|it| !it.is_active() && it != AgentPhase::Arriving);
         let mut operations = Vec::new();
@@ -368,7 +367,7 @@ impl Evaluation<'_> {
             {
                 let name = self.name.clone();
                 let snapshot = conflict.id();
-                out.fact(EventKind::DataConflicted { name, snapshot });
+                out.event(EventKind::DataConflicted { name, snapshot });
             }
             out.effect(Effect::Data { name: self.name.clone(), operation });
         }
@@ -382,13 +381,13 @@ impl Evaluation<'_> {
         let head = self.lineage.head();
         let mut is_keeper = false;
         for tip in head.into_iter().chain(lineage.conflicts()) {
-            if !keepers(tip, wanted, lineage, self.candidates, self.tables).contains(&self.me) {
+            if !keepers(tip, wanted, lineage, self.candidates, self.view).contains(&self.me) {
                 continue;
             }
             let is_standby = Some(tip) == head;
             is_keeper |= is_standby;
             let is_stored = local.catalog.tips().any(|own| own.version.descends_from(&tip.version));
-            if !is_stored && local.begin_fetch(self.tables.now.at) {
+            if !is_stored && local.begin_fetch(self.view.now.at) {
                 local.is_standby |= is_standby;
                 let snapshot = tip.clone();
                 let sources = lineage.sources(&tip.version);
@@ -400,7 +399,7 @@ impl Evaluation<'_> {
     }
 
     fn phase(&self) -> Option<AgentPhase> {
-        status_of(self.tables.gossip, self.me, self.name).map(|status| status.phase)
+        status_of(self.view.gossip, self.me, self.name).map(|status| status.phase)
     }
 }
 

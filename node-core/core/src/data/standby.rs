@@ -11,7 +11,7 @@ use covey_types::{
 use crate::{
     migration::may_have_state,
     supervision::{
-        DesiredState, Lineage, Tables,
+        DesiredState, Lineage, LocalView,
         placement::{self, PlacementCandidate},
     },
 };
@@ -25,24 +25,24 @@ const HISTORY_TIME: Duration = Duration::from_hours(5 * 7 * 24);
 /// the agent would continue. Nodes that are drained or leave come last, so that their data is copied.
 pub(super) fn keepers(
     snapshot: &DataSnapshot,
-    wanted: &DesiredState<'_>,
+    desired: &DesiredState<'_>,
     lineage: &Lineage<'_>,
     candidates: &[PlacementCandidate<'_>],
-    tables: Tables<'_>,
+    view: LocalView<'_>,
 ) -> Vec<NodeId> {
     let sources = lineage.sources(&snapshot.version);
     let has_room = |node| lineage.record(node).is_none_or(|record| record.refusal.is_none());
-    let mut able: Vec<&PlacementCandidate<'_>> = candidates
+    let mut eligible: Vec<&PlacementCandidate<'_>> = candidates
         .iter()
-        .filter(|it| tables.membership.is_present(it.node))
+        .filter(|it| view.membership.is_present(it.node))
         .filter(|it| sources.contains(&it.node) || has_room(it.node))
-        .filter(|it| may_have_state(wanted, it.node, tables))
+        .filter(|it| may_have_state(desired, it.node, view))
         .collect();
-    able.sort_by_key(|it| {
-        let fits = it.summary.is_some_and(|it| placement::is_suitable(&wanted.spec.placement, it));
+    eligible.sort_by_key(|it| {
+        let fits = it.summary.is_some_and(|it| placement::is_suitable(&desired.spec.placement, it));
         let is_fixed = it.summary.is_some_and(|summary| !summary.portable);
-        let is_preferred = wanted.intent.pin == Some(it.node);
-        let score = placement::score(wanted.name.as_str(), it.node, it.weight());
+        let is_preferred = desired.intent.pin == Some(it.node);
+        let score = placement::score(desired.name.as_str(), it.node, it.weight());
         Reverse((
             !it.cordoned,
             it.node == snapshot.node,
@@ -53,7 +53,7 @@ pub(super) fn keepers(
             it.node,
         ))
     });
-    able.into_iter().take(COPIES).map(|it| it.node).collect()
+    eligible.into_iter().take(COPIES).map(|it| it.node).collect()
 }
 
 /// Returns the version of the closed folder of `me` if the folder is no longer needed (D4): a person

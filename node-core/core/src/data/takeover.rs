@@ -9,7 +9,7 @@ use covey_types::{
 
 use crate::{
     membership::{Loss, Membership},
-    supervision::{DesiredState, Lineage, Tables, summary_of},
+    supervision::{DesiredState, Lineage, LocalView, summary_of},
 };
 
 /// Evidence of this node about the absent holder for which an agent waits.
@@ -27,19 +27,19 @@ pub(super) struct LossEvidence {
 /// permits it (D1).
 pub(super) fn verdict(
     lineage: &Lineage<'_>,
-    wanted: &DesiredState<'_>,
+    desired: &DesiredState<'_>,
     evidence: LossEvidence,
-    tables: Tables<'_>,
+    view: LocalView<'_>,
 ) -> Option<HolderState> {
     let holder = lineage.holder()?;
-    let folder = wanted.spec.data.as_ref()?;
+    let folder = desired.spec.data.as_ref()?;
     let is_unattended = folder.unattended && evidence.waited >= Membership::RETURN_TIME;
-    if is_unattended || wanted.spec.class == PartitionClass::AnyPartition {
+    if is_unattended || desired.spec.class == PartitionClass::AnyPartition {
         return lineage.head().map(|head| HolderState::Lost(head.version.clone()));
     }
     // A holder that restarts has no summary for a moment, and may be a portable computer.
-    let may_travel = wanted.travels(tables) || summary_of(tables.gossip, holder.node).is_none();
-    if may_travel && wanted.intent.pin == Some(holder.node) {
+    let may_travel = desired.travels(view) || summary_of(view.gossip, holder.node).is_none();
+    if may_travel && desired.intent.pin == Some(holder.node) {
         return None;
     }
     let least = match (evidence.loss, &holder.state) {

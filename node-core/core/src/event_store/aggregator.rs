@@ -64,7 +64,7 @@ impl Aggregator {
     const MAX_SUBJECTS: usize = 1_000;
 
     /// Returns `true` if the fact has to wait, and stores it.
-    pub(super) fn defers(&mut self, now: Now, (group, subject): Key, fact: &EventKind) -> bool {
+    pub(super) fn defers(&mut self, now: Now, (group, subject): Key, kind: &EventKind) -> bool {
         self.forget(now.at);
         let key = (group, subject);
         let due = match self.recorded.get(&key) {
@@ -85,8 +85,8 @@ impl Aggregator {
         let (times, since) = found.as_ref().map_or((0, now.wall), |it| (it.times, it.since));
         let mut subjects = found.map(|it| it.subjects).unwrap_or_default();
         subjects.insert(subject);
-        let fact = fact.clone();
-        self.waiting.push(PendingFact { group, subjects, fact, times: times + 1, since });
+        let kind = kind.clone();
+        self.waiting.push(PendingFact { group, subjects, fact: kind, times: times + 1, since });
         self.due = Some(self.due.map_or(due, |at| at.min(due)));
         true
     }
@@ -128,9 +128,9 @@ impl Aggregator {
 
 impl PendingFact {
     fn into_fact(self) -> EventKind {
-        let Self { subjects, fact, times, since, .. } = self;
+        let Self { subjects, fact: kind, times, since, .. } = self;
         let names = subjects.iter().filter_map(|subject| subject.agent().cloned());
         let names = if subjects.len() > 1 { names.collect() } else { Vec::new() };
-        fact.repeated(&Repeats { times, since, names })
+        kind.repeated(&Repeats { times, since, names })
     }
 }

@@ -18,22 +18,22 @@ pub(super) fn split_into_messages(
     count: usize,
     bytes: usize,
 ) -> Vec<Vec<Arc<EventRecord>>> {
-    let mut pieces: Vec<Vec<_>> = Vec::new();
-    let mut piece: Vec<Arc<EventRecord>> = Vec::new();
+    let mut messages: Vec<Vec<_>> = Vec::new();
+    let mut current: Vec<Arc<EventRecord>> = Vec::new();
     let mut size = 0;
     for batch in batches(events) {
         let weight = weight(&batch);
-        if !piece.is_empty() && (piece.len() + batch.len() > count || size + weight > bytes) {
-            pieces.push(std::mem::take(&mut piece));
+        if !current.is_empty() && (current.len() + batch.len() > count || size + weight > bytes) {
+            messages.push(std::mem::take(&mut current));
             size = 0;
         }
         size += weight;
-        piece.extend(batch);
+        current.extend(batch);
     }
-    if !piece.is_empty() {
-        pieces.push(piece);
+    if !current.is_empty() {
+        messages.push(current);
     }
-    pieces
+    messages
 }
 
 /// Returns the approximate size in a message, in bytes.

@@ -171,7 +171,7 @@ impl EventCopies {
         for origin in std::mem::take(&mut self.pending_acks) {
             let last = self.durable(origin);
             match self.sent_acks.get(&origin) {
-                Some((told, _)) if *told == last => {}
+                Some((acked, _)) if *acked == last => {}
                 Some((_, at)) if now.at.since(*at) < Self::MIN_SEND_INTERVAL => {
                     self.pending_acks.insert(origin);
                 }
@@ -187,8 +187,8 @@ impl EventCopies {
     /// Returns the time at which [`Self::finish_step`] is due.
     pub(super) fn next_timeout(&self, me: NodeId) -> Option<Instant> {
         let durable = self.durable(me);
-        let untold = self.pending_acks.iter().filter_map(|origin| self.sent_acks.get(origin));
-        let tell = untold.map(|(_, at)| *at + Self::MIN_SEND_INTERVAL);
+        let unreported = self.pending_acks.iter().filter_map(|origin| self.sent_acks.get(origin));
+        let tell = unreported.map(|(_, at)| *at + Self::MIN_SEND_INTERVAL);
         let waits = self.waiters.iter().filter(|wait| wait.last() <= durable);
         tell.chain(waits.map(|wait| wait.until)).min()
     }

@@ -51,8 +51,8 @@ impl EventStore {
     }
 
     /// Stores requested events, and requests the next ones if `from` has more.
-    pub fn on_chunk(&mut self, now: Now, from: NodeId, piece: EventBatch, out: &mut Outbox) {
-        let EventBatch { origin, held, events } = piece;
+    pub fn on_chunk(&mut self, now: Now, from: NodeId, batch: EventBatch, out: &mut Outbox) {
+        let EventBatch { origin, held, events } = batch;
         if !self.accepts(origin) {
             return;
         }
@@ -95,7 +95,7 @@ impl EventStore {
             self.gaps.remove(&event.origin);
             out.follow(now, event.stamp);
             self.check_date(now, &event, out);
-            self.extents.entry(event.origin).or_default().last = event.seq;
+            self.ranges.entry(event.origin).or_default().last = event.seq;
             self.fresh.push(Arc::clone(&event));
             self.store(event, out);
         }
@@ -116,18 +116,17 @@ impl EventStore {
 
     /// Returns the number of the next event of `origin`.
     pub(super) fn next(&self, origin: NodeId) -> u64 {
-        self.extents.get(&origin).copied().unwrap_or_default().next()
+        self.ranges.get(&origin).copied().unwrap_or_default().next()
     }
 
     /// Answers a request for events of `origin`.
     pub fn on_event_request(&mut self, from: NodeId, origin: NodeId, first: u64, out: &mut Outbox) {
-        let Some(held) = self.extents.get(&origin).copied().filter(|held| held.last >= first)
-        else {
+        let Some(held) = self.ranges.get(&origin).copied().filter(|held| held.last >= first) else {
             return;
         };
         if first < held.first {
-            let piece = EventBatch { origin, held, events: Vec::new() };
-            send(from, piece, out);
+            let batch = EventBatch { origin, held, events: Vec::new() };
+            send(from, batch, out);
         } else if let Some(events) = self.cached_events(origin, first) {
             send_event_batch(from, origin, held, events, out);
         } else if self.loading.len() < Self::MAX_LOADING {
@@ -141,7 +140,7 @@ impl EventStore {
     /// Sends events read from disk to the member that requested them.
     pub fn on_loaded(&mut self, ticket: Ticket, events: Vec<Arc<EventRecord>>, out: &mut Outbox) {
         let Some((to, origin)) = self.loading.remove(&ticket) else { return };
-        let Some(held) = self.extents.get(&origin).copied() else { return };
+        let Some(held) = self.ranges.get(&origin).copied() else { return };
         send_event_batch(to, origin, held, events, out);
     }
 
@@ -175,12 +174,12 @@ impl EventStore {
 
     /// Requests the events in `theirs` that this node lacks.
     pub fn on_digest(&mut self, now: Now, from: NodeId, theirs: &Digest, out: &mut Outbox) {
-        for (origin, extent) in &theirs.events {
+        for (origin, range) in &theirs.events {
             if *origin == self.me {
-                self.detect_lost_events(extent.last, out);
+                self.detect_lost_events(range.last, out);
             }
             let next = self.next(*origin);
-            if next <= extent.last && self.accepts(*origin) {
+            if next <= range.last && self.accepts(*origin) {
                 if *origin == self.me {
                     self.extend_recovery(now);
                 }
@@ -223,12 +222,12 @@ impl EventStore {
     fn push(&mut self, out: &mut Outbox) {
         let events = std::mem::take(&mut self.unpushed);
         let last = events.last().map_or(0, |event| event.seq);
-        let pieces = batch::split_into_messages(events, Self::BURST, PUSH_SIZE);
-        if pieces.len() > 1 || pieces.iter().any(|piece| batch::weight(piece) > PUSH_SIZE) {
+        let batches = batch::split_into_messages(events, Self::BURST, PUSH_SIZE);
+        if batches.len() > 1 || batches.iter().any(|batch| batch::weight(batch) > PUSH_SIZE) {
             return out.effect(Effect::Publish(Publication::EventNews(last)));
         }
-        for piece in pieces {
-            out.effect(Effect::Publish(Publication::Events(piece)));
+        for batch in batches {
+            out.effect(Effect::Publish(Publication::Events(batch)));
         }
     }
 }
@@ -251,6 +250,6 @@ fn send_event_batch(
     send(to, EventBatch { origin, held, events: events.unwrap_or_default() }, out);
 }
 
-fn send(to: NodeId, piece: EventBatch, out: &mut Outbox) {
-    out.effect(Effect::Send { to, message: Message::Repair(SyncMessage::Events(piece)) });
+fn send(to: NodeId, batch: EventBatch, out: &mut Outbox) {
+    out.effect(Effect::Send { to, message: Message::Repair(SyncMessage::Events(batch)) });
 }

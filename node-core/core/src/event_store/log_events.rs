@@ -41,7 +41,7 @@ impl EventStore {
                 self.skip_to(event.origin, event.seq, out);
             }
             self.gaps.remove(&event.origin);
-            self.extents.entry(event.origin).or_default().last = event.seq;
+            self.ranges.entry(event.origin).or_default().last = event.seq;
             self.fresh.push(Arc::clone(&event));
             self.store(event, out);
         }
@@ -55,7 +55,7 @@ impl EventStore {
 
     /// Abandons the missing events before number `first`.
     pub(super) fn skip_to(&mut self, origin: NodeId, first: u64, out: &mut Outbox) {
-        self.extents
+        self.ranges
             .insert(origin, crate::message::SeqRange { first, last: first.saturating_sub(1) });
         out.record(StoreRecord::EventsFrom { origin, first });
     }

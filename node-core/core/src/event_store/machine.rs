@@ -29,7 +29,7 @@ pub struct EventStore {
     /// Nodes whose latest event is dated in the future, with the time of its arrival.
     fast_clocks: BTreeMap<NodeId, Instant>,
     pub(super) me: NodeId,
-    pub(super) extents: BTreeMap<NodeId, SeqRange>,
+    pub(super) ranges: BTreeMap<NodeId, SeqRange>,
     pub(super) recent: VecDeque<Arc<EventRecord>>,
     /// Approximate size of the latest events in bytes.
     recent_weight: usize,
@@ -77,15 +77,15 @@ impl EventStore {
     pub fn new(
         now: Now,
         me: NodeId,
-        extents: BTreeMap<NodeId, SeqRange>,
+        ranges: BTreeMap<NodeId, SeqRange>,
         events: Vec<Arc<EventRecord>>,
         retention: Retention,
     ) -> Self {
-        let durable = extents.iter().map(|(origin, extent)| (*origin, extent.last)).collect();
+        let durable = ranges.iter().map(|(origin, range)| (*origin, range.last)).collect();
         let schedule = Schedule::new(now, retention, events.iter().map(|event| event.stamp.wall));
         Self {
             me,
-            extents,
+            ranges,
             fast_clocks: BTreeMap::new(),
             recent_weight: batch::weight(&events),
             recent: events.into(),
@@ -108,8 +108,8 @@ impl EventStore {
 
     /// Returns the held events per origin.
     #[must_use]
-    pub fn extents(&self) -> &BTreeMap<NodeId, SeqRange> {
-        &self.extents
+    pub fn ranges(&self) -> &BTreeMap<NodeId, SeqRange> {
+        &self.ranges
     }
 
     /// Iterates over the latest events in the order of their arrival, oldest first.
@@ -143,7 +143,7 @@ impl EventStore {
         if event.fact.is_cluster_change() || !now.wall.is_far_behind(event.stamp.wall) {
             self.fast_clocks.remove(&node);
         } else if self.fast_clocks.insert(node, now.at).is_none() {
-            out.fact(EventKind::ClockAhead { node });
+            out.event(EventKind::ClockAhead { node });
         }
     }
 
@@ -154,10 +154,10 @@ impl EventStore {
     }
 
     /// Appends an event of this node. A repeated automatic event waits, and is counted.
-    pub fn append(&mut self, now: Now, actor: Option<NodeId>, fact: EventKind, out: &mut Outbox) {
-        if let Some(subject) = fact.subject() {
-            if let (None, Some(group)) = (actor, fact.group())
-                && self.aggregator.defers(now, (group, subject.clone()), &fact)
+    pub fn append(&mut self, now: Now, actor: Option<NodeId>, kind: EventKind, out: &mut Outbox) {
+        if let Some(subject) = kind.subject() {
+            if let (None, Some(group)) = (actor, kind.group())
+                && self.aggregator.defers(now, (group, subject.clone()), &kind)
             {
                 return;
             }
@@ -165,20 +165,20 @@ impl EventStore {
                 self.record_waiting(now, out);
             }
         }
-        self.record(now, actor, fact, out);
+        self.record(now, actor, kind, out);
     }
 
     /// Records the waiting repetitions.
     pub fn record_waiting(&mut self, now: Now, out: &mut Outbox) {
-        for fact in self.aggregator.take(now.at) {
-            self.record(now, None, fact, out);
+        for kind in self.aggregator.take(now.at) {
+            self.record(now, None, kind, out);
         }
     }
 
-    fn record(&mut self, now: Now, actor: Option<NodeId>, fact: EventKind, out: &mut Outbox) {
-        if let Some(fact) = self.hold(now, actor, fact, out) {
+    fn record(&mut self, now: Now, actor: Option<NodeId>, kind: EventKind, out: &mut Outbox) {
+        if let Some(kind) = self.hold(now, actor, kind, out) {
             let stamp = out.event_stamp(now);
-            self.number(stamp, actor, fact, out);
+            self.number(stamp, actor, kind, out);
         }
     }
 
@@ -187,12 +187,13 @@ impl EventStore {
         &mut self,
         stamp: Stamp,
         actor: Option<NodeId>,
-        fact: EventKind,
+        kind: EventKind,
         out: &mut Outbox,
     ) {
-        let extent = self.extents.entry(self.me).or_default();
-        extent.last += 1;
-        let event = Arc::new(EventRecord { origin: self.me, seq: extent.last, stamp, actor, fact });
+        let range = self.ranges.entry(self.me).or_default();
+        range.last += 1;
+        let event =
+            Arc::new(EventRecord { origin: self.me, seq: range.last, stamp, actor, fact: kind });
         self.fresh.push(Arc::clone(&event));
         self.store(event, out);
     }
@@ -217,13 +218,13 @@ impl EventStore {
         if let Some(parent) = reports.iter().filter_map(|report| report.parent).find(unknown) {
             return Err(ReportError::UnknownParent { parent });
         }
-        let first = self.extents.get(&self.me).copied().unwrap_or_default().next();
+        let first = self.ranges.get(&self.me).copied().unwrap_or_default().next();
         let of = u32::try_from(reports.len()).unwrap_or(u32::MAX);
         for (index, report) in (0..).zip(reports) {
             let batch = (of > 1).then_some(BatchPlace { index, of });
-            let fact = EventKind::Reported(AppEvent { class, batch, ..report });
+            let kind = EventKind::Reported(AppEvent { class, batch, ..report });
             // Waiting repetitions must not separate the events of a batch.
-            self.record(now, Some(actor), fact, out);
+            self.record(now, Some(actor), kind, out);
         }
         let receipt = Receipt { origin: self.me, first, count: of, copies: 1 };
         if class == EventClass::Local {
@@ -235,8 +236,8 @@ impl EventStore {
 
     /// Returns `true` if the event is known to exist, even if dropped since.
     fn knows(&self, event: EventId) -> bool {
-        let extent = self.extents.get(&event.origin);
-        extent.is_some_and(|extent| (1..=extent.last).contains(&event.seq))
+        let range = self.ranges.get(&event.origin);
+        range.is_some_and(|range| (1..=range.last).contains(&event.seq))
     }
 
     /// Associates the events of the step with the disk write `ticket`.
@@ -300,23 +301,23 @@ impl EventStore {
     /// Updates the ranges after the disk dropped the oldest events.
     pub fn on_dropped(&mut self, now: Now, firsts: &[(NodeId, u64)], more: bool) {
         for (origin, first) in firsts {
-            if let Some(extent) = self.extents.get_mut(origin) {
-                extent.first = extent.first.max(*first);
+            if let Some(range) = self.ranges.get_mut(origin) {
+                range.first = range.first.max(*first);
             }
         }
         self.schedule.done(now, more);
     }
 
-    /// Ends a step: sends and answers due acknowledgements, and drops expired events. `standing`
+    /// Ends a step: sends and answers due acknowledgements, and drops expired events. `context`
     /// returns the reachability of other members.
-    pub fn finish_step(&mut self, now: Now, standing: impl Fn() -> StoreContext, out: &mut Outbox) {
+    pub fn finish_step(&mut self, now: Now, context: impl Fn() -> StoreContext, out: &mut Outbox) {
         if self.is_recovering() {
-            self.end_recovery(now, standing() == StoreContext::Single, out);
+            self.end_recovery(now, context() == StoreContext::Single, out);
         }
-        let up = || standing() == StoreContext::Accompanied;
+        let up = || context() == StoreContext::Accompanied;
         self.copies.finish_step(now, self.me, up, out);
         if self.schedule.next_timeout().is_some_and(|at| at <= now.at) {
-            let all = standing() == StoreContext::Single;
+            let all = context() == StoreContext::Single;
             let own =
                 if all { self.copies.durable(self.me) } else { self.copies.replicated_up_to() };
             if let Some(expiry) = self.schedule.take_due(now, self.me, own) {

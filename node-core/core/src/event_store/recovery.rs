@@ -19,14 +19,14 @@ pub(super) struct EventRecovery {
     /// End of the wait.
     until: Instant,
     /// New facts, which get their numbers after the recovery.
-    facts: Vec<(Stamp, Option<NodeId>, EventKind)>,
+    event_kinds: Vec<(Stamp, Option<NodeId>, EventKind)>,
 }
 
 impl EventStore {
     /// Time to wait for the first recovered events: discovery takes seconds.
     const FIRST_RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
     /// Time to wait for further events after the last: three digest exchanges.
-    const PATIENCE: Duration = Duration::from_secs(3);
+    const QUIET_PERIOD: Duration = Duration::from_secs(3);
     /// Maximum number of facts that wait for the recovery: some megabytes.
     const MAX_HELD: usize = 10_000;
 
@@ -37,7 +37,7 @@ impl EventStore {
         self.own_from = from;
         if self.next(self.me) < from {
             let until = now.at + Self::FIRST_RECOVERY_TIMEOUT;
-            self.recovery = Some(EventRecovery { until, facts: Vec::new() });
+            self.recovery = Some(EventRecovery { until, event_kinds: Vec::new() });
         }
         self
     }
@@ -53,12 +53,12 @@ impl EventStore {
         &mut self,
         now: Now,
         actor: Option<NodeId>,
-        fact: EventKind,
+        kind: EventKind,
         out: &mut Outbox,
     ) -> Option<EventKind> {
-        let Some(regain) = &mut self.recovery else { return Some(fact) };
-        regain.facts.push((out.event_stamp(now), actor, fact));
-        if regain.facts.len() >= Self::MAX_HELD {
+        let Some(regain) = &mut self.recovery else { return Some(kind) };
+        regain.event_kinds.push((out.event_stamp(now), actor, kind));
+        if regain.event_kinds.len() >= Self::MAX_HELD {
             self.advance(now, out);
         }
         None
@@ -67,7 +67,7 @@ impl EventStore {
     /// Extends the wait, because other members hold further events of this node.
     pub(super) fn extend_recovery(&mut self, now: Now) {
         if let Some(regain) = &mut self.recovery {
-            regain.until = now.at + Self::PATIENCE;
+            regain.until = now.at + Self::QUIET_PERIOD;
         }
     }
 
@@ -98,7 +98,7 @@ impl EventStore {
     }
 
     fn advance(&mut self, now: Now, out: &mut Outbox) {
-        let Some(EventRecovery { facts: held, .. }) = self.recovery.take() else { return };
+        let Some(EventRecovery { event_kinds: held, .. }) = self.recovery.take() else { return };
         let next = self.next(self.me);
         if next < self.own_from {
             let lost = EventKind::EventsLost { from: next, to: self.own_from - 1 };
@@ -106,18 +106,18 @@ impl EventStore {
             let stamp = held.first().map_or_else(|| out.event_stamp(now), |(stamp, ..)| *stamp);
             self.number(stamp, None, lost, out);
         }
-        for (stamp, actor, fact) in held {
-            self.number(stamp, actor, fact, out);
+        for (stamp, actor, kind) in held {
+            self.number(stamp, actor, kind, out);
         }
     }
 
     /// Skips to event `seq` of `origin`: missing events before it are lost.
     pub(super) fn skip_lost_events(&mut self, origin: NodeId, seq: u64, out: &mut Outbox) {
-        let held = self.extents.get(&origin).copied().unwrap_or_default();
+        let held = self.ranges.get(&origin).copied().unwrap_or_default();
         if held.count() == 0 {
             self.skip_to(origin, seq, out);
         } else {
-            self.extents.entry(origin).or_default().last = seq - 1;
+            self.ranges.entry(origin).or_default().last = seq - 1;
         }
     }
 }

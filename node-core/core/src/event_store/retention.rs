@@ -42,9 +42,9 @@ impl Schedule {
 
     /// Factor by which the trusted time may outrun the monotonic clock: enough to make up for the
     /// hours in which a computer sleeps or is off.
-    const CATCH_UP: u32 = 4;
+    const CATCH_UP_FACTOR: u32 = 4;
     /// Gap between two events after which dates are trusted only once they span as long.
-    const LEAP: Duration = Duration::from_hours(24);
+    const MAX_TRUSTED_GAP: Duration = Duration::from_hours(24);
 
     /// Starts with the `dates` of the latest events on disk.
     pub(super) fn new(now: Now, retention: Retention, dates: impl Iterator<Item = Wall>) -> Self {
@@ -52,7 +52,8 @@ impl Schedule {
         dates.sort_unstable();
         let latest = dates.last().copied().unwrap_or(now.wall);
         let before_leap = dates.iter().zip(dates.iter().skip(1)).find(|(before, after)| {
-            after.since(**before) > Self::LEAP && latest.since(**after) < Self::LEAP
+            after.since(**before) > Self::MAX_TRUSTED_GAP
+                && latest.since(**after) < Self::MAX_TRUSTED_GAP
         });
         let wall = before_leap.map_or(latest, |(before, _)| *before);
         Self { retention, due: now.at + Self::INTERVAL, busy: false, trusted: Now { wall, ..now } }
@@ -60,7 +61,7 @@ impl Schedule {
 
     /// Returns a time that follows the wall clock forwards, at a bounded rate.
     pub(super) fn trusted_time(&self, now: Now) -> Wall {
-        let most = self.trusted.wall + now.at.since(self.trusted.at) * Self::CATCH_UP;
+        let most = self.trusted.wall + now.at.since(self.trusted.at) * Self::CATCH_UP_FACTOR;
         now.wall.clamp(self.trusted.wall, most)
     }
 

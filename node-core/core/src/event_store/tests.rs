@@ -102,7 +102,7 @@ fn unknown_parent_is_refused() {
         let refused = store.report(child(origin, seq), EventClass::Local);
         assert_eq!(refused, Err(ReportError::UnknownParent { parent }));
     }
-    assert_eq!(store.events.extents()[&ME], SeqRange::up_to(2));
+    assert_eq!(store.events.ranges()[&ME], SeqRange::up_to(2));
 }
 
 #[test]
@@ -160,10 +160,10 @@ fn partial_batch_is_not_accepted() {
     let pushed = [vec![event(OTHER, 1, None)], batch.clone()].concat();
 
     store.hear(pushed[..3].to_vec());
-    assert_eq!(store.events.extents()[&OTHER], SeqRange::up_to(1));
+    assert_eq!(store.events.ranges()[&OTHER], SeqRange::up_to(1));
     store.hear(batch);
 
-    assert_eq!(store.events.extents()[&OTHER], SeqRange::up_to(4));
+    assert_eq!(store.events.ranges()[&OTHER], SeqRange::up_to(4));
 }
 
 #[test]
@@ -304,12 +304,12 @@ fn gap_is_skipped_when_no_peer_fills_it() {
         EventBatch { origin: OTHER, held: SeqRange { first: 5, last: 9 }, events: Vec::new() };
 
     store.events.on_chunk(store.now, OTHER, gone.clone(), &mut store.out);
-    assert_eq!(store.events.extents()[&OTHER], SeqRange::up_to(1));
+    assert_eq!(store.events.ranges()[&OTHER], SeqRange::up_to(1));
     store.pass(Duration::from_secs(3));
     store.out.take_records();
     store.events.on_chunk(store.now, OTHER, gone, &mut store.out);
 
-    assert_eq!(store.events.extents()[&OTHER], SeqRange { first: 5, last: 4 });
+    assert_eq!(store.events.ranges()[&OTHER], SeqRange { first: 5, last: 4 });
     assert_eq!(store.out.take_records(), [StoreRecord::EventsFrom { origin: OTHER, first: 5 }]);
     let want = SyncMessage::WantEvents { origin: OTHER, from: 5 };
     assert_eq!(store.sent(), [(OTHER, Message::Repair(want))]);
@@ -327,7 +327,7 @@ fn gap_that_a_peer_fills_is_not_skipped() {
     store.pass(Duration::from_secs(2));
     store.events.on_chunk(store.now, THIRD, gone, &mut store.out);
 
-    assert_eq!(store.events.extents()[&OTHER], SeqRange::up_to(1));
+    assert_eq!(store.events.ranges()[&OTHER], SeqRange::up_to(1));
 }
 
 #[test]

@@ -263,8 +263,8 @@ impl GossipState {
             let (stamp, value) = self.shared.entry(key)?;
             Some((key.clone(), stamp, value.clone()))
         });
-        for piece in split_into_batches(entries, REPAIR_SIZE) {
-            send(to, SyncMessage::Changes(GossipDelta::Shared(piece)), out);
+        for batch in split_into_batches(entries, REPAIR_SIZE) {
+            send(to, SyncMessage::Changes(GossipDelta::Shared(batch)), out);
         }
     }
 
@@ -273,7 +273,7 @@ impl GossipState {
     pub fn hash(&self, events: &SeqRanges) -> u64 {
         let shared =
             self.shared.digest().into_iter().map(|(bucket, hash)| mix([bucket.into(), hash]));
-        let events = events.iter().map(|(origin, extent)| event_mark(*origin, *extent));
+        let events = events.iter().map(|(origin, range)| event_mark(*origin, *range));
         mix([
             self.sum,
             shared.fold(0, std::ops::BitXor::bitxor),
@@ -284,7 +284,7 @@ impl GossipState {
     fn outline(&self, events: &SeqRanges) -> StateOutline {
         let mut groups: BTreeMap<u8, u64> = BTreeMap::new();
         let holdings = self.holdings.iter().map(|(origin, held)| (*origin, held.mark()));
-        let counts = events.iter().map(|(origin, extent)| (*origin, event_mark(*origin, *extent)));
+        let counts = events.iter().map(|(origin, range)| (*origin, event_mark(*origin, *range)));
         for (origin, mark) in holdings.chain(counts).filter(|(_, mark)| *mark > 0) {
             *groups.entry(group_of(origin)).or_default() ^= mark;
         }
@@ -300,7 +300,7 @@ impl GossipState {
             let holdings = self.holdings.range(first..=last);
             digest.holdings.extend(holdings.filter_map(|(_, held)| held.digest()));
             let counts = events.range(first..=last);
-            digest.events.extend(counts.map(|(origin, extent)| (*origin, *extent)));
+            digest.events.extend(counts.map(|(origin, range)| (*origin, *range)));
         }
         digest
     }
@@ -326,9 +326,9 @@ fn last(group: u8) -> NodeId {
 }
 
 /// Hashes only the end of a range, as each node has its own retention.
-fn event_mark(origin: NodeId, extent: SeqRange) -> u64 {
+fn event_mark(origin: NodeId, range: SeqRange) -> u64 {
     // Distinct from the hash of node records, which has more words.
-    mix(words(&origin.0).chain([extent.last]))
+    mix(words(&origin.0).chain([range.last]))
 }
 
 fn send_shard(to: NodeId, shard: &Shard, from: u64, out: &mut Outbox) {

@@ -227,13 +227,13 @@ impl GossipState {
         self.drop_records(node, out);
     }
 
-    /// Drops the records of earlier incarnations of `node`, even before any record of `life`
+    /// Drops the records of earlier incarnations of `node`, even before any record of `incarnation`
     /// arrives.
-    pub fn begin_incarnation(&mut self, node: NodeId, life: Incarnation, out: &mut Outbox) {
-        if self.incarnation(node).is_some_and(|held| held < life) && node != self.me {
+    pub fn begin_incarnation(&mut self, node: NodeId, incarnation: Incarnation, out: &mut Outbox) {
+        if self.incarnation(node).is_some_and(|held| held < incarnation) && node != self.me {
             self.drop_records(node, out);
             // Empty records do not affect comparisons, but block those of earlier incarnations.
-            self.holdings.insert(node, NodeCopy::new(node, life));
+            self.holdings.insert(node, NodeCopy::new(node, incarnation));
         }
     }
 
@@ -250,10 +250,10 @@ impl GossipState {
 
     /// Drops the records of earlier incarnations of `node`, and rejects them from peers that still
     /// hold them.
-    pub fn fence_incarnation(&mut self, node: NodeId, life: Incarnation, out: &mut Outbox) {
-        if node != self.me && self.incarnation(node).is_some_and(|held| held < life) {
+    pub fn fence_incarnation(&mut self, node: NodeId, incarnation: Incarnation, out: &mut Outbox) {
+        if node != self.me && self.incarnation(node).is_some_and(|held| held < incarnation) {
             self.drop_records(node, out);
-            self.holdings.insert(node, NodeCopy::new(node, life));
+            self.holdings.insert(node, NodeCopy::new(node, incarnation));
         }
     }
 

@@ -66,8 +66,12 @@ impl NodeCopy {
     /// Returns the digest; `None` without any records, as there is nothing to send.
     pub(super) fn digest(&self) -> Option<HoldingDigest> {
         let shards = RecordKind::ALL.map(|kind| self.shard(kind).digest());
-        let said = shards.iter().any(|shard| shard.version > 0);
-        said.then_some(HoldingDigest { origin: self.origin, incarnation: self.incarnation, shards })
+        let is_published = shards.iter().any(|shard| shard.version > 0);
+        is_published.then_some(HoldingDigest {
+            origin: self.origin,
+            incarnation: self.incarnation,
+            shards,
+        })
     }
 
     /// Returns a hash over the versions and contents of all shards; 0 without any records.

@@ -32,11 +32,11 @@ impl GossipState {
                 entries.push((key, stamp, value.clone()));
             }
         }
-        for piece in split_into_batches(entries.into_iter(), PUSH_SIZE) {
-            publish(GossipDelta::Shared(piece), out);
+        for batch in split_into_batches(entries.into_iter(), PUSH_SIZE) {
+            publish(GossipDelta::Shared(batch), out);
         }
-        for piece in split_into_batches(hints.into_iter(), PUSH_SIZE) {
-            publish(GossipDelta::SharedHints(piece), out);
+        for batch in split_into_batches(hints.into_iter(), PUSH_SIZE) {
+            publish(GossipDelta::SharedHints(batch), out);
         }
     }
 }
@@ -51,19 +51,19 @@ pub(super) fn split_into_batches<T: serde::Serialize>(
     size: usize,
 ) -> Vec<Vec<T>> {
     let mut done = Vec::new();
-    let mut piece = Vec::new();
+    let mut batch = Vec::new();
     let mut used = 0;
     for item in items {
         let length = wire::encode(&item).len();
-        if used + length > size && !piece.is_empty() {
-            done.push(std::mem::take(&mut piece));
+        if used + length > size && !batch.is_empty() {
+            done.push(std::mem::take(&mut batch));
             used = 0;
         }
         used += length;
-        piece.push(item);
+        batch.push(item);
     }
-    if !piece.is_empty() {
-        done.push(piece);
+    if !batch.is_empty() {
+        done.push(batch);
     }
     done
 }

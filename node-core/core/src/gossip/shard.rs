@@ -102,25 +102,25 @@ impl Shard {
         if from > 0 && from < self.floor {
             return vec![self.full_copy()];
         }
-        let mut pieces = Vec::new();
+        let mut batches = Vec::new();
         let mut changes = Vec::new();
         let mut used = 0;
         let mut start = from;
         let mut last = from;
-        let piece = |from, to, changes| self.delta(from, to, false, changes);
+        let batch = |from, to, changes| self.delta(from, to, false, changes);
         for (version, key) in self.changes.range((Bound::Excluded(from), Bound::Unbounded)) {
             let change = (*version, key.clone(), self.whole_value(key).cloned());
             let length = wire::encode(&change).len();
             if used + length > size && !changes.is_empty() {
-                pieces.push(piece(start, last, std::mem::take(&mut changes)));
+                batches.push(batch(start, last, std::mem::take(&mut changes)));
                 (start, used) = (last, 0);
             }
             used += length;
             last = *version;
             changes.push(change);
         }
-        pieces.push(piece(start, self.version, changes));
-        pieces
+        batches.push(batch(start, self.version, changes));
+        batches
     }
 
     /// Returns a full copy of the shard, to replace a wrong one.

@@ -69,12 +69,12 @@ impl SyncSessions {
     const PAUSE: Duration = Duration::from_millis(20);
 
     /// Number of offers whose late answers are measured.
-    const OFFERS: usize = 8;
+    const MEASURED_OFFERS: usize = 8;
     /// Queue length above which sessions are spaced out: the first session transfers everything,
     /// and no two nodes are equal while all of them start.
-    const CROWD: usize = 16;
+    const LONG_QUEUE_LEN: usize = 16;
     /// Pause between sessions with a long queue.
-    const PACE: Duration = Duration::from_millis(10);
+    const LONG_QUEUE_PAUSE: Duration = Duration::from_millis(10);
 
     pub(super) fn new(me: NodeId) -> Self {
         Self {
@@ -150,7 +150,7 @@ impl SyncSessions {
         let pick = out.random_below(u64::try_from(self.queue.len()).unwrap_or(u64::MAX));
         let peer = self.queue.swap_remove(usize::try_from(pick).unwrap_or(0));
         self.turns += 1;
-        self.offers.truncate(Self::OFFERS - 1);
+        self.offers.truncate(Self::MEASURED_OFFERS - 1);
         self.offers.push_front((self.turns, now.at));
         self.current =
             Some(SyncSession { peer, turn: self.turns, is_offerer: true, last_message: now.at });
@@ -219,8 +219,8 @@ impl SyncSessions {
     /// Ends a session that found differences.
     pub(super) fn finish_different(&mut self, now: Now, peer: NodeId) {
         self.end(peer);
-        if self.queue.len() > Self::CROWD {
-            self.pause_until = now.at + Self::PACE;
+        if self.queue.len() > Self::LONG_QUEUE_LEN {
+            self.pause_until = now.at + Self::LONG_QUEUE_PAUSE;
         }
     }
 

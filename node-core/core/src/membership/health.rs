@@ -24,7 +24,7 @@ impl Health {
     const POINTS_PER_WHOLE: u32 = 4;
     /// Delay that marks a local timer as late: the runtime's timers are accurate to some
     /// milliseconds.
-    const LATE: Duration = Duration::from_millis(100);
+    const LATE_TIMER_THRESHOLD: Duration = Duration::from_millis(100);
     /// Time without late timers that removes a point.
     const RECOVERY: Duration = Duration::from_millis(1_000);
 
@@ -36,7 +36,7 @@ impl Health {
 
     /// Records a timer that fired at `now`, `late` after its due time.
     pub fn ticked(&mut self, now: Instant, late: Duration) {
-        if late > Self::LATE {
+        if late > Self::LATE_TIMER_THRESHOLD {
             self.points = (self.points + 1).min(Self::MAX);
             self.good_since = now;
         } else if now.since(self.good_since) >= Self::RECOVERY {

@@ -21,47 +21,47 @@ impl Membership {
     const ECHO_EVERY: u64 = 2;
 
     pub(super) fn send_heartbeat(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
-        let sign = self.sign;
+        let stamp = self.stamp;
         let seq = self.seq;
-        let waking = self.is_resuming(self.me);
+        let resuming = self.is_resuming(self.me);
         if let Some(peer) = self.peers.get_mut(&node)
             && seq.is_multiple_of(Self::ECHO_EVERY)
         {
             peer.on_echo_requested(now.at, seq);
         }
-        send(node, DetectorMessage::Heartbeat { sign, seq, waking }, out);
+        send(node, DetectorMessage::Heartbeat { stamp, seq, resuming }, out);
     }
 
     pub(super) fn on_heartbeat(
         &mut self,
         now: Now,
         from: NodeId,
-        sign: LivenessStamp,
+        stamp: LivenessStamp,
         seq: u64,
-        waking: bool,
+        resuming: bool,
         out: &mut Outbox,
     ) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
-        let life = sign.incarnation;
+        let incarnation = stamp.incarnation;
         // Heartbeats after a graceful leave are late messages of an incarnation that ended.
-        if sign < peer.sign || peer.left == Some(life) {
+        if stamp < peer.stamp || peer.left == Some(incarnation) {
             return;
         }
-        if peer.sleep_start.is_some_and(|(slept, last)| slept == life && seq <= last) {
+        if peer.sleep_start.is_some_and(|(slept, last)| slept == incarnation && seq <= last) {
             return;
         }
         peer.sleep_start = None;
-        if life > peer.sign.incarnation {
-            peer.begin_incarnation(sign);
+        if incarnation > peer.stamp.incarnation {
+            peer.begin_incarnation(stamp);
         }
-        peer.sign = sign;
-        peer.is_resuming = waking;
+        peer.stamp = stamp;
+        peer.is_resuming = resuming;
         peer.phi.record_heartbeat(now.at);
         peer.heard_at = now.at;
         peer.heartbeats = peer.heartbeats.saturating_add(1);
         peer.clear();
         if peer.heartbeats == 1 && !peer.state.is_present() {
-            out.internal_event(InternalEvent::IncarnationSeen(from, life));
+            out.internal_event(InternalEvent::IncarnationSeen(from, incarnation));
         }
         if seq.is_multiple_of(Self::ECHO_EVERY) {
             send(from, DetectorMessage::Echo { seq }, out);
@@ -75,14 +75,14 @@ impl Membership {
         &mut self,
         now: Now,
         from: NodeId,
-        life: Incarnation,
+        incarnation: Incarnation,
         out: &mut Outbox,
     ) {
         if let Some(peer) = self.peers.get_mut(&from)
-            && peer.sign.incarnation <= life
+            && peer.stamp.incarnation <= incarnation
         {
-            peer.sign = peer.sign.max(LivenessStamp { incarnation: life, refuted: 0 });
-            peer.left = Some(life);
+            peer.stamp = peer.stamp.max(LivenessStamp { incarnation, refuted: 0 });
+            peer.left = Some(incarnation);
             self.set(now, from, PeerChange::Gone(DownCause::Left), out);
         }
     }
@@ -91,7 +91,7 @@ impl Membership {
     pub fn leave(&mut self, out: &mut Outbox) {
         self.leaving = true;
         for node in self.connected() {
-            send(node, DetectorMessage::Goodbye { incarnation: self.sign.incarnation }, out);
+            send(node, DetectorMessage::Goodbye { incarnation: self.stamp.incarnation }, out);
         }
     }
 }

@@ -37,7 +37,7 @@ impl Membership {
         let silence = peer.silence(now.at);
         let state = peer.state;
         let confirmed = peer.accusers.len();
-        let life = peer.sign.incarnation;
+        let incarnation = peer.stamp.incarnation;
         let asks = peer.probe_at <= now.at;
         if asks {
             peer.probe_at = now.at + Self::PROBE_INTERVAL;
@@ -48,7 +48,7 @@ impl Membership {
             return;
         }
         if asks {
-            self.probe(node, life, out);
+            self.probe(node, incarnation, out);
         }
         let answered = possible == 0 || now.at.since(doubted) >= Self::PROBE_TIMEOUT;
         if state == PeerState::Alive && answered && silence > health.stretch(SUSPECT_AFTER) {

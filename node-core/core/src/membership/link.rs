@@ -77,7 +77,7 @@ impl Membership {
         peer.dial_at = now.at + Self::REDIAL_INTERVAL;
         peer.redials = 1;
         out.effect(Effect::Dial { peer: node, addresses: Vec::new() });
-        let incarnation = peer.sign.incarnation;
+        let incarnation = peer.stamp.incarnation;
         self.broadcast(node, DetectorMessage::Probe { target: node, incarnation }, out);
     }
 
@@ -109,7 +109,7 @@ impl Membership {
         if failure == DialFailure::Refused && peer.state.is_present() && accuses {
             let answer = DetectorMessage::ProbeAnswer {
                 target: node,
-                incarnation: peer.sign.incarnation,
+                incarnation: peer.stamp.incarnation,
                 reach: Reachability::Refused,
             };
             self.broadcast(node, answer, out);
@@ -124,7 +124,7 @@ impl Membership {
         let Some(peer) = self.peers.get(&node).filter(|peer| peer.state.is_present()) else {
             return;
         };
-        let incarnation = peer.sign.incarnation;
+        let incarnation = peer.stamp.incarnation;
         self.broadcast(node, DetectorMessage::Probe { target: node, incarnation }, out);
     }
 

@@ -25,7 +25,7 @@ use crate::{
 #[derive(Debug)]
 pub struct Membership {
     pub(super) me: NodeId,
-    pub(super) sign: LivenessStamp,
+    pub(super) stamp: LivenessStamp,
     pub(super) peers: BTreeMap<NodeId, Peer>,
     pub(super) seq: u64,
     pub(super) heartbeat_at: Instant,
@@ -52,14 +52,14 @@ pub(super) enum PeerChange {
 
 impl Membership {
     /// Head start of the smaller id, which dials first so that a pair has one connection.
-    const DIAL_TURN: Duration = Duration::from_millis(1_000);
+    const DIAL_HEAD_START: Duration = Duration::from_millis(1_000);
 
     /// Creates an empty table.
     #[must_use]
     pub fn new(now: Now, me: NodeId, incarnation: Incarnation) -> Self {
         Self {
             me,
-            sign: LivenessStamp { incarnation, refuted: 0 },
+            stamp: LivenessStamp { incarnation, refuted: 0 },
             peers: BTreeMap::new(),
             seq: 0,
             heartbeat_at: now.at + HEARTBEAT_INTERVAL,
@@ -162,14 +162,14 @@ impl Membership {
     }
 
     pub(super) fn dial_turn(&self, node: NodeId) -> Duration {
-        if self.me < node { Duration::ZERO } else { Self::DIAL_TURN }
+        if self.me < node { Duration::ZERO } else { Self::DIAL_HEAD_START }
     }
 
     /// Handles a message of the failure detector.
     pub fn on_detect(&mut self, now: Now, from: NodeId, detect: DetectorMessage, out: &mut Outbox) {
         match detect {
-            DetectorMessage::Heartbeat { sign, seq, waking } => {
-                self.on_heartbeat(now, from, sign, seq, waking, out);
+            DetectorMessage::Heartbeat { stamp, seq, resuming } => {
+                self.on_heartbeat(now, from, stamp, seq, resuming, out);
             }
             DetectorMessage::Echo { seq } => {
                 if let Some(peer) = self.peers.get_mut(&from) {
@@ -182,11 +182,11 @@ impl Membership {
             DetectorMessage::ProbeAnswer { target, incarnation, reach } => {
                 self.on_probe_answer(now, from, target, incarnation, reach, out);
             }
-            DetectorMessage::Accusation { target, sign } => {
-                self.on_accusation(from, target, sign, out);
+            DetectorMessage::Accusation { target, stamp } => {
+                self.on_accusation(from, target, stamp, out);
             }
-            DetectorMessage::Refutation { target, sign } => {
-                self.on_refutation(now, target, sign, out);
+            DetectorMessage::Refutation { target, stamp } => {
+                self.on_refutation(now, target, stamp, out);
             }
             DetectorMessage::Sleep { incarnation, seq } => {
                 self.on_sleep(now, from, incarnation, seq, out);
@@ -275,12 +275,12 @@ impl Membership {
         }
         match verdict {
             PeerChange::Alive if old == PeerState::Suspect => {}
-            PeerChange::Alive => out.fact(EventKind::MemberUp { node }),
-            PeerChange::Suspect => out.fact(EventKind::MemberSuspected { node }),
-            PeerChange::Sleeping => out.fact(EventKind::MemberSleeping { node }),
-            PeerChange::Gone(DownCause::Left) => out.fact(EventKind::MemberLeft { node }),
+            PeerChange::Alive => out.event(EventKind::MemberUp { node }),
+            PeerChange::Suspect => out.event(EventKind::MemberSuspected { node }),
+            PeerChange::Sleeping => out.event(EventKind::MemberSleeping { node }),
+            PeerChange::Gone(DownCause::Left) => out.event(EventKind::MemberLeft { node }),
             PeerChange::Gone(cause @ (DownCause::Refused | DownCause::Silent)) => {
-                out.fact(EventKind::MemberDown { node, cause });
+                out.event(EventKind::MemberDown { node, cause });
             }
         }
         if old.is_present() != state.is_present() {
@@ -291,5 +291,5 @@ impl Membership {
 }
 
 pub(super) fn send(to: NodeId, detect: DetectorMessage, out: &mut Outbox) {
-    out.effect(Effect::Send { to, message: Message::Detect(detect) });
+    out.effect(Effect::Send { to, message: Message::Detector(detect) });
 }

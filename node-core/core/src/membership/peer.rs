@@ -23,7 +23,7 @@ pub struct Peer {
     pub state: PeerState,
     pub since: Wall,
     /// Latest known liveness stamp.
-    pub sign: LivenessStamp,
+    pub stamp: LivenessStamp,
     /// End of the time that a new member has to connect.
     pub awaited_until: Instant,
     /// Incarnation that left gracefully.
@@ -82,7 +82,7 @@ impl Peer {
         Self {
             state: PeerState::Unseen,
             since,
-            sign: LivenessStamp::default(),
+            stamp: LivenessStamp::default(),
             awaited_until: met + SETTLE_TIMEOUT,
             left: None,
             sleep_start: None,
@@ -129,8 +129,8 @@ impl Peer {
     }
 
     /// Starts a new incarnation: the state of the previous incarnation is void.
-    pub fn begin_incarnation(&mut self, sign: LivenessStamp) {
-        self.sign = sign;
+    pub fn begin_incarnation(&mut self, stamp: LivenessStamp) {
+        self.stamp = stamp;
         self.heartbeats = 0;
         self.phi.reset();
         self.remote_heartbeat = None;

@@ -72,7 +72,7 @@ impl Membership {
         let refused = peer.refused.is_some_and(|at| now.at.since(at) < Self::REFUSAL_TTL);
         let (incarnation, reach) = if heard {
             let silence_ms = u32::try_from(silence.as_millis()).unwrap_or(u32::MAX);
-            (peer.sign.incarnation, Reachability::Heard { silence_ms })
+            (peer.stamp.incarnation, Reachability::Heard { silence_ms })
         } else if refused && accuses {
             (asked, Reachability::Refused)
         } else {
@@ -95,7 +95,7 @@ impl Membership {
         out: &mut Outbox,
     ) {
         let Some(peer) = self.peers.get_mut(&target) else { return };
-        if incarnation != peer.sign.incarnation || !peer.state.is_present() {
+        if incarnation != peer.stamp.incarnation || !peer.state.is_present() {
             return;
         }
         match reach {

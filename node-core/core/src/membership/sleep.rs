@@ -100,7 +100,7 @@ impl Membership {
     /// Announces the imminent sleep of the machine to every member and stops sending.
     pub fn suspend(&mut self, now: Now, out: &mut Outbox) {
         self.sleep_state = SleepState::Asleep { since: now.at };
-        let incarnation = self.sign.incarnation;
+        let incarnation = self.stamp.incarnation;
         for node in self.connected() {
             send(node, DetectorMessage::Sleep { incarnation, seq: self.seq }, out);
         }
@@ -159,15 +159,15 @@ impl Membership {
         &mut self,
         now: Now,
         from: NodeId,
-        life: Incarnation,
+        incarnation: Incarnation,
         seq: u64,
         out: &mut Outbox,
     ) {
         if let Some(peer) = self.peers.get_mut(&from)
-            && peer.sign.incarnation == life
+            && peer.stamp.incarnation == incarnation
             && peer.state.is_present()
         {
-            peer.sleep_start = Some((life, seq));
+            peer.sleep_start = Some((incarnation, seq));
             self.set(now, from, PeerChange::Sleeping, out);
         }
     }

@@ -49,7 +49,7 @@ impl Membership {
     /// a few.
     pub(super) fn accuse(&self, target: NodeId, first: bool, out: &mut Outbox) {
         let Some(peer) = self.peers.get(&target) else { return };
-        let accusation = DetectorMessage::Accusation { target, sign: peer.sign };
+        let accusation = DetectorMessage::Accusation { target, stamp: peer.stamp };
         if peer.connected {
             send(target, accusation, out);
         }
@@ -63,37 +63,37 @@ impl Membership {
         &mut self,
         from: NodeId,
         target: NodeId,
-        sign: LivenessStamp,
+        stamp: LivenessStamp,
         out: &mut Outbox,
     ) {
         if target == self.me {
-            self.refute(from, sign, out);
+            self.refute(from, stamp, out);
             return;
         }
         let Some(peer) = self.peers.get_mut(&target) else { return };
-        if !peer.state.is_present() || sign.incarnation != peer.sign.incarnation {
+        if !peer.state.is_present() || stamp.incarnation != peer.stamp.incarnation {
             return;
         }
-        if sign < peer.sign {
-            let sign = peer.sign;
-            send(from, DetectorMessage::Refutation { target, sign }, out);
+        if stamp < peer.stamp {
+            let stamp = peer.stamp;
+            send(from, DetectorMessage::Refutation { target, stamp }, out);
         } else {
             peer.accusers.insert(from);
         }
     }
 
     /// Refutes an accusation of this node: raises the count, unless raised already.
-    fn refute(&mut self, from: NodeId, sign: LivenessStamp, out: &mut Outbox) {
-        if sign.incarnation != self.sign.incarnation || self.leaving || self.is_asleep() {
+    fn refute(&mut self, from: NodeId, stamp: LivenessStamp, out: &mut Outbox) {
+        if stamp.incarnation != self.stamp.incarnation || self.leaving || self.is_asleep() {
             return;
         }
         let target = self.me;
-        if sign < self.sign {
-            send(from, DetectorMessage::Refutation { target, sign: self.sign }, out);
+        if stamp < self.stamp {
+            send(from, DetectorMessage::Refutation { target, stamp: self.stamp }, out);
             return;
         }
-        self.sign.refuted = sign.refuted.saturating_add(1);
-        let refutation = DetectorMessage::Refutation { target, sign: self.sign };
+        self.stamp.refuted = stamp.refuted.saturating_add(1);
+        let refutation = DetectorMessage::Refutation { target, stamp: self.stamp };
         for node in self.connected() {
             send(node, refutation, out);
         }
@@ -103,16 +103,16 @@ impl Membership {
         &mut self,
         now: Now,
         target: NodeId,
-        sign: LivenessStamp,
+        stamp: LivenessStamp,
         out: &mut Outbox,
     ) {
         let Some(peer) = self.peers.get_mut(&target) else { return };
         // An incarnation known only to remote members counts after its first heartbeat here.
-        let same_life = sign.incarnation == peer.sign.incarnation;
-        if !same_life || sign <= peer.sign || !peer.state.is_present() {
+        let same_incarnation = stamp.incarnation == peer.stamp.incarnation;
+        if !same_incarnation || stamp <= peer.stamp || !peer.state.is_present() {
             return;
         }
-        peer.sign = sign;
+        peer.stamp = stamp;
         peer.remote_heartbeat = Some(now.at);
         let accusers = std::mem::take(&mut peer.accusers);
         peer.clear();
@@ -120,7 +120,7 @@ impl Membership {
             self.set(now, target, PeerChange::Alive, out);
         }
         for node in accusers {
-            send(node, DetectorMessage::Refutation { target, sign }, out);
+            send(node, DetectorMessage::Refutation { target, stamp }, out);
         }
     }
 }

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 pub enum DetectorMessage {
     /// Heartbeat.
     Heartbeat {
-        sign: LivenessStamp,
+        stamp: LivenessStamp,
         seq: u64,
         /// `true` while the sender synchronizes after a resume from sleep.
-        waking: bool,
+        resuming: bool,
     },
     /// Echo of a heartbeat.
     Echo { seq: u64 },
@@ -32,14 +32,14 @@ pub enum DetectorMessage {
     Accusation {
         target: NodeId,
         /// Latest liveness stamp known to the sender.
-        sign: LivenessStamp,
+        stamp: LivenessStamp,
     },
     /// Refutation of an accusation; sent by the accused node to every member, and relayed to the
     /// accusers.
     Refutation {
         target: NodeId,
         /// Newer liveness stamp of the accused node.
-        sign: LivenessStamp,
+        stamp: LivenessStamp,
     },
     /// Announcement that the machine of the sender goes to sleep; its membership continues.
     Sleep {
@@ -57,8 +57,8 @@ impl DetectorMessage {
     #[must_use]
     pub fn incarnation(&self, from: NodeId) -> Option<(NodeId, Incarnation)> {
         match self {
-            Self::Heartbeat { sign, .. } => Some((from, sign.incarnation)),
-            Self::Refutation { target, sign } => Some((*target, sign.incarnation)),
+            Self::Heartbeat { stamp, .. } => Some((from, stamp.incarnation)),
+            Self::Refutation { target, stamp } => Some((*target, stamp.incarnation)),
             Self::Echo { .. }
             | Self::Probe { .. }
             | Self::ProbeAnswer { .. }

@@ -29,7 +29,7 @@ pub enum MigrationMessage {
     /// The second instance is ready for the state.
     Ready { id: TransferId },
     /// Chunk of a state.
-    Piece {
+    Chunk {
         id: TransferId,
         /// Offset of the chunk.
         at: u32,
@@ -38,13 +38,13 @@ pub enum MigrationMessage {
         bytes: AgentState,
     },
     /// Acknowledges the received bytes.
-    Got {
+    Ack {
         id: TransferId,
         /// Number of received bytes, from offset 0.
         bytes: u32,
     },
     /// Requests all bytes after `after` again, because they were lost.
-    Lacks {
+    Resend {
         id: TransferId,
         /// Number of received bytes, from offset 0.
         after: u32,
@@ -53,7 +53,7 @@ pub enum MigrationMessage {
     Done {
         id: TransferId,
         /// Version of the target's agent records that contains this agent.
-        said: RecordVersion,
+        version: RecordVersion,
     },
     /// Ends the transfer: the sender does not run the agent and will not because of this hand-off,
     /// has no such snapshot, or does not store the snapshot.
@@ -63,7 +63,7 @@ pub enum MigrationMessage {
     /// Withdraws an offer; sent only before the whole state was sent.
     Cancel { id: TransferId },
     /// Asks the receiver to store a snapshot; its chunks follow.
-    Keep { id: TransferId, name: Name, kept: SnapshotVersion },
+    StoreSnapshot { id: TransferId, name: Name, kept: SnapshotVersion },
     /// Requests the stored snapshot of an agent.
     Fetch { id: TransferId, name: Name },
     /// Offers the state of an instance that lost its name, to be merged into the winner; its chunks

@@ -10,7 +10,7 @@ use covey_types::{
 };
 
 use crate::supervision::{
-    DesiredState, Tables, desired_state,
+    DesiredState, LocalView, desired_state,
     placement::{self, is_permitted},
     summary_of,
 };
@@ -28,8 +28,13 @@ impl BackupNodes {
 
     /// Returns the backup node for an agent on `holder` among the nodes that have not refused the
     /// agent's snapshots.
-    pub(super) fn choose(&self, name: &Name, holder: NodeId, tables: Tables<'_>) -> Option<NodeId> {
-        choose(name, holder, tables, |node| !self.has_refused(name, node))
+    pub(super) fn choose(
+        &self,
+        name: &Name,
+        holder: NodeId,
+        view: LocalView<'_>,
+    ) -> Option<NodeId> {
+        choose(name, holder, view, |node| !self.has_refused(name, node))
     }
 
     /// Records that `node` cannot store the snapshots of an agent.
@@ -49,16 +54,20 @@ impl BackupNodes {
 }
 
 /// Returns the backup node for an agent on `holder` if every node has room.
-pub(super) fn backup_node(name: &Name, holder: NodeId, tables: Tables<'_>) -> Option<NodeId> {
-    choose(name, holder, tables, |_| true)
+pub(super) fn backup_node(name: &Name, holder: NodeId, view: LocalView<'_>) -> Option<NodeId> {
+    choose(name, holder, view, |_| true)
 }
 
 /// Returns `true` if a member may have the state and the files of an agent: observers run no agents,
 /// and a node may accept the programs of its own user alone.
-pub(crate) fn may_have_state(wanted: &DesiredState<'_>, node: NodeId, tables: Tables<'_>) -> bool {
-    let is_host = tables.roster.role(node).is_some_and(|role| role != Role::Observer);
-    let summary = summary_of(tables.gossip, node).filter(|_| is_host);
-    summary.is_some_and(|summary| is_permitted(wanted.spec, &wanted.intent, node, summary))
+pub(crate) fn may_have_state(
+    desired: &DesiredState<'_>,
+    node: NodeId,
+    view: LocalView<'_>,
+) -> bool {
+    let is_host = view.roster.role(node).is_some_and(|role| role != Role::Observer);
+    let summary = summary_of(view.gossip, node).filter(|_| is_host);
+    summary.is_some_and(|summary| is_permitted(desired.spec, &desired.intent, node, summary))
 }
 
 /// Returns the next node by rendezvous hashing of the name. Nodes that fulfil the constraints of the
@@ -66,18 +75,18 @@ pub(crate) fn may_have_state(wanted: &DesiredState<'_>, node: NodeId, tables: Ta
 fn choose(
     name: &Name,
     holder: NodeId,
-    tables: Tables<'_>,
+    view: LocalView<'_>,
     has_room: impl Fn(NodeId) -> bool,
 ) -> Option<NodeId> {
-    let wanted = desired_state(tables.gossip, name)?;
-    let others = tables.roster.iter().map(|(node, _)| node).filter(|node| *node != holder);
-    let able = others.filter(|node| {
-        let is_present = tables.membership.is_present(*node);
-        is_present && has_room(*node) && may_have_state(&wanted, *node, tables)
+    let desired = desired_state(view.gossip, name)?;
+    let others = view.roster.iter().map(|(node, _)| node).filter(|node| *node != holder);
+    let eligible = others.filter(|node| {
+        let is_present = view.membership.is_present(*node);
+        is_present && has_room(*node) && may_have_state(&desired, *node, view)
     });
-    able.max_by_key(|node| {
-        let summary = summary_of(tables.gossip, *node);
-        let fits = |summary| placement::is_suitable(&wanted.spec.placement, summary);
+    eligible.max_by_key(|node| {
+        let summary = summary_of(view.gossip, *node);
+        let fits = |summary| placement::is_suitable(&desired.spec.placement, summary);
         let score = placement::score(name.as_str(), *node, NodeSummary::DEFAULT_WEIGHT);
         let is_fixed = summary.is_some_and(|summary| !summary.portable);
         (summary.is_some_and(fits), is_fixed, score, *node)

@@ -12,7 +12,7 @@ use crate::{
     migration::{Migration, queue::current, scheduling_of},
     outbox::{CommandError, InternalEvent, Outbox},
     records::{PlannedMove, RebalancePlan, Scheduling, SharedKey, SharedValue},
-    supervision::{Supervision, Tables, freeze_of},
+    supervision::{LocalView, Supervision, freeze_of},
 };
 
 /// Command for the rebalance plan.
@@ -41,16 +41,16 @@ impl Migration {
         actor: NodeId,
         node: NodeId,
         cordoned: bool,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        known(node, tables)?;
-        let before = scheduling_of(tables, node);
+        known(node, view)?;
+        let before = scheduling_of(view, node);
         let drain_until = before.drain_until.filter(|_| cordoned);
         let scheduling = Scheduling { cordoned, drain_until };
         if scheduling != before {
             schedule(node, scheduling, out);
-            out.internal_event(InternalEvent::Fact(
+            out.internal_event(InternalEvent::Event(
                 Some(actor),
                 EventKind::NodeCordoned { node, cordoned },
             ));
@@ -69,19 +69,19 @@ impl Migration {
         actor: NodeId,
         node: NodeId,
         deadline: Duration,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        known(node, tables)?;
-        unfrozen(tables)?;
+        known(node, view)?;
+        unfrozen(view)?;
         if deadline > Self::MAX_DRAIN {
             let value = format!("{} s", deadline.as_secs());
             return Err(CommandError::Invalid { field: "deadline", value });
         }
         let span = u64::try_from(deadline.as_millis()).unwrap_or(u64::MAX);
-        let until = Wall(tables.now.wall.0.saturating_add(span));
+        let until = Wall(view.now.wall.0.saturating_add(span));
         schedule(node, Scheduling { cordoned: true, drain_until: Some(until) }, out);
-        out.internal_event(InternalEvent::Fact(
+        out.internal_event(InternalEvent::Event(
             Some(actor),
             EventKind::DrainRequested { node, until },
         ));
@@ -98,28 +98,28 @@ impl Migration {
         supervision: &Supervision,
         actor: NodeId,
         frozen: bool,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        if freeze_of(tables.gossip).is_some() == frozen {
+        if freeze_of(view.gossip).is_some() == frozen {
             return Ok(());
         }
         let mut value = SharedValue::Deleted;
         if frozen {
-            if in_phase(PlanPhase::Running, tables).is_ok() {
-                Self::rebalance(actor, Rebalance::Pause, tables, out)?;
+            if in_phase(PlanPhase::Running, view).is_ok() {
+                Self::rebalance(actor, Rebalance::Pause, view, out)?;
             }
-            for (node, _) in tables.roster.iter() {
-                let scheduling = scheduling_of(tables, node);
+            for (node, _) in view.roster.iter() {
+                let scheduling = scheduling_of(view, node);
                 if scheduling.drain_until.is_some() {
                     schedule(node, Scheduling { drain_until: None, ..scheduling }, out);
                 }
             }
-            value = SharedValue::Freeze(Arc::new(supervision.freeze(tables)));
+            value = SharedValue::Freeze(Arc::new(supervision.freeze(view)));
         }
         out.write_shared(SharedKey::Freeze, value);
-        let fact = EventKind::PlacementFrozen { frozen };
-        out.fact_by(actor, fact);
+        let kind = EventKind::PlacementFrozen { frozen };
+        out.event_by(actor, kind);
         Ok(())
     }
 
@@ -132,12 +132,12 @@ impl Migration {
     pub fn rebalance(
         actor: NodeId,
         request: Rebalance,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let now = tables.now.wall;
+        let now = view.now.wall;
         if matches!(request, Rebalance::Start { .. } | Rebalance::Resume) {
-            unfrozen(tables)?;
+            unfrozen(view)?;
         }
         let plan = match request {
             Rebalance::Start { moves, interval } => {
@@ -158,40 +158,40 @@ impl Migration {
                 }
             }
             Rebalance::Pause => {
-                let plan = in_phase(PlanPhase::Running, tables)?;
+                let plan = in_phase(PlanPhase::Running, view)?;
                 RebalancePlan { phase: PlanPhase::Paused, paused: Some(now), ..plan }
             }
             Rebalance::Resume => {
-                let plan = in_phase(PlanPhase::Paused, tables)?;
+                let plan = in_phase(PlanPhase::Paused, view)?;
                 let paused = plan.paused.map_or(0, |at| now.0.saturating_sub(at.0));
                 let started = Wall(plan.started.0.saturating_add(paused));
                 RebalancePlan { started, phase: PlanPhase::Running, paused: None, ..plan }
             }
             Rebalance::Abort => {
-                let plan = current(tables).filter(|plan| plan.phase != PlanPhase::Aborted);
+                let plan = current(view).filter(|plan| plan.phase != PlanPhase::Aborted);
                 let plan = plan.ok_or(CommandError::NoPlan)?.clone();
                 RebalancePlan { phase: PlanPhase::Aborted, ..plan }
             }
         };
         let moves = u32::try_from(plan.moves.len()).unwrap_or(u32::MAX);
-        let fact = EventKind::RebalanceSet { phase: plan.phase, moves };
-        out.fact_by(actor, fact);
+        let kind = EventKind::RebalanceSet { phase: plan.phase, moves };
+        out.event_by(actor, kind);
         let value = SharedValue::Rebalance(Arc::new(plan));
         out.write_shared(SharedKey::Rebalance, value);
         Ok(())
     }
 }
 
-fn in_phase(phase: PlanPhase, tables: Tables<'_>) -> Result<RebalancePlan, CommandError> {
-    current(tables).filter(|plan| plan.phase == phase).cloned().ok_or(CommandError::NoPlan)
+fn in_phase(phase: PlanPhase, view: LocalView<'_>) -> Result<RebalancePlan, CommandError> {
+    current(view).filter(|plan| plan.phase == phase).cloned().ok_or(CommandError::NoPlan)
 }
 
-fn known(node: NodeId, tables: Tables<'_>) -> Result<(), CommandError> {
-    tables.roster.role(node).map(drop).ok_or(CommandError::NoNode { node })
+fn known(node: NodeId, view: LocalView<'_>) -> Result<(), CommandError> {
+    view.roster.role(node).map(drop).ok_or(CommandError::NoNode { node })
 }
 
-fn unfrozen(tables: Tables<'_>) -> Result<(), CommandError> {
-    if freeze_of(tables.gossip).is_some() { Err(CommandError::Frozen) } else { Ok(()) }
+fn unfrozen(view: LocalView<'_>) -> Result<(), CommandError> {
+    if freeze_of(view.gossip).is_some() { Err(CommandError::Frozen) } else { Ok(()) }
 }
 
 fn schedule(node: NodeId, scheduling: Scheduling, out: &mut Outbox) {

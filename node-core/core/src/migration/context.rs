@@ -7,27 +7,31 @@ use covey_types::{
 
 use crate::{
     migration::plan::obstacle,
-    supervision::{Supervision, Tables, TargetChoice, placement::PlacementCandidate},
+    supervision::{LocalView, Supervision, TargetChoice, placement::PlacementCandidate},
 };
 
 /// Input for migration decisions.
 #[derive(Clone, Copy, Debug)]
 pub struct MigrationContext<'a> {
     /// Replicated records, members and their liveness.
-    pub tables: Tables<'a>,
+    pub view: LocalView<'a>,
     /// Agents per node, and placement.
     pub supervision: &'a Supervision,
 }
 
 impl<'a> MigrationContext<'a> {
     /// Returns every member as a placement candidate.
-    pub(super) fn places(self) -> Vec<PlacementCandidate<'a>> {
-        self.supervision.candidates(self.tables)
+    pub(super) fn candidates(self) -> Vec<PlacementCandidate<'a>> {
+        self.supervision.candidates(self.view)
     }
 
-    /// Returns the node among `places` on which the agent should run.
-    pub(super) fn choose(self, name: &Name, places: &[PlacementCandidate<'_>]) -> Option<NodeId> {
-        let inputs = self.supervision.decision_inputs(self.tables, places);
+    /// Returns the node among `candidates` on which the agent should run.
+    pub(super) fn choose(
+        self,
+        name: &Name,
+        candidates: &[PlacementCandidate<'_>],
+    ) -> Option<NodeId> {
+        let inputs = self.supervision.decision_inputs(self.view, candidates);
         match inputs.choose(&inputs.desired_state(name)?, true) {
             TargetChoice::Node(node) => Some(node),
             TargetChoice::Assign(nodes) => nodes.first().copied(),
@@ -37,30 +41,35 @@ impl<'a> MigrationContext<'a> {
 
     /// Returns the node that would get an agent from `from` in an evacuation.
     pub(crate) fn successor(self, name: &Name, from: NodeId) -> Option<NodeId> {
-        let others: Vec<_> = self.places().into_iter().filter(|it| it.node != from).collect();
+        let others: Vec<_> = self.candidates().into_iter().filter(|it| it.node != from).collect();
         self.choose(name, &others)
     }
 
     /// Returns the node with the highest placement score; `None` if a steward places the agent.
-    pub(super) fn share(self, name: &Name, places: &[PlacementCandidate<'_>]) -> Option<NodeId> {
-        let inputs = self.supervision.decision_inputs(self.tables, places);
-        let wanted = inputs.desired_state(name)?;
-        let alone = !inputs.needs_steward(wanted.spec, name);
-        alone.then(|| self.choose(name, places)).flatten()
+    pub(super) fn share(
+        self,
+        name: &Name,
+        candidates: &[PlacementCandidate<'_>],
+    ) -> Option<NodeId> {
+        let inputs = self.supervision.decision_inputs(self.view, candidates);
+        let desired = inputs.desired_state(name)?;
+        let alone = !inputs.needs_steward(desired.spec, name);
+        alone.then(|| self.choose(name, candidates)).flatten()
     }
 
-    /// Returns the node among `places` to which a replica on this node should move, because fewer
+    /// Returns the node among `candidates` to which a replica on this node should move, because fewer
     /// replicas of the same agent run there.
     pub(super) fn less_crowded(
         self,
         name: &Name,
-        places: &[PlacementCandidate<'_>],
+        candidates: &[PlacementCandidate<'_>],
     ) -> Option<NodeId> {
-        let inputs = self.supervision.decision_inputs(self.tables, places);
-        let wanted = inputs.desired_state(name)?;
+        let inputs = self.supervision.decision_inputs(self.view, candidates);
+        let desired = inputs.desired_state(name)?;
         let (node, status) = inputs.holder(name)?;
-        let movable =
-            node == inputs.me && status.phase == AgentPhase::Running && obstacle(&wanted).is_none();
-        movable.then(|| inputs.less_crowded(&wanted)).flatten()
+        let movable = node == inputs.me
+            && status.phase == AgentPhase::Running
+            && obstacle(&desired).is_none();
+        movable.then(|| inputs.less_crowded(&desired)).flatten()
     }
 }

@@ -24,7 +24,7 @@ use crate::{
     },
     outbox::{InternalEvent, Outbox, StoreRecord},
     records::{NodeRecord, NodeRecordKey, Snapshot, SnapshotVersion},
-    supervision::{Tables, desired_state, status_of},
+    supervision::{LocalView, desired_state, status_of},
 };
 
 /// Snapshots that this node stores, sends, receives or requests.
@@ -78,7 +78,7 @@ impl SnapshotCopies {
     /// Interval of checks for missing backups and obsolete snapshots.
     const SWEEP_INTERVAL: Duration = Duration::from_millis(1_000);
     /// Timeout after which a request is repeated: a lost connection loses the request.
-    const SILENCE: Duration = Duration::from_millis(1_000);
+    const RETRY_TIMEOUT: Duration = Duration::from_millis(1_000);
     /// Maximum number of timeouts before a silent node counts as failed.
     const MAX_SILENCES: u32 = 8;
 
@@ -118,15 +118,15 @@ impl SnapshotCopies {
         name: &Name,
         epoch: Epoch,
         state: AgentState,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let Some(status) = status_of(tables.gossip, self.me, name) else { return };
+        let Some(status) = status_of(view.gossip, self.me, name) else { return };
         let keeps_state =
-            desired_state(tables.gossip, name).is_some_and(|wanted| wanted.spec.handoff.state);
+            desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state);
         if status.epoch == epoch && keeps_state {
-            let life = (epoch, status.generation);
-            self.store_snapshot(name, life, state, tables, out);
+            let instance = (epoch, status.generation);
+            self.store_snapshot(name, instance, state, view, out);
         }
     }
 
@@ -136,10 +136,10 @@ impl SnapshotCopies {
         name: &Name,
         (epoch, generation): (Epoch, u64),
         state: AgentState,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        if desired_state(tables.gossip, name).is_some_and(|wanted| wanted.spec.data.is_some()) {
+        if desired_state(view.gossip, name).is_some_and(|desired| desired.spec.data.is_some()) {
             return;
         }
         let last = self.snapshots.get(name).map(|snapshot| snapshot.kept);
@@ -147,7 +147,7 @@ impl SnapshotCopies {
         let kept = SnapshotVersion { generation, epoch, seq: last.map_or(1, |kept| kept.seq + 1) };
         // The published record of this node shows if the snapshot is stored.
         let _is_stored = self.store(name, Snapshot { kept, state }, out);
-        self.send_copy(name, tables, out);
+        self.send_copy(name, view, out);
     }
 
     /// Stores a snapshot; returns `true` if this or a later one is now stored.
@@ -198,20 +198,24 @@ impl SnapshotCopies {
     }
 
     /// Sends the snapshot of `name` to its backup node, unless that has it or is receiving it.
-    fn send_copy(&mut self, name: &Name, tables: Tables<'_>, out: &mut Outbox) {
+    fn send_copy(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         let Some(snapshot) = self.snapshots.get(name) else { return };
-        let Some(keeper) = self.backup_nodes.choose(name, self.me, tables) else { return };
-        if published_snapshot(tables.gossip, keeper, name) >= Some(snapshot.kept) {
+        let Some(backup_node) = self.backup_nodes.choose(name, self.me, view) else { return };
+        if published_snapshot(view.gossip, backup_node, name) >= Some(snapshot.kept) {
             return;
         }
         let under_way =
-            |copy: &SnapshotUpload| copy.version == snapshot.kept && copy.sending.to == keeper;
+            |copy: &SnapshotUpload| copy.version == snapshot.kept && copy.sending.to == backup_node;
         if self.uploads.get(name).is_some_and(under_way) {
             return;
         }
         let id = transfer(out);
-        let mut sending = OutgoingTransfer::new(keeper, id, snapshot.state.clone());
-        send(keeper, MigrationMessage::Keep { id, name: name.clone(), kept: snapshot.kept }, out);
+        let mut sending = OutgoingTransfer::new(backup_node, id, snapshot.state.clone());
+        send(
+            backup_node,
+            MigrationMessage::StoreSnapshot { id, name: name.clone(), kept: snapshot.kept },
+            out,
+        );
         sending.advance(out);
         let copying = SnapshotUpload { id, version: snapshot.kept, sending, last_confirmed: None };
         self.uploads.insert(name.clone(), copying);
@@ -223,15 +227,15 @@ impl SnapshotCopies {
         from: NodeId,
         id: TransferId,
         name: Name,
-        kept: SnapshotVersion,
+        version: SnapshotVersion,
         out: &mut Outbox,
     ) {
         self.incoming.retain(|(node, _), (other, _, _)| *node != from || *other != name);
-        if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.kept >= kept) {
+        if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.kept >= version) {
             let reason = "a later copy is kept here".to_owned();
             return send(from, MigrationMessage::Failed { id, reason }, out);
         }
-        self.incoming.insert((from, id), (name, kept, IncomingTransfer::default()));
+        self.incoming.insert((from, id), (name, version, IncomingTransfer::default()));
     }
 
     /// Handles a request for the snapshot of `name`.
@@ -251,22 +255,22 @@ impl SnapshotCopies {
         from: NodeId,
         id: TransferId,
         chunk: Chunk<'_>,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         if let Some((name, kept, receiving)) = self.incoming.get_mut(&(from, id)) {
             match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
-                ChunkResult::Part(bytes) => send(from, MigrationMessage::Got { id, bytes }, out),
+                ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
                 ChunkResult::TooLong => drop(self.incoming.remove(&(from, id))),
                 ChunkResult::Whole(state) => {
                     let name = name.clone();
                     let kept = *kept;
                     self.incoming.remove(&(from, id));
-                    send(from, MigrationMessage::Got { id, bytes: chunk.total }, out);
+                    send(from, MigrationMessage::Ack { id, bytes: chunk.total }, out);
                     let snapshot = Snapshot { kept, state };
                     // The published record of this node shows that the snapshot is stored.
                     if !self.store(&name, snapshot, out) {
-                        self.refuse(tables.now, from, name, out);
+                        self.refuse(view.now, from, name, out);
                     }
                 }
             }
@@ -277,9 +281,9 @@ impl SnapshotCopies {
         else {
             return;
         };
-        fetching.last_message = tables.now.at;
+        fetching.last_message = view.now.at;
         match fetching.state.append_chunk(chunk.at, chunk.total, chunk.bytes) {
-            ChunkResult::Part(bytes) => send(from, MigrationMessage::Got { id, bytes }, out),
+            ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
             ChunkResult::TooLong => {
                 fetching.failed.insert(from);
                 fetching.last_message = Instant(0);
@@ -304,12 +308,12 @@ impl SnapshotCopies {
         &mut self,
         from: NodeId,
         name: &Name,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        self.backup_nodes.on_refusal(name.clone(), from, tables.now.at);
+        self.backup_nodes.on_refusal(name.clone(), from, view.now.at);
         self.uploads.remove(name);
-        self.send_copy(name, tables, out);
+        self.send_copy(name, view, out);
     }
 
     /// Handles an acknowledgement of the receiver.
@@ -330,7 +334,7 @@ impl SnapshotCopies {
         self.serving.remove(&(from, id));
         for fetching in self.fetching.values_mut().filter(|fetching| fetching.id == id) {
             fetching.failed.insert(from);
-            fetching.last_message = now.at.ago(Self::SILENCE);
+            fetching.last_message = now.at.ago(Self::RETRY_TIMEOUT);
         }
     }
 
@@ -345,9 +349,9 @@ impl SnapshotCopies {
     }
 
     /// Repeats requests that timed out, and checks the snapshots periodically.
-    pub(super) fn on_timeout(&mut self, now: Now, tables: Tables<'_>, out: &mut Outbox) {
+    pub(super) fn on_timeout(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
         let silent =
-            |fetching: &SnapshotFetch| now.at.since(fetching.last_message) >= Self::SILENCE;
+            |fetching: &SnapshotFetch| now.at.since(fetching.last_message) >= Self::RETRY_TIMEOUT;
         let late = self.fetching.extract_if(.., |_, fetching| silent(fetching));
         let late: Vec<(Name, SnapshotFetch)> = late.collect();
         for (name, mut fetching) in late {
@@ -360,34 +364,35 @@ impl SnapshotCopies {
                 fetching.epoch,
                 fetching.failed,
                 fetching.timeouts,
-                tables,
+                view,
                 out,
             );
         }
         if self.sweep_at <= now.at {
             self.sweep_at = now.at + Self::SWEEP_INTERVAL;
-            self.sweep(tables, out);
+            self.sweep(view, out);
         }
     }
 
     /// Returns the time at which [`Self::on_timeout`] is due.
     pub(super) fn next_timeout(&self) -> Instant {
-        let waiting = self.fetching.values().map(|fetching| fetching.last_message + Self::SILENCE);
+        let waiting =
+            self.fetching.values().map(|fetching| fetching.last_message + Self::RETRY_TIMEOUT);
         waiting.fold(self.sweep_at, Instant::min)
     }
 }
 
 /// Returns the newest snapshot of `name` on a live node, and that node.
-pub(super) fn newest(name: &Name, tables: Tables<'_>) -> Option<(SnapshotVersion, NodeId)> {
-    let mut all = snapshot_holders(name, tables);
-    all.retain(|(_, node)| tables.membership.is_present(*node));
+pub(super) fn newest(name: &Name, view: LocalView<'_>) -> Option<(SnapshotVersion, NodeId)> {
+    let mut all = snapshot_holders(name, view);
+    all.retain(|(_, node)| view.membership.is_present(*node));
     all.into_iter().max()
 }
 
 /// Returns every member that publishes a snapshot of `name`, live or not.
-fn snapshot_holders(name: &Name, tables: Tables<'_>) -> Vec<(SnapshotVersion, NodeId)> {
-    let kept = |(node, _)| Some((published_snapshot(tables.gossip, node, name)?, node));
-    tables.roster.iter().filter_map(kept).collect()
+fn snapshot_holders(name: &Name, view: LocalView<'_>) -> Vec<(SnapshotVersion, NodeId)> {
+    let kept = |(node, _)| Some((published_snapshot(view.gossip, node, name)?, node));
+    view.roster.iter().filter_map(kept).collect()
 }
 
 fn published_snapshot(gossip: &GossipState, node: NodeId, name: &Name) -> Option<SnapshotVersion> {

@@ -20,7 +20,7 @@ use crate::{
     outbox::{InternalEvent, Outbox},
     records::{DrainProgress, MigrationFailure},
     supervision::{
-        DesiredState, Tables, desired_state, moves_by_hand_off, placement::PlacementCandidate,
+        DesiredState, LocalView, desired_state, moves_by_hand_off, placement::PlacementCandidate,
     },
 };
 
@@ -138,11 +138,11 @@ impl Evacuation {
         now: Now,
         me: NodeId,
         outgoing: &mut OutgoingHandOffs,
-        sight: MigrationContext<'_>,
+        context: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
-        let tables = sight.tables;
-        let held = tables.gossip.agents_of(me).map(|(name, status)| (name, status.phase));
+        let view = context.view;
+        let held = view.gossip.agents_of(me).map(|(name, status)| (name, status.phase));
         let mut held: Vec<(&Name, AgentPhase)> = held.collect();
         self.retries.retain(|_, at| *at > now.at);
         self.count_stopped(&held);
@@ -152,17 +152,16 @@ impl Evacuation {
             }
             held.retain(|(name, _)| {
                 let is_going = self.stopping.contains(*name) || outgoing.get(name).is_some();
-                let leaves =
-                    desired_state(tables.gossip, name).is_some_and(|wanted| match before {
-                        HandOverReason::Sleep => !travels_from(me, &wanted, tables),
-                        HandOverReason::Departure => wanted.intent.owner != me,
-                    });
-                is_going || leaves && sight.successor(name, me).is_some()
+                let leaves = desired_state(view.gossip, name).is_some_and(|desired| match before {
+                    HandOverReason::Sleep => !travels_from(me, &desired, view),
+                    HandOverReason::Departure => desired.intent.owner != me,
+                });
+                is_going || leaves && context.successor(name, me).is_some()
             });
             if held.is_empty() {
                 self.is_published = true;
                 if self.moved > 0 {
-                    out.fact(EventKind::Drained { moved: self.moved });
+                    out.event(EventKind::Drained { moved: self.moved });
                 }
                 return out.internal_event(InternalEvent::HandedOver);
             }
@@ -170,13 +169,14 @@ impl Evacuation {
         if held.is_empty() {
             if !self.is_published {
                 self.is_published = true;
-                out.fact(EventKind::Drained { moved: self.moved });
+                out.event(EventKind::Drained { moved: self.moved });
             }
             return;
         }
         self.is_published = false;
         let late = self.is_late(now);
-        let places: Vec<_> = sight.places().into_iter().filter(|place| place.node != me).collect();
+        let candidates: Vec<_> =
+            context.candidates().into_iter().filter(|candidate| candidate.node != me).collect();
         for (name, phase) in held {
             let on_their_way = outgoing.count(HandOffCause::Evacuated) + self.stopping.len();
             if on_their_way >= Self::MAX_CONCURRENT
@@ -190,7 +190,7 @@ impl Evacuation {
             // Only the target can end a hand-off once it may run the agent.
             let wait = if late { outgoing.may_run_at_target(name) } else { busy || going };
             if !wait {
-                self.evacuate(name, phase, &places, outgoing, sight, out);
+                self.evacuate(name, phase, &candidates, outgoing, context, out);
             }
         }
     }
@@ -207,37 +207,37 @@ impl Evacuation {
         &mut self,
         name: &Name,
         phase: AgentPhase,
-        places: &[PlacementCandidate<'_>],
+        candidates: &[PlacementCandidate<'_>],
         outgoing: &mut OutgoingHandOffs,
-        sight: MigrationContext<'_>,
+        context: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
-        let tables = sight.tables;
-        let now = tables.now;
+        let view = context.view;
+        let now = view.now;
         let me = outgoing.me;
         let late = self.is_late(now);
-        let Some(wanted) = desired_state(tables.gossip, name) else { return };
+        let Some(desired) = desired_state(view.gossip, name) else { return };
         let leaves = matches!(self.until, EvacuationDeadline::Leave(_));
-        let stays = leaves && travels_from(me, &wanted, tables);
-        let to = sight.choose(name, places).filter(|_| !stays);
-        let supports_hand_off = to.is_some_and(|to| moves_by_hand_off(name, me, to, tables));
+        let stays = leaves && travels_from(me, &desired, view);
+        let to = context.choose(name, candidates).filter(|_| !stays);
+        let supports_hand_off = to.is_some_and(|to| moves_by_hand_off(name, me, to, view));
         // The agent runs elsewhere, and the instance here finishes its requests.
         let is_replaced = phase == AgentPhase::Migrating && outgoing.get(name).is_none();
         let ends_soon = phase == AgentPhase::Arriving || is_replaced;
         if phase == AgentPhase::Stopping || (ends_soon && !late) {
             return;
         }
-        let failure = snapshot_failure(me, name, tables);
+        let failure = snapshot_failure(me, name, view);
         if let Some(reason) = failure.clone().filter(|_| !leaves) {
             return self.schedule_retry(now, name.clone(), reason);
         }
         let alone = leaves && (to.is_none() || failure.is_some());
-        if late || alone || !supports_hand_off && (to.is_some() || !wanted.intent.run) {
+        if late || alone || !supports_hand_off && (to.is_some() || !desired.intent.run) {
             self.stopping.insert(name.clone());
             out.internal_event(InternalEvent::AgentReleased(name.clone()));
         } else if let Some(to) = to.filter(|_| supports_hand_off) {
             if phase == AgentPhase::Running && outgoing.len() < Self::MAX_CONCURRENT {
-                outgoing.begin(now, name, to, HandOffCause::Evacuated, tables, out);
+                outgoing.begin(now, name, to, HandOffCause::Evacuated, view, out);
             }
         } else {
             self.schedule_retry(now, name.clone(), "no eligible node".to_owned());
@@ -246,6 +246,6 @@ impl Evacuation {
 }
 
 /// Returns `true` if an agent travels with the computer of `me`.
-fn travels_from(me: NodeId, wanted: &DesiredState<'_>, tables: Tables<'_>) -> bool {
-    wanted.intent.pin == Some(me) && wanted.travels(tables)
+fn travels_from(me: NodeId, desired: &DesiredState<'_>, view: LocalView<'_>) -> bool {
+    desired.intent.pin == Some(me) && desired.travels(view)
 }

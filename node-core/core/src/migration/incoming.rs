@@ -79,7 +79,7 @@ pub(super) struct IncomingHandOffs {
 impl IncomingHandOffs {
     /// Timeout for a silent source while the instance waits for its state; a source sends twice a
     /// second.
-    const SILENCE: Duration = Duration::from_secs(5);
+    const SOURCE_TIMEOUT: Duration = Duration::from_secs(5);
     /// Number of remembered results: a source asks twice a second until it has the result, so few
     /// are ever needed.
     const ENDED_CAPACITY: usize = 4_096;
@@ -96,17 +96,17 @@ impl IncomingHandOffs {
         name: &Name,
         generation: u64,
         closed: bool,
-        sight: MigrationContext<'_>,
+        context: MigrationContext<'_>,
     ) -> Option<String> {
-        let tables = sight.tables;
-        let Some(wanted) = desired_state(tables.gossip, name) else {
+        let view = context.view;
+        let Some(desired) = desired_state(view.gossip, name) else {
             return Some("the node does not know the agent yet".to_owned());
         };
         if closed {
             return Some("the node is stopping".to_owned());
         }
-        let intent = &wanted.intent;
-        let is_movable = wanted.spec.hands_over_state() || wanted.spec.may_overlap();
+        let intent = &desired.intent;
+        let is_movable = desired.spec.hands_over_state() || desired.spec.may_overlap();
         if !intent.run || intent.generation > generation || !is_movable {
             return Some("a newer request replaced the move".to_owned());
         }
@@ -114,12 +114,12 @@ impl IncomingHandOffs {
             return Some("too many agents are moving to the node".to_owned());
         }
         let here = self.all.values().any(|incoming| incoming.name == *name);
-        if here || status_of(tables.gossip, self.me, name).is_some() {
+        if here || status_of(view.gossip, self.me, name).is_some() {
             return Some("the node already runs the agent".to_owned());
         }
-        let places = sight.places();
-        let me = places.iter().find(|place| place.node == self.me)?;
-        let reasons = exclusions_of(tables.gossip, &wanted, me);
+        let candidates = context.candidates();
+        let me = candidates.iter().find(|candidate| candidate.node == self.me)?;
+        let reasons = exclusions_of(view.gossip, &desired, me);
         let reasons: Vec<String> = reasons.iter().map(ToString::to_string).collect();
         (!reasons.is_empty()).then(|| reasons.join("; "))
     }
@@ -130,15 +130,15 @@ impl IncomingHandOffs {
         from: NodeId,
         offer: HandOffOffer,
         closed: bool,
-        sight: MigrationContext<'_>,
+        context: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
         let HandOffOffer { id, name, epoch, generation } = offer;
-        let now = sight.tables.now;
+        let now = context.view.now;
         if self.all.contains_key(&(from, id)) || self.ended(from, id).is_some() {
             return self.on_ask(now, from, id, out);
         }
-        if let Some(reason) = self.refusal(&name, generation, closed, sight) {
+        if let Some(reason) = self.refusal(&name, generation, closed, context) {
             return self.end((from, id), MigrationMessage::Failed { id, reason }, out);
         }
         out.observe_epoch(now, epoch, from);
@@ -146,7 +146,7 @@ impl IncomingHandOffs {
         out.internal_event(InternalEvent::Arrives(name.clone(), epoch, generation));
         let incoming = IncomingHandOff {
             from,
-            restores_state: supports_hand_off(&name, sight.tables),
+            restores_state: supports_hand_off(&name, context.view),
             name,
             epoch,
             generation,
@@ -164,7 +164,7 @@ impl IncomingHandOffs {
             let answer = match &incoming.stage {
                 IncomingStage::Warming => MigrationMessage::Accept { id },
                 IncomingStage::Warm(state) if state.received_bytes() > 0 => {
-                    MigrationMessage::Lacks { id, after: state.received_bytes() }
+                    MigrationMessage::Resend { id, after: state.received_bytes() }
                 }
                 IncomingStage::Warm(_) => MigrationMessage::Ready { id },
                 // The result follows as soon as it is known.
@@ -194,7 +194,7 @@ impl IncomingHandOffs {
         let IncomingStage::Warm(receiving) = &mut incoming.stage else { return (true, None) };
         match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
             ChunkResult::Part(bytes) => {
-                send(from, MigrationMessage::Got { id, bytes }, out);
+                send(from, MigrationMessage::Ack { id, bytes }, out);
                 (true, None)
             }
             ChunkResult::TooLong => {
@@ -236,12 +236,12 @@ impl IncomingHandOffs {
         &mut self,
         name: &Name,
         epoch: Epoch,
-        said: Option<RecordVersion>,
+        version: Option<RecordVersion>,
         out: &mut Outbox,
     ) {
-        if let (Some(((from, id), _)), Some(said)) = (self.find(name, epoch), said) {
+        if let (Some(((from, id), _)), Some(version)) = (self.find(name, epoch), version) {
             self.all.remove(&(from, id));
-            self.end((from, id), MigrationMessage::Done { id, said }, out);
+            self.end((from, id), MigrationMessage::Done { id, version }, out);
         }
     }
 
@@ -270,8 +270,9 @@ impl IncomingHandOffs {
 
     /// Ends incomplete hand-offs whose source is silent.
     pub(super) fn on_timeout(&mut self, now: Now, out: &mut Outbox) {
-        let silent =
-            |incoming: &IncomingHandOff| now.at.since(incoming.last_message) >= Self::SILENCE;
+        let silent = |incoming: &IncomingHandOff| {
+            now.at.since(incoming.last_message) >= Self::SOURCE_TIMEOUT
+        };
         self.discard_where(silent, "the state did not arrive in time", out);
     }
 
@@ -281,30 +282,30 @@ impl IncomingHandOffs {
             .all
             .values()
             .filter(|incoming| !matches!(incoming.stage, IncomingStage::Restoring));
-        waiting.map(|incoming| incoming.last_message + Self::SILENCE).min()
+        waiting.map(|incoming| incoming.last_message + Self::SOURCE_TIMEOUT).min()
     }
 
     fn discard_where(
         &mut self,
         which: impl Fn(&IncomingHandOff) -> bool,
-        why: &str,
+        reason: &str,
         out: &mut Outbox,
     ) {
         let found = self.all.iter().filter(|(_, incoming)| which(incoming));
         let found: Vec<_> = found.map(|(key, _)| *key).collect();
         for key in found {
-            self.discard(key, why, out);
+            self.discard(key, reason, out);
         }
     }
 
     /// Ends an incomplete hand-off; an instance that has its state already keeps it.
-    fn discard(&mut self, key: (NodeId, TransferId), why: &str, out: &mut Outbox) {
+    fn discard(&mut self, key: (NodeId, TransferId), reason: &str, out: &mut Outbox) {
         let waits =
             |incoming: &&IncomingHandOff| !matches!(incoming.stage, IncomingStage::Restoring);
         let Some(incoming) = self.all.get(&key).filter(waits) else { return };
         out.internal_event(InternalEvent::ArrivalCancelled(incoming.name.clone(), incoming.epoch));
         self.all.remove(&key);
-        self.end(key, MigrationMessage::Failed { id: key.1, reason: why.to_owned() }, out);
+        self.end(key, MigrationMessage::Failed { id: key.1, reason: reason.to_owned() }, out);
     }
 
     fn end(&mut self, key: (NodeId, TransferId), how: MigrationMessage, out: &mut Outbox) {

@@ -28,7 +28,7 @@ use crate::{
         ForwardingRecord, MigrationStatus, NodeRecord, NodeRecordKey, Scheduling, SharedKey,
         SharedValue, Snapshot, SnapshotVersion,
     },
-    supervision::{Tables, desired_state, freeze_of, status_of},
+    supervision::{LocalView, desired_state, freeze_of, status_of},
 };
 
 /// All migrations of agents and transfers of snapshots that involve this node.
@@ -77,10 +77,10 @@ impl Migration {
     }
 
     /// Publishes the versions of the snapshots on disk, and continues a drain.
-    pub fn begin(&mut self, now: Now, tables: Tables<'_>, out: &mut Outbox) {
+    pub fn begin(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
         self.copies.publish_versions(out);
-        self.returns.begin(tables);
-        self.on_scheduling(now, self.me, tables, out);
+        self.returns.begin(view);
+        self.on_scheduling(now, self.me, view, out);
     }
 
     /// Returns the version of the snapshot of `name` on this node.
@@ -109,8 +109,10 @@ impl Migration {
         let open = self.outgoing.len() > 0;
         !open
             && gossip.records_of(self.me).all(|(_, value)| {
-                let NodeRecord::Moved(ForwardingRecord { to, said }) = value else { return true };
-                !membership.is_present(*to) || gossip.agent_records_version(*to) >= Some(*said)
+                let NodeRecord::Moved(ForwardingRecord { to, version }) = value else {
+                    return true;
+                };
+                !membership.is_present(*to) || gossip.agent_records_version(*to) >= Some(*version)
             })
     }
 
@@ -119,7 +121,7 @@ impl Migration {
         &mut self,
         now: Now,
         event: &InternalEvent,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         self.dirty = true;
@@ -129,11 +131,11 @@ impl Migration {
         )]
         match event {
             InternalEvent::AgentAwaitsState(name, epoch) => {
-                self.copies.on_instance_start(name, *epoch, tables, out);
+                self.copies.on_instance_start(name, *epoch, view, out);
             }
             InternalEvent::AgentRunning(spec, epoch) => {
-                let said = tables.gossip.agent_records_version(self.me);
-                self.incoming.on_instance_running(&spec.name, *epoch, said, out);
+                let version = view.gossip.agent_records_version(self.me);
+                self.incoming.on_instance_running(&spec.name, *epoch, version, out);
             }
             InternalEvent::ArrivalFailed(name, epoch, reason) => {
                 self.incoming.on_failed(name, *epoch, reason, out);
@@ -142,28 +144,28 @@ impl Migration {
                 self.outgoing.on_instance_end(name, *epoch, out);
                 self.copies.on_instance_end(name, *epoch);
                 self.incoming.on_failed(name, *epoch, "the agent stopped before it ran", out);
-                self.state_conflicts.on_instance_end(name, *epoch, tables, out);
+                self.state_conflicts.on_instance_end(name, *epoch, view, out);
             }
             InternalEvent::ClaimLost { name, epoch, winner } => {
-                self.on_claim_lost(name, *epoch, *winner, tables);
-                self.outgoing.on_overtaken(name, tables, out);
+                self.on_claim_lost(name, *epoch, *winner, view);
+                self.outgoing.on_overtaken(name, view, out);
             }
             InternalEvent::RecordChanged(node, NodeRecordKey::Agent(name)) if *node != self.me => {
-                self.end_if_overtaken(*node, name, tables, out);
+                self.end_if_overtaken(*node, name, view, out);
             }
             InternalEvent::LivenessChanged(node, Liveness::Present) => {
                 self.new_node_checks.on_open(now, *node);
-                self.returns.on_open(*node, tables);
+                self.returns.on_open(*node, view);
             }
             InternalEvent::LivenessChanged(node, Liveness::Absent) => {
-                self.on_node_down(*node, tables, out);
+                self.on_node_down(*node, view, out);
             }
             InternalEvent::SharedChanged(SharedKey::Intent(name)) => {
-                self.on_intent(name, tables, out);
+                self.on_intent(name, view, out);
             }
-            InternalEvent::SharedChanged(SharedKey::Freeze) => self.on_freeze(now, tables),
+            InternalEvent::SharedChanged(SharedKey::Freeze) => self.on_freeze(now, view),
             InternalEvent::SharedChanged(SharedKey::Scheduling(node)) => {
-                self.on_scheduling(now, *node, tables, out);
+                self.on_scheduling(now, *node, view, out);
             }
             _ => {}
         }
@@ -171,10 +173,10 @@ impl Migration {
 
     /// Queues the state of an instance that lost its name, unless the state was handed off. No program
     /// can merge two data folders: their lineage decides.
-    fn on_claim_lost(&mut self, name: &Name, epoch: Epoch, winner: NodeId, tables: Tables<'_>) {
-        let own = status_of(tables.gossip, self.me, name).is_some_and(|it| it.epoch == epoch);
+    fn on_claim_lost(&mut self, name: &Name, epoch: Epoch, winner: NodeId, view: LocalView<'_>) {
+        let own = status_of(view.gossip, self.me, name).is_some_and(|it| it.epoch == epoch);
         let supports_hand_off =
-            desired_state(tables.gossip, name).is_some_and(|wanted| wanted.spec.handoff.state);
+            desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state);
         if own && supports_hand_off && !self.outgoing.may_run_at_target(name) {
             let newest = self.copies.get(name).filter(|snapshot| snapshot.kept.epoch == epoch);
             let state = newest.map(|snapshot| snapshot.state.clone());
@@ -187,38 +189,38 @@ impl Migration {
         &mut self,
         node: NodeId,
         name: &Name,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         if self.outgoing.get(name).is_some_and(|outgoing| outgoing.to == node)
-            && status_of(tables.gossip, node, name)
+            && status_of(view.gossip, node, name)
                 .is_some_and(|status| status.phase == AgentPhase::Running)
         {
-            self.outgoing.on_overtaken(name, tables, out);
+            self.outgoing.on_overtaken(name, view, out);
         }
     }
 
-    fn on_node_down(&mut self, node: NodeId, tables: Tables<'_>, out: &mut Outbox) {
+    fn on_node_down(&mut self, node: NodeId, view: LocalView<'_>, out: &mut Outbox) {
         self.new_node_checks.on_node_down(node);
         self.returns.on_node_down(node);
         self.copies.on_node_down(node);
         self.state_conflicts.on_node_down(node);
         self.incoming.on_node_down(node, out);
         let newer = |name: &Name, epoch: Epoch| {
-            newest(name, tables).is_some_and(|(kept, _)| kept.epoch > epoch)
+            newest(name, view).is_some_and(|(kept, _)| kept.epoch > epoch)
         };
-        self.outgoing.on_node_down(tables.now, node, newer, out);
+        self.outgoing.on_node_down(view.now, node, newer, out);
     }
 
     /// Queues a hand-off if the agent was pinned to another node, in place of an earlier one.
-    fn on_intent(&mut self, name: &Name, tables: Tables<'_>, out: &mut Outbox) {
-        let status = status_of(tables.gossip, self.me, name);
-        let (Some(status), Some(wanted)) = (status, desired_state(tables.gossip, name)) else {
+    fn on_intent(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
+        let status = status_of(view.gossip, self.me, name);
+        let (Some(status), Some(desired)) = (status, desired_state(view.gossip, name)) else {
             self.pinned_elsewhere.remove(name);
             return;
         };
-        let spec = wanted.spec;
-        let intent = &wanted.intent;
+        let spec = desired.spec;
+        let intent = &desired.intent;
         if let Some(pin) = intent.pin {
             self.outgoing.on_pinned(name, pin, out);
         }
@@ -235,22 +237,22 @@ impl Migration {
     }
 
     /// Lets agents move to nodes that joined during a freeze, once placement resumes.
-    fn on_freeze(&mut self, now: Now, tables: Tables<'_>) {
-        if freeze_of(tables.gossip).is_none() {
-            let others = tables.roster.iter().map(|(node, _)| node).filter(|node| *node != self.me);
-            for node in others.filter(|node| tables.membership.is_present(*node)) {
+    fn on_freeze(&mut self, now: Now, view: LocalView<'_>) {
+        if freeze_of(view.gossip).is_none() {
+            let others = view.roster.iter().map(|(node, _)| node).filter(|node| *node != self.me);
+            for node in others.filter(|node| view.membership.is_present(*node)) {
                 self.new_node_checks.on_open(now, node);
-                self.returns.on_open(node, tables);
+                self.returns.on_open(node, view);
             }
         }
     }
 
-    fn on_scheduling(&mut self, now: Now, node: NodeId, tables: Tables<'_>, out: &mut Outbox) {
-        let Scheduling { cordoned, drain_until } = scheduling_of(tables, node);
+    fn on_scheduling(&mut self, now: Now, node: NodeId, view: LocalView<'_>, out: &mut Outbox) {
+        let Scheduling { cordoned, drain_until } = scheduling_of(view, node);
         if node != self.me {
-            if !cordoned && tables.membership.is_present(node) {
+            if !cordoned && view.membership.is_present(node) {
                 self.new_node_checks.on_open(now, node);
-                self.returns.on_open(node, tables);
+                self.returns.on_open(node, view);
             }
             return;
         }
@@ -290,10 +292,10 @@ impl Migration {
     }
 
     /// Accepts agents again after a hand-over, or continues the drain that it interrupted.
-    pub fn end_hand_over(&mut self, tables: Tables<'_>, out: &mut Outbox) {
+    pub fn end_hand_over(&mut self, view: LocalView<'_>, out: &mut Outbox) {
         if self.is_handing_over() {
             self.evacuation = None;
-            self.on_scheduling(tables.now, self.me, tables, out);
+            self.on_scheduling(view.now, self.me, view, out);
             self.publish_status(out);
         }
     }
@@ -303,54 +305,54 @@ impl Migration {
         &mut self,
         now: Now,
         from: NodeId,
-        said: MigrationMessage,
-        sight: MigrationContext<'_>,
+        message: MigrationMessage,
+        context: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
-        let tables = sight.tables;
+        let view = context.view;
         self.dirty = true;
-        if self.outgoing.on_move(now, from, &said, out) {
+        if self.outgoing.on_move(now, from, &message, out) {
             return;
         }
-        match said {
+        match message {
             MigrationMessage::Offer { id, name, epoch, generation } => {
                 let offer = super::incoming::HandOffOffer { id, name, epoch, generation };
-                self.incoming.on_offer(from, offer, self.is_closed(), sight, out);
+                self.incoming.on_offer(from, offer, self.is_closed(), context, out);
             }
-            MigrationMessage::Piece { id, at, total, bytes } => {
+            MigrationMessage::Chunk { id, at, total, bytes } => {
                 let chunk = super::transfer::Chunk { at, total, bytes: &bytes.0 };
                 let (mine, arrival) = self.incoming.on_chunk(now, from, id, chunk, out);
                 if !mine {
-                    self.copies.on_chunk(from, id, chunk, tables, out);
-                    self.state_conflicts.on_chunk(from, id, chunk, tables, out);
+                    self.copies.on_chunk(from, id, chunk, view, out);
+                    self.state_conflicts.on_chunk(from, id, chunk, view, out);
                 }
                 if let Some(arrival) = arrival {
-                    let life = (arrival.epoch, arrival.generation);
-                    self.copies.store_snapshot(&arrival.name, life, arrival.state, tables, out);
+                    let instance = (arrival.epoch, arrival.generation);
+                    self.copies.store_snapshot(&arrival.name, instance, arrival.state, view, out);
                 }
             }
             MigrationMessage::Ask { id } => self.incoming.on_ask(now, from, id, out),
             MigrationMessage::Cancel { id } => self.incoming.on_cancel(from, id, out),
-            MigrationMessage::Keep { id, name, kept } => {
+            MigrationMessage::StoreSnapshot { id, name, kept } => {
                 self.copies.on_store_request(from, id, name, kept, out);
             }
             MigrationMessage::Fetch { id, name } => self.copies.on_fetch(from, id, &name, out),
-            MigrationMessage::Got { id, bytes } => {
+            MigrationMessage::Ack { id, bytes } => {
                 self.copies.on_ack(from, id, bytes, out);
                 self.state_conflicts.on_ack(from, id, bytes, out);
             }
             MigrationMessage::Merge { id, name, epoch } => {
-                self.state_conflicts.on_offer(from, id, name, epoch, tables);
+                self.state_conflicts.on_offer(from, id, name, epoch, view);
             }
             MigrationMessage::Failed { id, .. } => self.copies.on_failed(now, from, id, out),
             MigrationMessage::NoRoom { name } => {
-                self.copies.on_refusal(from, &name, tables, out);
+                self.copies.on_refusal(from, &name, view, out);
             }
             // The instance is ready for a hand-off that was abandoned.
             MigrationMessage::Accept { id } | MigrationMessage::Ready { id } => {
                 crate::migration::transfer::send(from, MigrationMessage::Cancel { id }, out);
             }
-            MigrationMessage::Lacks { .. } | MigrationMessage::Done { .. } => {}
+            MigrationMessage::Resend { .. } | MigrationMessage::Done { .. } => {}
         }
     }
 
@@ -378,11 +380,11 @@ impl Migration {
         name: &Name,
         epoch: Epoch,
         state: AgentState,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        self.state_conflicts.on_snapshot(name, epoch, &state, tables, out);
-        self.copies.on_snapshot(name, epoch, state, tables, out);
+        self.state_conflicts.on_snapshot(name, epoch, &state, view, out);
+        self.copies.on_snapshot(name, epoch, state, view, out);
     }
 
     /// Assigns the records of this step to write `ticket`.
@@ -403,28 +405,28 @@ impl Migration {
     }
 
     /// Runs expired timers.
-    pub fn on_timeout(&mut self, now: Now, sight: MigrationContext<'_>, out: &mut Outbox) {
-        let tables = sight.tables;
-        self.outgoing.on_timeout(now, tables, out);
+    pub fn on_timeout(&mut self, now: Now, context: MigrationContext<'_>, out: &mut Outbox) {
+        let view = context.view;
+        self.outgoing.on_timeout(now, view, out);
         self.incoming.on_timeout(now, out);
-        self.copies.on_timeout(now, tables, out);
-        self.state_conflicts.on_timeout(tables, out);
+        self.copies.on_timeout(now, view, out);
+        self.state_conflicts.on_timeout(view, out);
         self.dirty = true;
-        self.advance(now, sight, out);
+        self.advance(now, context, out);
     }
 
     /// Returns the time at which [`Self::on_timeout`] is due.
     #[must_use]
-    pub fn next_timeout(&self, tables: Tables<'_>) -> Instant {
+    pub fn next_timeout(&self, view: LocalView<'_>) -> Instant {
         let own = match &self.evacuation {
-            Some(evacuation) => [evacuation.next_timeout(tables.now), None],
+            Some(evacuation) => [evacuation.next_timeout(view.now), None],
             None => [
                 self.new_node_checks
                     .next_timeout()
                     .into_iter()
                     .chain(self.returns.next_timeout())
                     .min(),
-                self.planned.next_timeout(&self.outgoing, tables),
+                self.planned.next_timeout(&self.outgoing, view),
             ],
         };
         let others = [
@@ -436,8 +438,8 @@ impl Migration {
     }
 
     /// Starts the migrations that are due, and publishes their progress.
-    pub fn advance(&mut self, now: Now, sight: MigrationContext<'_>, out: &mut Outbox) {
-        let tables = sight.tables;
+    pub fn advance(&mut self, now: Now, context: MigrationContext<'_>, out: &mut Outbox) {
+        let view = context.view;
         if !std::mem::take(&mut self.dirty) {
             return;
         }
@@ -452,32 +454,32 @@ impl Migration {
                 (HandOffCause::Planned | HandOffCause::Asked | HandOffCause::Joined, _) => {}
             }
         }
-        self.start_requested_moves(now, tables, out);
+        self.start_requested_moves(now, view, out);
         if let Some(evacuation) = &mut self.evacuation {
-            evacuation.advance(now, self.me, &mut self.outgoing, sight, out);
+            evacuation.advance(now, self.me, &mut self.outgoing, context, out);
         } else {
             self.new_node_checks.advance(
                 now,
                 self.me,
                 &mut self.outgoing,
                 &mut self.planned,
-                sight,
+                context,
                 out,
             );
-            self.returns.advance(now, &mut self.outgoing, sight, out);
-            self.planned.advance(now, self.me, &mut self.outgoing, sight, out);
+            self.returns.advance(now, &mut self.outgoing, context, out);
+            self.planned.advance(now, self.me, &mut self.outgoing, context, out);
         }
         self.publish_status(out);
     }
 
-    fn start_requested_moves(&mut self, now: Now, tables: Tables<'_>, out: &mut Outbox) {
+    fn start_requested_moves(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
         let me = self.me;
         let outgoing = &self.outgoing;
         let is_free = |name: &Name, to: NodeId| {
-            !tables.membership.is_present(to) || status_of(tables.gossip, to, name).is_none()
+            !view.membership.is_present(to) || status_of(view.gossip, to, name).is_none()
         };
         let ready = self.pinned_elsewhere.extract_if(.., |name, to| {
-            let status = status_of(tables.gossip, me, name);
+            let status = status_of(view.gossip, me, name);
             // A starting agent is awaited, and so are the end of an earlier hand-off and that of an
             // earlier instance on the pinned node. Supervision places an ended agent there.
             status.is_none_or(|status| {
@@ -486,10 +488,10 @@ impl Migration {
             })
         });
         for (name, to) in ready.collect::<Vec<_>>() {
-            let here = status_of(tables.gossip, self.me, &name).is_some();
-            if here && !self.outgoing.begin(now, &name, to, HandOffCause::Asked, tables, out) {
+            let here = status_of(view.gossip, self.me, &name).is_some();
+            if here && !self.outgoing.begin(now, &name, to, HandOffCause::Asked, view, out) {
                 let reason = "the other node is offline".to_owned();
-                out.fact(EventKind::HandOverFailed { name, to, reason });
+                out.event(EventKind::HandOverFailed { name, to, reason });
             }
         }
     }
@@ -515,8 +517,8 @@ impl Migration {
 
 /// Returns the scheduling setting of a node.
 #[must_use]
-pub(crate) fn scheduling_of(tables: Tables<'_>, node: NodeId) -> Scheduling {
-    match tables.gossip.shared().get(&SharedKey::Scheduling(node)) {
+pub(crate) fn scheduling_of(view: LocalView<'_>, node: NodeId) -> Scheduling {
+    match view.gossip.shared().get(&SharedKey::Scheduling(node)) {
         Some(SharedValue::Scheduling(scheduling)) => **scheduling,
         Some(_) | None => Scheduling::default(),
     }

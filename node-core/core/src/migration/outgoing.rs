@@ -17,7 +17,7 @@ use crate::{
     migration::transfer::{OutgoingTransfer, send, transfer},
     outbox::{Effect, HandOffStep, InternalEvent, Outbox},
     records::{ForwardingRecord, NodeRecord, NodeRecordKey, RecordVersion},
-    supervision::{Tables, data_record, desired_state, moves_by_hand_off, status_of},
+    supervision::{LocalView, data_record, desired_state, moves_by_hand_off, status_of},
 };
 
 /// Reason of a hand-off.
@@ -90,7 +90,7 @@ pub(super) struct OutgoingHandOffs {
 impl OutgoingHandOffs {
     /// Number of published moves that may stay after their end until the next hand-off, so that an
     /// idle cluster sends nothing.
-    const POINTS: usize = 64;
+    const MAX_FORWARDING_RECORDS: usize = 64;
     /// Maximum time for the target to start the second instance; a program has ten seconds.
     const PREPARE_TIMEOUT: Duration = Duration::from_secs(15);
     /// Maximum time for the target to start a service, which runs here meanwhile. The target limits
@@ -139,22 +139,22 @@ impl OutgoingHandOffs {
         name: &Name,
         to: NodeId,
         cause: HandOffCause,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> bool {
-        let wanted = desired_state(tables.gossip, name).filter(|wanted| wanted.intent.run);
-        let status = status_of(tables.gossip, self.me, name);
-        let Some((wanted, status)) = wanted.zip(status) else { return false };
-        let supports_hand_off = moves_by_hand_off(name, self.me, to, tables);
+        let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run);
+        let status = status_of(view.gossip, self.me, name);
+        let Some((wanted, status)) = desired.zip(status) else { return false };
+        let supports_hand_off = moves_by_hand_off(name, self.me, to, view);
         let runs = status.phase == AgentPhase::Running;
         let free = !self.all.contains_key(name) && to != self.me;
-        if !supports_hand_off || !runs || !free || !tables.membership.is_present(to) {
+        if !supports_hand_off || !runs || !free || !view.membership.is_present(to) {
             return false;
         }
-        if let Some(reason) = snapshot_failure(self.me, name, tables) {
+        if let Some(reason) = snapshot_failure(self.me, name, view) {
             // An evacuation repeats the attempt, and reports the reason with its progress.
             if cause != HandOffCause::Evacuated {
-                out.fact(EventKind::HandOverFailed {
+                out.event(EventKind::HandOverFailed {
                     name: name.clone(),
                     to,
                     reason: reason.clone(),
@@ -209,15 +209,15 @@ impl OutgoingHandOffs {
         &mut self,
         now: Now,
         from: NodeId,
-        said: &MigrationMessage,
+        message: &MigrationMessage,
         out: &mut Outbox,
     ) -> bool {
         let (MigrationMessage::Accept { id }
         | MigrationMessage::Ready { id }
-        | MigrationMessage::Got { id, .. }
-        | MigrationMessage::Lacks { id, .. }
+        | MigrationMessage::Ack { id, .. }
+        | MigrationMessage::Resend { id, .. }
         | MigrationMessage::Done { id, .. }
-        | MigrationMessage::Failed { id, .. }) = said
+        | MigrationMessage::Failed { id, .. }) = message
         else {
             return false;
         };
@@ -228,7 +228,7 @@ impl OutgoingHandOffs {
         let name = name.clone();
         outgoing.query_at = now.at + Self::ASK_INTERVAL;
         #[expect(clippy::wildcard_enum_match_arm, reason = "an acceptance needs no answer")]
-        match said {
+        match message {
             MigrationMessage::Ready { .. }
                 if matches!(outgoing.stage, OutgoingStage::Preparing(_)) =>
             {
@@ -256,19 +256,21 @@ impl OutgoingHandOffs {
                     sending.resend_from(0, out);
                 }
             }
-            MigrationMessage::Got { bytes, .. } => {
+            MigrationMessage::Ack { bytes, .. } => {
                 if let OutgoingStage::Sending(sending) = &mut outgoing.stage {
                     sending.on_ack(*bytes, out);
                 }
                 self.report_sent_state(&name, out);
             }
-            MigrationMessage::Lacks { after, .. } => {
+            MigrationMessage::Resend { after, .. } => {
                 if let OutgoingStage::Sending(sending) = &mut outgoing.stage {
                     sending.resend_from(*after, out);
                 }
                 self.report_sent_state(&name, out);
             }
-            MigrationMessage::Done { said, .. } => self.done(now, &name, Some(*said), out),
+            MigrationMessage::Done { version: message, .. } => {
+                self.done(now, &name, Some(*message), out)
+            }
             MigrationMessage::Failed { reason, .. } => self.fail(&name, reason.clone(), out),
             _ => {}
         }
@@ -330,7 +332,7 @@ impl OutgoingHandOffs {
     }
 
     /// Handles a later instance on another node, seen before the confirmation of the target.
-    pub(super) fn on_overtaken(&mut self, name: &Name, tables: Tables<'_>, out: &mut Outbox) {
+    pub(super) fn on_overtaken(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         let Some(outgoing) = self.all.get(name).filter(|_| self.may_run_at_target(name)) else {
             return;
         };
@@ -338,13 +340,13 @@ impl OutgoingHandOffs {
             return;
         }
         let OutgoingHandOff { to, epoch, .. } = *outgoing;
-        if let Some(heard) = tables.gossip.agent_records_version(to) {
-            let runs = status_of(tables.gossip, to, name)
+        if let Some(heard) = view.gossip.agent_records_version(to) {
+            let runs = status_of(view.gossip, to, name)
                 .is_some_and(|status| status.phase == AgentPhase::Running);
             // A claim proves that the agent runs, but not which version of the target's records
             // contains it: only the target's confirmation does.
             let version = if runs { heard.version } else { u64::MAX };
-            self.publish_target(tables.now, name, to, RecordVersion { version, ..heard }, out);
+            self.publish_target(view.now, name, to, RecordVersion { version, ..heard }, out);
         }
         out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Done));
         self.mark_ended(name);
@@ -365,11 +367,11 @@ impl OutgoingHandOffs {
         now: Now,
         name: &Name,
         to: NodeId,
-        said: RecordVersion,
+        version: RecordVersion,
         out: &mut Outbox,
     ) {
         self.expire_forwarding_records(now, out);
-        let moved = NodeRecord::Moved(ForwardingRecord { to, said });
+        let moved = NodeRecord::Moved(ForwardingRecord { to, version });
         out.publish_record(NodeRecordKey::Moved(name.clone()), Some(moved));
         self.forwarded.push_back((now.at + ForwardingRecord::LIFETIME, name.clone()));
     }
@@ -402,7 +404,7 @@ impl OutgoingHandOffs {
     }
 
     /// Sends status requests, and ends hand-offs that exceed their deadline.
-    pub(super) fn on_timeout(&mut self, now: Now, tables: Tables<'_>, out: &mut Outbox) {
+    pub(super) fn on_timeout(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
         let mut late = Vec::new();
         for (name, outgoing) in &mut self.all {
             let until = match outgoing.stage {
@@ -414,19 +416,19 @@ impl OutgoingHandOffs {
                 }
                 OutgoingStage::Sending(_) => None,
             };
-            if let Some((until, why)) = until
+            if let Some((until, reason)) = until
                 && until <= now.at
             {
-                late.push((name.clone(), why));
+                late.push((name.clone(), reason));
             } else if outgoing.query_at <= now.at {
                 outgoing.query_at = now.at + Self::ASK_INTERVAL;
-                request_status(self.me, name, outgoing, tables, out);
+                request_status(self.me, name, outgoing, view, out);
             }
         }
-        for (name, why) in late {
-            self.fail(&name, why.to_owned(), out);
+        for (name, reason) in late {
+            self.fail(&name, reason.to_owned(), out);
         }
-        if self.forwarded.len() > Self::POINTS {
+        if self.forwarded.len() > Self::MAX_FORWARDING_RECORDS {
             self.expire_forwarding_records(now, out);
         }
     }
@@ -439,21 +441,22 @@ impl OutgoingHandOffs {
             }
             OutgoingStage::Sending(_) => outgoing.query_at,
         };
-        let many = self.forwarded.front().filter(|_| self.forwarded.len() > Self::POINTS);
+        let many =
+            self.forwarded.front().filter(|_| self.forwarded.len() > Self::MAX_FORWARDING_RECORDS);
         self.all.values().map(due).chain(many.map(|(until, _)| *until)).min()
     }
 
-    /// Completes a hand-off; `said` is the version of the target's records that contains the agent.
-    fn done(&mut self, now: Now, name: &Name, said: Option<RecordVersion>, out: &mut Outbox) {
+    /// Completes a hand-off; `version` is the version of the target's records that contains the agent.
+    fn done(&mut self, now: Now, name: &Name, version: Option<RecordVersion>, out: &mut Outbox) {
         let Some(outgoing) = self.all.remove(name) else { return };
         let OutgoingHandOff { to, epoch, cause, is_over: over, .. } = outgoing;
-        if let Some(said) = said {
-            self.publish_target(now, name, to, said, out);
+        if let Some(version) = version {
+            self.publish_target(now, name, to, version, out);
         }
         if !over {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Done));
         }
-        out.fact(EventKind::AgentHandedOver { name: name.clone(), to });
+        out.event(EventKind::AgentHandedOver { name: name.clone(), to });
         self.ended.push(EndedHandOff { name: name.clone(), cause, failure: None });
     }
 
@@ -472,15 +475,15 @@ impl OutgoingHandOffs {
         if !given {
             send(to, MigrationMessage::Cancel { id }, out);
         }
-        let fact = EventKind::HandOverFailed { name: name.clone(), to, reason: reason.clone() };
-        out.fact(fact);
+        let kind = EventKind::HandOverFailed { name: name.clone(), to, reason: reason.clone() };
+        out.event(kind);
         self.ended.push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
     }
 }
 
 /// Returns the reason why the data of an agent cannot leave `node`, if its snapshots fail there.
-pub(super) fn snapshot_failure(node: NodeId, name: &Name, tables: Tables<'_>) -> Option<String> {
-    let failure = data_record(tables.gossip, node, name)?.failure.as_ref()?;
+pub(super) fn snapshot_failure(node: NodeId, name: &Name, view: LocalView<'_>) -> Option<String> {
+    let failure = data_record(view.gossip, node, name)?.failure.as_ref()?;
     Some(format!("snapshots of its data fail: {failure}"))
 }
 
@@ -488,13 +491,13 @@ fn request_status(
     me: NodeId,
     name: &Name,
     outgoing: &OutgoingHandOff,
-    tables: Tables<'_>,
+    view: LocalView<'_>,
     out: &mut Outbox,
 ) {
     let OutgoingHandOff { id, to, epoch, .. } = *outgoing;
     // Repeating an offer also requests its status.
     let again = match outgoing.stage {
-        OutgoingStage::Preparing(_) => status_of(tables.gossip, me, name),
+        OutgoingStage::Preparing(_) => status_of(view.gossip, me, name),
         OutgoingStage::Suspending(_) | OutgoingStage::Sending(_) => None,
     };
     let question = again.map_or(MigrationMessage::Ask { id }, |status| MigrationMessage::Offer {

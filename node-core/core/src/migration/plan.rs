@@ -17,7 +17,7 @@ use crate::{
     migration::MigrationContext,
     records::{PlannedMove, RebalancePlan},
     supervision::{
-        DesiredState, Tables, desired_state, exclusions_of,
+        DesiredState, LocalView, desired_state, exclusions_of,
         placement::{self, PlacementCandidate},
     },
 };
@@ -57,38 +57,42 @@ type NodeAgentsTable = BTreeMap<NodeId, NodeAgents>;
 /// Agents go from the fullest node to the emptiest while that narrows the gap. Agents that keep a
 /// gap open are counted by reason.
 #[must_use]
-pub fn plan_moves(sight: MigrationContext<'_>) -> RebalancePreview {
-    let tables = sight.tables;
-    let places = sight.places();
-    let able = places.iter().filter(|place| place.present() && place.role != Role::Observer);
+pub fn plan_moves(context: MigrationContext<'_>) -> RebalancePreview {
+    let view = context.view;
+    let candidates = context.candidates();
+    let eligible = candidates
+        .iter()
+        .filter(|candidate| candidate.present() && candidate.role != Role::Observer);
     let mut loads: NodeAgentsTable =
-        able.map(|place| (place.node, load(place.node, tables))).collect();
+        eligible.map(|candidate| (candidate.node, load(candidate.node, view))).collect();
     let mut preview = RebalancePreview::default();
     while preview.moves.len() < RebalancePlan::MAX_MOVES {
-        let Some(step) = next(&places, &loads, tables) else { break };
+        let Some(step) = next(&candidates, &loads, view) else { break };
         if let Some(from) = loads.get_mut(&step.from) {
             from.agents -= 1;
             from.movable.remove(&step.name);
         }
         loads.entry(step.to).or_default().agents += 1;
-        preview.restarts += u32::from(!supports_hand_off(&step.name, tables));
+        preview.restarts += u32::from(!supports_hand_off(&step.name, view));
         preview.moves.push(step);
     }
-    preview.immovable = immovable_agents(&places, &loads, tables);
+    preview.immovable = immovable_agents(&candidates, &loads, view);
     preview
 }
 
 /// Returns `true` if an agent supports state hand-off.
-pub(super) fn supports_hand_off(name: &Name, tables: Tables<'_>) -> bool {
-    desired_state(tables.gossip, name).is_some_and(|wanted| wanted.spec.hands_over_state())
+pub(super) fn supports_hand_off(name: &Name, view: LocalView<'_>) -> bool {
+    desired_state(view.gossip, name).is_some_and(|desired| desired.spec.hands_over_state())
 }
 
-fn load(node: NodeId, tables: Tables<'_>) -> NodeAgents {
+fn load(node: NodeId, view: LocalView<'_>) -> NodeAgents {
     let mut load = NodeAgents::default();
-    for (name, status) in tables.gossip.agents_of(node) {
+    for (name, status) in view.gossip.agents_of(node) {
         load.agents += 1;
-        let wanted = desired_state(tables.gossip, name).filter(|it| it.intent.run);
-        match wanted.filter(|_| status.phase == AgentPhase::Running).map(|wanted| obstacle(&wanted))
+        let desired = desired_state(view.gossip, name).filter(|it| it.intent.run);
+        match desired
+            .filter(|_| status.phase == AgentPhase::Running)
+            .map(|wanted| obstacle(&wanted))
         {
             Some(None) => {
                 load.movable.insert(name.clone());
@@ -101,14 +105,14 @@ fn load(node: NodeId, tables: Tables<'_>) -> NodeAgents {
 }
 
 /// Returns the reason why no plan moves a running agent, independent of the target node.
-pub(super) fn obstacle(wanted: &DesiredState<'_>) -> Option<&'static str> {
-    let placement = &wanted.spec.placement;
-    let restarts = !wanted.spec.hands_over_state();
-    if wanted.intent.pin.is_some() {
+pub(super) fn obstacle(desired: &DesiredState<'_>) -> Option<&'static str> {
+    let placement = &desired.spec.placement;
+    let restarts = !desired.spec.hands_over_state();
+    if desired.intent.pin.is_some() {
         Some("pinned to this node")
     } else if !placement.near.is_empty() || !placement.apart.is_empty() {
         Some("placed near or apart from other agents")
-    } else if restarts && wanted.spec.class == PartitionClass::Exclusive {
+    } else if restarts && desired.spec.class == PartitionClass::Exclusive {
         Some("exclusive, without state hand-off")
     } else if restarts && placement.strategy == PlacementStrategy::Auction {
         Some("placed by auction, without state hand-off")
@@ -126,11 +130,11 @@ struct LoadGap<'a> {
 }
 
 /// Returns every gap that one more move would narrow, the widest first.
-fn gaps<'a>(places: &'a [PlacementCandidate<'a>], loads: &NodeAgentsTable) -> Vec<LoadGap<'a>> {
-    let weight = |place: &PlacementCandidate<'_>| u64::from(place.weight().max(1));
+fn gaps<'a>(candidates: &'a [PlacementCandidate<'a>], loads: &NodeAgentsTable) -> Vec<LoadGap<'a>> {
+    let weight = |candidate: &PlacementCandidate<'_>| u64::from(candidate.weight().max(1));
     let mut gaps = Vec::new();
-    for from in places {
-        for to in places.iter().filter(|to| to.node != from.node) {
+    for from in candidates {
+        for to in candidates.iter().filter(|to| to.node != from.node) {
             let (Some(full), Some(empty)) = (loads.get(&from.node), loads.get(&to.node)) else {
                 continue;
             };
@@ -149,15 +153,16 @@ fn gaps<'a>(places: &'a [PlacementCandidate<'a>], loads: &NodeAgentsTable) -> Ve
 
 /// Returns the move that narrows the widest gap that can be narrowed.
 fn next(
-    places: &[PlacementCandidate<'_>],
+    candidates: &[PlacementCandidate<'_>],
     loads: &NodeAgentsTable,
-    tables: Tables<'_>,
+    view: LocalView<'_>,
 ) -> Option<PlannedMove> {
-    gaps(places, loads).into_iter().find_map(|LoadGap { from, to, .. }| {
+    gaps(candidates, loads).into_iter().find_map(|LoadGap { from, to, .. }| {
         let full = loads.get(&from.node)?;
-        let able = full.movable.iter().filter(|name| excluded(name, &to, tables).is_none());
-        let name =
-            able.max_by_key(|name| placement::score(name.as_str(), to.node, to.weight()))?.clone();
+        let eligible = full.movable.iter().filter(|name| excluded(name, &to, view).is_none());
+        let name = eligible
+            .max_by_key(|name| placement::score(name.as_str(), to.node, to.weight()))?
+            .clone();
         let full = full.agents;
         let empty = to.agents;
         let reason = format!("{} has {full} agents, {} has {empty}", from.title(), to.title());
@@ -166,30 +171,30 @@ fn next(
 }
 
 /// Returns the first rule that keeps an agent off `to`.
-fn excluded(name: &Name, to: &PlacementCandidate<'_>, tables: Tables<'_>) -> Option<String> {
-    let Some(wanted) = desired_state(tables.gossip, name) else {
+fn excluded(name: &Name, to: &PlacementCandidate<'_>, view: LocalView<'_>) -> Option<String> {
+    let Some(desired) = desired_state(view.gossip, name) else {
         return Some("removed".to_owned());
     };
-    if to.is_last_choice(&wanted.intent) {
+    if to.is_last_choice(&desired.intent) {
         return Some(format!("{}: portable", to.title()));
     }
-    let excluded = exclusions_of(tables.gossip, &wanted, to).into_iter().next()?;
+    let excluded = exclusions_of(view.gossip, &desired, to).into_iter().next()?;
     Some(format!("{}: {excluded}", to.title()))
 }
 
 /// Counts the agents that keep gaps open, by node and reason.
 fn immovable_agents(
-    places: &[PlacementCandidate<'_>],
+    candidates: &[PlacementCandidate<'_>],
     loads: &NodeAgentsTable,
-    tables: Tables<'_>,
+    view: LocalView<'_>,
 ) -> Vec<ImmovableAgents> {
     let mut seen = BTreeSet::new();
     let mut found = Vec::new();
-    for LoadGap { from, to, .. } in gaps(places, loads) {
+    for LoadGap { from, to, .. } in gaps(candidates, loads) {
         let Some(load) = loads.get(&from.node).filter(|_| seen.insert(from.node)) else { continue };
         let mut reasons: BTreeMap<String, u32> =
             load.fixed.iter().map(|(reason, agents)| ((*reason).to_owned(), *agents)).collect();
-        for reason in load.movable.iter().filter_map(|name| excluded(name, &to, tables)) {
+        for reason in load.movable.iter().filter_map(|name| excluded(name, &to, view)) {
             *reasons.entry(reason).or_default() += 1;
         }
         let of_node = |(reason, agents)| ImmovableAgents { node: from.node, agents, reason };

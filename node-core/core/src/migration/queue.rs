@@ -20,7 +20,7 @@ use crate::{
     },
     outbox::Outbox,
     records::{MigrationFailure, RebalancePlan, SharedKey, SharedValue},
-    supervision::{Tables, desired_state, moves_by_hand_off, status_of},
+    supervision::{LocalView, desired_state, moves_by_hand_off, status_of},
 };
 
 /// Agents to check for placement on a new node.
@@ -61,25 +61,25 @@ impl NewNodeChecks {
         me: NodeId,
         outgoing: &mut OutgoingHandOffs,
         planned: &mut PlannedMoves,
-        sight: MigrationContext<'_>,
+        context: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
-        let tables = sight.tables;
+        let view = context.view;
         let before = self.new_nodes.len();
         self.new_nodes.retain(|_, until| *until > now.at);
         if self.new_nodes.len() < before {
-            let held = tables.gossip.agents_of(me).map(|(name, _)| name.clone());
+            let held = view.gossip.agents_of(me).map(|(name, _)| name.clone());
             self.waiting = held.collect();
         }
         if self.waiting.is_empty() {
             return;
         }
-        let places: Vec<_> = sight
-            .places()
+        let candidates: Vec<_> = context
+            .candidates()
             .into_iter()
-            .filter(|place| !self.new_nodes.contains_key(&place.node))
+            .filter(|candidate| !self.new_nodes.contains_key(&candidate.node))
             .collect();
-        if places.iter().any(|place| place.node == me && place.cordoned) {
+        if candidates.iter().any(|candidate| candidate.node == me && candidate.cordoned) {
             self.waiting.clear();
         }
         for _ in 0..self.waiting.len() {
@@ -87,20 +87,20 @@ impl NewNodeChecks {
                 return;
             }
             let Some(name) = self.waiting.pop_front() else { return };
-            if let Some(to) = sight.less_crowded(&name, &places) {
+            if let Some(to) = context.less_crowded(&name, &candidates) {
                 if planned.moves_replica_beside(&name) {
                     // Where it arrives decides on the next.
                     self.waiting.push_back(name);
                 } else {
                     // A rejected move leaves the replica in its place.
-                    let _rejected = planned.restart(now, &name, to, sight, out);
+                    let _rejected = planned.restart(now, &name, to, context, out);
                 }
                 continue;
             }
-            let asks = desired_state(tables.gossip, &name)
+            let asks = desired_state(view.gossip, &name)
                 .is_some_and(|it| it.spec.placement.redistribute && it.spec.hands_over_state());
-            if asks && let Some(to) = sight.share(&name, &places) {
-                outgoing.begin(now, &name, to, HandOffCause::Joined, tables, out);
+            if asks && let Some(to) = context.share(&name, &candidates) {
+                outgoing.begin(now, &name, to, HandOffCause::Joined, view, out);
             }
         }
     }
@@ -153,12 +153,12 @@ impl PlannedMoves {
         now: Now,
         me: NodeId,
         outgoing: &mut OutgoingHandOffs,
-        sight: MigrationContext<'_>,
+        context: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
-        let tables = sight.tables;
-        self.unpin(now, sight, out);
-        let Some(plan) = current(tables) else { return };
+        let view = context.view;
+        self.unpin(now, context, out);
+        let Some(plan) = current(view) else { return };
         if plan.id != self.id {
             let restarting = std::mem::take(&mut self.restarting);
             *self = Self { id: plan.id, restarting, ..Self::default() };
@@ -172,19 +172,19 @@ impl PlannedMoves {
             && let Some(step) = plan.moves.get(self.next)
         {
             self.next += 1;
-            if step.from != me || status_of(tables.gossip, me, &step.name).is_none() {
+            if step.from != me || status_of(view.gossip, me, &step.name).is_none() {
                 continue;
             }
-            let is_handed_off = supports_hand_off(&step.name, tables)
-                || moves_by_hand_off(&step.name, me, step.to, tables);
+            let is_handed_off = supports_hand_off(&step.name, view)
+                || moves_by_hand_off(&step.name, me, step.to, view);
             let began = if is_handed_off {
                 let begun =
-                    outgoing.begin(now, &step.name, step.to, HandOffCause::Planned, tables, out);
+                    outgoing.begin(now, &step.name, step.to, HandOffCause::Planned, view, out);
                 begun.then_some(()).ok_or_else(|| {
                     "the agent does not run here, or the other node is offline".to_owned()
                 })
             } else {
-                self.restart(now, &step.name, step.to, sight, out)
+                self.restart(now, &step.name, step.to, context, out)
             };
             if let Err(reason) = began {
                 self.on_failed(step.name.clone(), reason);
@@ -202,13 +202,13 @@ impl PlannedMoves {
         now: Now,
         name: &Name,
         to: NodeId,
-        sight: MigrationContext<'_>,
+        context: MigrationContext<'_>,
         out: &mut Outbox,
     ) -> Result<(), String> {
-        let pinned = sight.supervision.pin(name.clone(), Some(to), sight.tables, out);
+        let pinned = context.supervision.pin(name.clone(), Some(to), context.view, out);
         pinned.map_err(|error| error.to_string())?;
-        let wanted = desired_state(sight.tables.gossip, name);
-        let grace = wanted.map(|wanted| wanted.spec.stop_grace()).unwrap_or_default();
+        let desired = desired_state(context.view.gossip, name);
+        let grace = desired.map(|wanted| wanted.spec.stop_grace()).unwrap_or_default();
         let until = now.at + grace + Self::RESTART_TIMEOUT;
         self.restarting.insert(name.clone(), PlannedRestart { to, runs: false, until });
         Ok(())
@@ -222,10 +222,10 @@ impl PlannedMoves {
 
     /// Unpins agents that have run on their planned node for a while, or have not started there in
     /// time.
-    fn unpin(&mut self, now: Now, sight: MigrationContext<'_>, out: &mut Outbox) {
-        let tables = sight.tables;
+    fn unpin(&mut self, now: Now, context: MigrationContext<'_>, out: &mut Outbox) {
+        let view = context.view;
         let runs = |name: &Name, to: NodeId| {
-            status_of(tables.gossip, to, name).is_some_and(|it| it.phase == AgentPhase::Running)
+            status_of(view.gossip, to, name).is_some_and(|it| it.phase == AgentPhase::Running)
         };
         for (name, restart) in &mut self.restarting {
             if !restart.runs && runs(name, restart.to) {
@@ -235,12 +235,12 @@ impl PlannedMoves {
         }
         let over = self.restarting.extract_if(.., |_, restart| restart.until <= now.at);
         for (name, PlannedRestart { to, .. }) in over.collect::<Vec<_>>() {
-            let pin = desired_state(tables.gossip, &name).and_then(|wanted| wanted.intent.pin);
+            let pin = desired_state(view.gossip, &name).and_then(|desired| desired.intent.pin);
             // An operator may have pinned or removed the agent since.
             if pin != Some(to) {
                 continue;
             }
-            let unpinned = sight.supervision.pin(name.clone(), None, tables, out);
+            let unpinned = context.supervision.pin(name.clone(), None, view, out);
             if let Err(error) = unpinned {
                 self.on_failed(name, error.to_string());
             } else if !runs(&name, to) {
@@ -253,26 +253,26 @@ impl PlannedMoves {
     pub(super) fn next_timeout(
         &self,
         outgoing: &OutgoingHandOffs,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
     ) -> Option<Instant> {
         let restarted = self.restarting.values().map(|restart| restart.until).min();
-        self.next_due(outgoing, tables).into_iter().chain(restarted).min()
+        self.next_due(outgoing, view).into_iter().chain(restarted).min()
     }
 
-    fn next_due(&self, outgoing: &OutgoingHandOffs, tables: Tables<'_>) -> Option<Instant> {
-        let plan = current(tables).filter(|plan| plan.phase == PlanPhase::Running)?;
+    fn next_due(&self, outgoing: &OutgoingHandOffs, view: LocalView<'_>) -> Option<Instant> {
+        let plan = current(view).filter(|plan| plan.phase == PlanPhase::Running)?;
         let more = self.next < plan.moves.len() || plan.id != self.id;
         if !more || self.active_count(outgoing) >= Self::MAX_CONCURRENT {
             return None;
         }
-        let now = tables.now;
+        let now = view.now;
         let wait = plan.due(self.next).0.saturating_sub((now.wall + self.lead).0);
         Some(now.at + Duration::from_millis(wait.max(1)))
     }
 }
 
 /// Returns the current rebalance plan.
-pub(super) fn current(tables: Tables<'_>) -> Option<&RebalancePlan> {
-    let value = tables.gossip.shared().get(&SharedKey::Rebalance)?;
+pub(super) fn current(view: LocalView<'_>) -> Option<&RebalancePlan> {
+    let value = view.gossip.shared().get(&SharedKey::Rebalance)?;
     if let SharedValue::Rebalance(plan) = value { Some(plan) } else { None }
 }

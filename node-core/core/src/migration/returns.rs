@@ -18,7 +18,7 @@ use crate::{
         plan::obstacle,
     },
     outbox::{InternalEvent, Outbox},
-    supervision::{Tables, desired_state, freeze_of, moves_by_hand_off, status_of},
+    supervision::{LocalView, desired_state, freeze_of, moves_by_hand_off, status_of},
 };
 
 /// Members that are back, and the agents of this node that may belong there.
@@ -51,18 +51,17 @@ impl Returns {
     }
 
     /// Records the members at the start of this node.
-    pub(super) fn begin(&mut self, tables: Tables<'_>) {
-        self.unheard = tables.roster.iter().map(|(node, _)| node).collect();
+    pub(super) fn begin(&mut self, view: LocalView<'_>) {
+        self.unheard = view.roster.iter().map(|(node, _)| node).collect();
     }
 
     /// Starts the waiting time of a node that can take agents.
-    pub(super) fn on_open(&mut self, node: NodeId, tables: Tables<'_>) {
-        let due = tables.now.at + Self::STABLE_AFTER;
+    pub(super) fn on_open(&mut self, node: NodeId, view: LocalView<'_>) {
+        let due = view.now.at + Self::STABLE_AFTER;
         let returned =
             self.returned.entry(node).or_insert(ReturnedNode { due, early: BTreeSet::new() });
         if self.unheard.remove(&node) {
-            returned.early =
-                tables.gossip.agents_of(self.me).map(|(name, _)| name.clone()).collect();
+            returned.early = view.gossip.agents_of(self.me).map(|(name, _)| name.clone()).collect();
         }
     }
 
@@ -89,27 +88,27 @@ impl Returns {
         out: &mut Outbox,
     ) {
         let me = self.me;
-        let tables = context.tables;
+        let view = context.view;
         for (node, returned) in self.returned.extract_if(.., |_, returned| returned.due <= now.at) {
-            let held = tables.gossip.agents_of(me).map(|(name, _)| name);
-            let displaced = held.filter(|name| is_displaced(name, node, &returned, tables));
+            let held = view.gossip.agents_of(me).map(|(name, _)| name);
+            let displaced = held.filter(|name| is_displaced(name, node, &returned, view));
             self.waiting.extend(displaced.map(|name| (name.clone(), node)));
         }
         if self.waiting.is_empty() || outgoing.count(HandOffCause::Joined) >= Self::MAX_CONCURRENT {
             return;
         }
-        let places = context.places();
+        let candidates = context.candidates();
         while outgoing.count(HandOffCause::Joined) < Self::MAX_CONCURRENT
             && let Some((name, to)) = self.waiting.pop_front()
         {
-            let status = status_of(tables.gossip, me, &name);
+            let status = status_of(view.gossip, me, &name);
             let runs = status.is_some_and(|status| status.phase == AgentPhase::Running);
-            let is_frozen = freeze_of(tables.gossip).is_some();
-            if !runs || is_frozen || context.choose(&name, &places) != Some(to) {
+            let is_frozen = freeze_of(view.gossip).is_some();
+            if !runs || is_frozen || context.choose(&name, &candidates) != Some(to) {
                 continue;
             }
-            if moves_by_hand_off(&name, me, to, tables) {
-                outgoing.begin(now, &name, to, HandOffCause::Joined, tables, out);
+            if moves_by_hand_off(&name, me, to, view) {
+                outgoing.begin(now, &name, to, HandOffCause::Joined, view, out);
             } else {
                 // Placement starts it on the same node that was chosen here.
                 out.internal_event(InternalEvent::AgentReleased(name));
@@ -120,9 +119,9 @@ impl Returns {
 
 /// Returns `true` if an agent prefers `node`, or was placed without regard to it after a power cut. An
 /// agent with data returns only to a preferred node: its first node was not chosen by chance.
-fn is_displaced(name: &Name, node: NodeId, returned: &ReturnedNode, tables: Tables<'_>) -> bool {
-    desired_state(tables.gossip, name).is_some_and(|wanted| {
-        let is_free = wanted.spec.data.is_none() && obstacle(&wanted).is_none();
-        wanted.intent.pin == Some(node) || is_free && returned.early.contains(name)
+fn is_displaced(name: &Name, node: NodeId, returned: &ReturnedNode, view: LocalView<'_>) -> bool {
+    desired_state(view.gossip, name).is_some_and(|desired| {
+        let is_free = desired.spec.data.is_none() && obstacle(&desired).is_none();
+        desired.intent.pin == Some(node) || is_free && returned.early.contains(name)
     })
 }

@@ -13,7 +13,7 @@ use crate::{
     records::{
         MigrationFailure, MigrationStatus, NodeRecord, NodeRecordKey, PeerState, PlannedMove,
     },
-    supervision::{Supervision, Tables, desired_state, is_leaving},
+    supervision::{LocalView, Supervision, desired_state, is_leaving},
 };
 
 /// Scheduling state of a node that accepts no agents.
@@ -80,14 +80,14 @@ pub enum MoveState {
 
 /// Returns the scheduling state of a node; `None` if it accepts agents.
 #[must_use]
-pub(crate) fn scheduling_view(node: NodeId, tables: Tables<'_>) -> Option<SchedulingView> {
-    let said = scheduling_of(tables, node);
+pub(crate) fn scheduling_view(node: NodeId, view: LocalView<'_>) -> Option<SchedulingView> {
+    let scheduling = scheduling_of(view, node);
     // The announcement of a sleep may be lost.
-    let is_asleep = matches!(tables.membership.state(node), PeerState::Sleeping | PeerState::Down);
-    let leaving = is_leaving(tables, node) && !is_asleep;
-    let remaining = tables.gossip.agents_of(node).count();
-    let drain = said.drain_until.filter(|_| said.cordoned).map(|until| {
-        let drained = moves_of(node, tables).and_then(|moves| moves.drained.as_ref());
+    let is_asleep = matches!(view.membership.state(node), PeerState::Sleeping | PeerState::Down);
+    let leaving = is_leaving(view, node) && !is_asleep;
+    let remaining = view.gossip.agents_of(node).count();
+    let drain = scheduling.drain_until.filter(|_| scheduling.cordoned).map(|until| {
+        let drained = moves_of(node, view).and_then(|moves| moves.drained.as_ref());
         let drained = drained.filter(|drained| drained.until == until);
         DrainView {
             deadline: until,
@@ -96,26 +96,30 @@ pub(crate) fn scheduling_view(node: NodeId, tables: Tables<'_>) -> Option<Schedu
             failed: drained.map(|drained| drained.failed.clone()).unwrap_or_default(),
         }
     });
-    (said.cordoned || leaving).then_some(SchedulingView { cordoned: said.cordoned, leaving, drain })
+    (scheduling.cordoned || leaving).then_some(SchedulingView {
+        cordoned: scheduling.cordoned,
+        leaving,
+        drain,
+    })
 }
 
 /// Returns the rebalance plan; `None` if there has never been one.
 #[must_use]
-pub(crate) fn plan_view(supervision: &Supervision, tables: Tables<'_>) -> Option<PlanView> {
-    let plan = current(tables)?;
+pub(crate) fn plan_view(supervision: &Supervision, view: LocalView<'_>) -> Option<PlanView> {
+    let plan = current(view)?;
     let view = |planned: &PlannedMove| {
-        let failures = moves_of(planned.from, tables).and_then(|moves| moves.plan.as_ref());
+        let failures = moves_of(planned.from, view).and_then(|moves| moves.plan.as_ref());
         let failures = failures.filter(|(id, _)| *id == plan.id).map(|(_, failed)| failed);
         let failure = failures.and_then(|failed| failed.iter().find(|it| it.name == planned.name));
-        let holder = supervision.holder(&planned.name, tables).map(|(node, _)| node);
+        let holder = supervision.holder(&planned.name, view).map(|(node, _)| node);
         let state = match (holder, failure) {
             (Some(node), _) if node == planned.to => MoveState::Done,
             (Some(node), Some(_)) if node == planned.from => MoveState::Failed,
             (Some(node), None) if node == planned.from => {
-                let arrives = supervision.migration_target(&planned.name, tables);
+                let arrives = supervision.migration_target(&planned.name, view);
                 if arrives == Some(planned.to) { MoveState::Moving } else { MoveState::Waiting }
             }
-            (None, _) if pin_of(&planned.name, tables) == Some(planned.to) => MoveState::Moving,
+            (None, _) if pin_of(&planned.name, view) == Some(planned.to) => MoveState::Moving,
             _ => MoveState::Superseded,
         };
         let error = failure.filter(|_| state == MoveState::Failed).map(|it| it.reason.clone());
@@ -130,11 +134,11 @@ pub(crate) fn plan_view(supervision: &Supervision, tables: Tables<'_>) -> Option
     })
 }
 
-fn pin_of(name: &Name, tables: Tables<'_>) -> Option<NodeId> {
-    desired_state(tables.gossip, name)?.intent.pin
+fn pin_of(name: &Name, view: LocalView<'_>) -> Option<NodeId> {
+    desired_state(view.gossip, name)?.intent.pin
 }
 
-fn moves_of<'a>(node: NodeId, tables: Tables<'a>) -> Option<&'a MigrationStatus> {
-    let value = tables.gossip.record_of(node, &NodeRecordKey::Moves)?;
+fn moves_of<'a>(node: NodeId, view: LocalView<'a>) -> Option<&'a MigrationStatus> {
+    let value = view.gossip.record_of(node, &NodeRecordKey::Moves)?;
     if let NodeRecord::Moves(moves) = value { Some(moves) } else { None }
 }

@@ -19,7 +19,7 @@ use crate::{
     message::{MigrationMessage, TransferId},
     migration::transfer::{Chunk, ChunkResult, IncomingTransfer, OutgoingTransfer, send, transfer},
     outbox::{Effect, Outbox},
-    supervision::{Tables, status_of},
+    supervision::{LocalView, status_of},
 };
 
 /// All states to offer, in transfer, or to receive.
@@ -55,7 +55,7 @@ struct StateOffer {
 impl StateConflicts {
     /// Time without progress after which the state is sent again: only a lost connection loses
     /// messages.
-    const SILENCE: Duration = Duration::from_millis(1_000);
+    const RESEND_TIMEOUT: Duration = Duration::from_millis(1_000);
     /// Maximum number of attempts: enough time to detect that the winner is down and to start its
     /// next instance.
     const MAX_TRIES: u32 = 15;
@@ -90,11 +90,11 @@ impl StateConflicts {
         name: &Name,
         epoch: Epoch,
         state: &AgentState,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         if let Some(lost) = self.lost.remove(&(name.clone(), epoch)) {
-            self.offer(name, epoch, lost.winner, state.clone(), tables.now, out);
+            self.offer(name, epoch, lost.winner, state.clone(), view.now, out);
         }
     }
 
@@ -103,16 +103,16 @@ impl StateConflicts {
         &mut self,
         name: &Name,
         epoch: Epoch,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let stopped = status_of(tables.gossip, self.me, name)
+        let stopped = status_of(view.gossip, self.me, name)
             .is_some_and(|status| status.epoch == epoch && status.phase == AgentPhase::Stopping);
         if stopped
             && let Some(LostInstance { winner, state: Some(state) }) =
                 self.lost.remove(&(name.clone(), epoch))
         {
-            self.offer(name, epoch, winner, state, tables.now, out);
+            self.offer(name, epoch, winner, state, view.now, out);
         }
     }
 
@@ -127,7 +127,7 @@ impl StateConflicts {
     ) {
         let id = transfer(out);
         let sending = begin(to, id, name, epoch, &state, out);
-        let again_at = now.at + Self::SILENCE;
+        let again_at = now.at + Self::RESEND_TIMEOUT;
         let offer =
             StateOffer { id, state, sending, last_confirmed: 0, tries: 1, retry_at: again_at };
         self.offers.insert((name.clone(), epoch), offer);
@@ -150,17 +150,17 @@ impl StateConflicts {
         id: TransferId,
         name: Name,
         epoch: Epoch,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
     ) {
-        if self.winner(&name, epoch, tables).is_some() {
+        if self.winner(&name, epoch, view).is_some() {
             self.incoming.retain(|(node, _), (other, _, _)| *node != from || *other != name);
             self.incoming.insert((from, id), (name, epoch, IncomingTransfer::default()));
         }
     }
 
     /// Returns the epoch of the instance on this node that won against `epoch`.
-    fn winner(&self, name: &Name, epoch: Epoch, tables: Tables<'_>) -> Option<Epoch> {
-        let status = status_of(tables.gossip, self.me, name)?;
+    fn winner(&self, name: &Name, epoch: Epoch, view: LocalView<'_>) -> Option<Epoch> {
+        let status = status_of(view.gossip, self.me, name)?;
         (status.phase == AgentPhase::Running && status.epoch > epoch).then_some(status.epoch)
     }
 
@@ -170,18 +170,18 @@ impl StateConflicts {
         from: NodeId,
         id: TransferId,
         chunk: Chunk<'_>,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         let Some((name, epoch, receiving)) = self.incoming.get_mut(&(from, id)) else { return };
         match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
-            ChunkResult::Part(bytes) => send(from, MigrationMessage::Got { id, bytes }, out),
+            ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
             ChunkResult::TooLong => drop(self.incoming.remove(&(from, id))),
             ChunkResult::Whole(state) => {
                 let lost = (name.clone(), *epoch);
                 self.incoming.remove(&(from, id));
-                if self.merge_state(lost, state, tables, out) {
-                    send(from, MigrationMessage::Got { id, bytes: chunk.total }, out);
+                if self.merge_state(lost, state, view, out) {
+                    send(from, MigrationMessage::Ack { id, bytes: chunk.total }, out);
                 }
             }
         }
@@ -193,13 +193,13 @@ impl StateConflicts {
         &mut self,
         lost: (Name, Epoch),
         state: AgentState,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> bool {
         if self.merged.contains(&lost) {
             return true;
         }
-        let Some(epoch) = self.winner(&lost.0, lost.1, tables) else { return false };
+        let Some(epoch) = self.winner(&lost.0, lost.1, view) else { return false };
         out.effect(Effect::MergeAgent { name: lost.0.clone(), epoch, state });
         self.merged.push_back(lost);
         if self.merged.len() > Self::TAKEN_CAPACITY {
@@ -214,19 +214,19 @@ impl StateConflicts {
     }
 
     /// Repeats offers without progress, to the instance that runs the agent now.
-    pub(super) fn on_timeout(&mut self, tables: Tables<'_>, out: &mut Outbox) {
-        let now = tables.now.at;
+    pub(super) fn on_timeout(&mut self, view: LocalView<'_>, out: &mut Outbox) {
+        let now = view.now.at;
         let due = self.offers.extract_if(.., |_, offer| offer.retry_at <= now);
         let due: Vec<_> = due.collect();
         for ((name, epoch), mut offer) in due {
-            offer.retry_at = now + Self::SILENCE;
+            offer.retry_at = now + Self::RESEND_TIMEOUT;
             let confirmed = offer.sending.confirmed();
             if std::mem::replace(&mut offer.last_confirmed, confirmed) == confirmed {
                 offer.tries += 1;
                 offer.last_confirmed = 0;
-                let to = runner(&name, tables).unwrap_or(offer.sending.to);
+                let to = runner(&name, view).unwrap_or(offer.sending.to);
                 if to == self.me {
-                    self.merge_state((name, epoch), offer.state, tables, out);
+                    self.merge_state((name, epoch), offer.state, view, out);
                     continue;
                 }
                 offer.sending = begin(to, offer.id, &name, epoch, &offer.state, out);
@@ -263,11 +263,11 @@ fn begin(
 }
 
 /// Returns the live node that runs the latest instance of an agent.
-fn runner(name: &Name, tables: Tables<'_>) -> Option<NodeId> {
+fn runner(name: &Name, view: LocalView<'_>) -> Option<NodeId> {
     let runs = |(node, _)| {
-        let status = status_of(tables.gossip, node, name)?;
-        let counts = status.phase == AgentPhase::Running && tables.membership.is_present(node);
+        let status = status_of(view.gossip, node, name)?;
+        let counts = status.phase == AgentPhase::Running && view.membership.is_present(node);
         counts.then_some((status.epoch, node))
     };
-    tables.roster.iter().filter_map(runs).max().map(|(_, node)| node)
+    view.roster.iter().filter_map(runs).max().map(|(_, node)| node)
 }

@@ -41,13 +41,13 @@ impl OutgoingTransfer {
             self.is_started = true;
             let end = (self.sent + CHUNK_SIZE).min(self.state.len());
             let bytes = self.state.0.get(self.sent..end).unwrap_or_default();
-            let piece = MigrationMessage::Piece {
+            let chunk = MigrationMessage::Chunk {
                 id: self.id,
                 at: length(self.sent),
                 total: length(self.state.len()),
                 bytes: AgentState(Arc::from(bytes)),
             };
-            send(self.to, piece, out);
+            send(self.to, chunk, out);
             self.sent = end;
             self.highest_sent = self.highest_sent.max(end);
         }
@@ -130,7 +130,7 @@ impl IncomingTransfer {
 }
 
 pub(super) fn send(to: NodeId, what: MigrationMessage, out: &mut Outbox) {
-    out.effect(Effect::Send { to, message: Message::Move(what) });
+    out.effect(Effect::Send { to, message: Message::Migration(what) });
 }
 
 /// Returns a random transfer id.

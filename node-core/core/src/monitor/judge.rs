@@ -186,7 +186,7 @@ impl AgentHistory {
         let (_, last) = self.calls.back()?;
         let calls = last.0.saturating_sub(first.0);
         let failed = last.1.saturating_sub(first.1);
-        if calls < AlertRule::LEAST_CALLS { None } else { share64(failed, calls) }
+        if calls < AlertRule::MIN_CALLS { None } else { share64(failed, calls) }
     }
 
     fn ends(&self) -> f32 {

@@ -23,7 +23,7 @@ use crate::{
         Acknowledged, Alert, AlertChange, AlertSilence, Breach, Muted, NodeRecord, NodeRecordKey,
         PeerState, SharedKey, SharedValue,
     },
-    supervision::{Tables, placement},
+    supervision::{LocalView, placement},
 };
 
 /// Breaches found by this node, and members that are down.
@@ -84,12 +84,13 @@ impl AlertMonitor {
 
     /// Publishes the breaches found by this node, and decides on the alerts of which this node is
     /// the steward.
-    pub fn on_measured(&mut self, mut found: Vec<Breach>, inputs: Tables<'_>, out: &mut Outbox) {
+    pub fn on_measured(&mut self, mut found: Vec<Breach>, inputs: LocalView<'_>, out: &mut Outbox) {
         found.sort();
         found.truncate(Self::MAX_BREACHES);
         if found != self.published {
-            let said = (!found.is_empty()).then(|| NodeRecord::Breaches(Arc::new(found.clone())));
-            out.publish_record(NodeRecordKey::Breaches, said);
+            let published =
+                (!found.is_empty()).then(|| NodeRecord::Breaches(Arc::new(found.clone())));
+            out.publish_record(NodeRecordKey::Breaches, published);
             self.published = found;
         }
         self.update_down_members(inputs);
@@ -102,12 +103,12 @@ impl AlertMonitor {
         actor: NodeId,
         (rule, subject): AlertKey,
         command: &AlertCommand,
-        inputs: Tables<'_>,
+        inputs: LocalView<'_>,
         out: &mut Outbox,
     ) -> bool {
         let Some(alert) = alert(inputs.gossip, rule, &subject) else { return false };
         let mut quiet = silence_of(inputs.gossip, rule, &subject).cloned().unwrap_or_default();
-        let fact = match command {
+        let kind = match command {
             AlertCommand::Mute(until) => {
                 quiet.muted = Some(Muted { by: actor, until: *until });
                 EventKind::AlertMuted { rule, subject: subject.clone(), until: *until }
@@ -119,14 +120,14 @@ impl AlertMonitor {
             AlertCommand::Acknowledge if !alert.is_active() => return false,
             AlertCommand::Acknowledge => {
                 let episode = alert.episode;
-                let said = Acknowledged { by: actor, at: inputs.now.wall, episode };
-                quiet.acknowledged = Some(said);
+                let acknowledged = Acknowledged { by: actor, at: inputs.now.wall, episode };
+                quiet.acknowledged = Some(acknowledged);
                 EventKind::AlertAcknowledged { rule, subject: subject.clone() }
             }
         };
         let key = SharedKey::Quiet(rule, subject);
         out.write_shared(key, SharedValue::Quiet(Arc::new(quiet)));
-        out.fact_by(actor, fact);
+        out.event_by(actor, kind);
         true
     }
 
@@ -145,13 +146,13 @@ impl AlertMonitor {
 
     /// Returns the notifications that this node has to send as a steward. Those of muted alerts wait.
     #[must_use]
-    pub fn notices(&self, inputs: Tables<'_>) -> Vec<AlertNotice> {
-        let able = self.able(inputs);
+    pub fn notices(&self, inputs: LocalView<'_>) -> Vec<AlertNotice> {
+        let eligible = self.eligible(inputs);
         let notice = |((rule, subject), alert): ((AlertRule, &Subject), &Alert)| {
             let change = alert.unreported()?;
             let silence = silence_of(inputs.gossip, rule, subject);
             let view = AlertView::new(rule, subject, alert, silence, inputs.now.wall);
-            let is_due = view.muted.is_none() && self.is_steward(rule, subject, &able);
+            let is_due = view.muted.is_none() && self.is_steward(rule, subject, &eligible);
             is_due.then_some(AlertNotice { alert: view, change, episode: alert.episode })
         };
         alerts(inputs.gossip).filter_map(notice).collect()
@@ -170,7 +171,7 @@ impl AlertMonitor {
 
     /// Updates the members that are down. A member without a heartbeat since the start of this node
     /// does not count as down.
-    fn update_down_members(&mut self, inputs: Tables<'_>) {
+    fn update_down_members(&mut self, inputs: LocalView<'_>) {
         let down = |node: &NodeId| inputs.membership.state(*node) == PeerState::Down;
         let down: BTreeSet<NodeId> = inputs.roster.members().into_iter().filter(down).collect();
         self.down_members.retain(|node, _| down.contains(node));
@@ -180,15 +181,15 @@ impl AlertMonitor {
     }
 
     /// Raises and clears the alerts of which this node is the steward.
-    fn decide(&self, inputs: Tables<'_>, out: &mut Outbox) {
-        let able = self.able(inputs);
+    fn decide(&self, inputs: LocalView<'_>, out: &mut Outbox) {
+        let eligible = self.eligible(inputs);
         let evidence = self.evidence(inputs);
         let active = alerts(inputs.gossip).filter(|(_, alert)| alert.is_active());
         let active: BTreeMap<AlertKey, &Alert> =
             active.map(|((rule, subject), alert)| ((rule, subject.clone()), alert)).collect();
         let keys: BTreeSet<&AlertKey> = evidence.keys().chain(active.keys()).collect();
         for (rule, subject) in keys {
-            if !self.is_steward(*rule, subject, &able) {
+            if !self.is_steward(*rule, subject, &eligible) {
                 continue;
             }
             let of = (*rule, subject.clone());
@@ -203,26 +204,26 @@ impl AlertMonitor {
     }
 
     /// Returns the members that can be stewards.
-    fn able(&self, inputs: Tables<'_>) -> Vec<NodeId> {
-        let able = |(node, role): &(NodeId, Role)| {
+    fn eligible(&self, inputs: LocalView<'_>) -> Vec<NodeId> {
+        let is_eligible = |(node, role): &(NodeId, Role)| {
             *role != Role::Observer && (*node == self.me || inputs.membership.is_present(*node))
         };
-        inputs.roster.iter().filter(able).map(|(node, _)| node).collect()
+        inputs.roster.iter().filter(is_eligible).map(|(node, _)| node).collect()
     }
 
     /// Returns `true` if this node is the steward of a rule and a subject.
-    fn is_steward(&self, rule: AlertRule, subject: &Subject, able: &[NodeId]) -> bool {
+    fn is_steward(&self, rule: AlertRule, subject: &Subject, eligible: &[NodeId]) -> bool {
         // A node cannot be the steward of its own loss.
-        let able = able
+        let eligible = eligible
             .iter()
             .copied()
             .filter(|node| rule != AlertRule::NodeLost || subject.node() != Some(*node));
-        placement::steward(&key(rule, subject), able) == Some(self.me)
+        placement::steward(&key(rule, subject), eligible) == Some(self.me)
     }
 
     /// Returns `true` if the alert of a lost member stays active: this node has not yet counted
     /// long enough, or has received no heartbeat of the member since its start.
-    fn remains_active(&self, rule: AlertRule, subject: &Subject, inputs: Tables<'_>) -> bool {
+    fn remains_active(&self, rule: AlertRule, subject: &Subject, inputs: LocalView<'_>) -> bool {
         let node = subject.node().filter(|_| rule == AlertRule::NodeLost);
         node.is_some_and(|node| {
             let unseen = inputs.membership.state(node) == PeerState::Unseen
@@ -232,15 +233,15 @@ impl AlertMonitor {
     }
 
     /// Returns the evidence for alerts: breaches published by reachable members, and lost members.
-    fn evidence(&self, inputs: Tables<'_>) -> BTreeMap<AlertKey, Evidence> {
+    fn evidence(&self, inputs: LocalView<'_>) -> BTreeMap<AlertKey, Evidence> {
         let mut found: BTreeMap<AlertKey, Evidence> = BTreeMap::new();
         for (node, _) in inputs.roster.iter() {
             if node != self.me && !inputs.membership.is_present(node) {
                 continue;
             }
-            let said = inputs.gossip.record_of(node, &NodeRecordKey::Breaches);
-            let Some(NodeRecord::Breaches(said)) = said else { continue };
-            for breach in said.iter() {
+            let record = inputs.gossip.record_of(node, &NodeRecordKey::Breaches);
+            let Some(NodeRecord::Breaches(published)) = record else { continue };
+            for breach in published.iter() {
                 let value = (breach.value != Breach::UNMEASURED).then_some(breach.value);
                 let evidence = Evidence { episode: breach.since.0, value };
                 let key = (breach.rule, breach.subject.clone());
@@ -256,8 +257,9 @@ impl AlertMonitor {
         let cut_off = inputs.membership.is_isolated(inputs.roster.iter().map(|(node, _)| node));
         for (node, since) in self.down_members.iter().filter(|_| !cut_off) {
             if inputs.now.at.since(*since) >= self.lost_after {
-                let life = inputs.membership.peer(*node).map_or(0, |peer| peer.sign.incarnation.0);
-                let evidence = Evidence { episode: life, value: None };
+                let incarnation =
+                    inputs.membership.peer(*node).map_or(0, |peer| peer.stamp.incarnation.0);
+                let evidence = Evidence { episode: incarnation, value: None };
                 found.insert((AlertRule::NodeLost, Subject::Node(*node)), evidence);
             }
         }
@@ -265,7 +267,7 @@ impl AlertMonitor {
     }
 }
 
-fn raise(inputs: Tables<'_>, (rule, subject): AlertKey, found: Evidence, out: &mut Outbox) {
+fn raise(inputs: LocalView<'_>, (rule, subject): AlertKey, found: Evidence, out: &mut Outbox) {
     let Evidence { episode, value } = found;
     let severity = rule.severity();
     let raised = inputs.now.wall;
@@ -276,16 +278,16 @@ fn raise(inputs: Tables<'_>, (rule, subject): AlertKey, found: Evidence, out: &m
     let alert = Alert { episode, severity, value, raised, cleared, times, notified };
     let key = SharedKey::Alert(rule, subject.clone());
     out.write_shared(key, SharedValue::Alert(Arc::new(alert)));
-    out.fact(EventKind::AlertRaised { rule, subject, severity, value, episode });
+    out.event(EventKind::AlertRaised { rule, subject, severity, value, episode });
 }
 
-fn clear(inputs: Tables<'_>, (rule, subject): AlertKey, alert: &Alert, out: &mut Outbox) {
+fn clear(inputs: LocalView<'_>, (rule, subject): AlertKey, alert: &Alert, out: &mut Outbox) {
     let cleared = Alert { cleared: Some(inputs.now.wall), ..alert.clone() };
     let key = SharedKey::Alert(rule, subject.clone());
     out.write_shared(key, SharedValue::Alert(Arc::new(cleared)));
     let raised = alert.raised;
     let episode = alert.episode;
-    out.fact(EventKind::AlertCleared { rule, subject, raised, episode });
+    out.event(EventKind::AlertCleared { rule, subject, raised, episode });
 }
 
 /// Iterates over all alerts.

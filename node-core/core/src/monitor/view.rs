@@ -49,7 +49,7 @@ impl AlertView {
         now: Wall,
     ) -> Self {
         let acknowledged = quiet.and_then(|quiet| quiet.acknowledged);
-        let acknowledged = acknowledged.filter(|said| said.episode == alert.episode);
+        let acknowledged = acknowledged.filter(|published| published.episode == alert.episode);
         Self {
             rule,
             subject: subject.clone(),

@@ -89,12 +89,13 @@ impl Watch {
     pub(crate) const RAISED: Self = Self { raised: true, since: None, evaluated: None };
     /// Maximum time between two evaluations; after a longer pause, such as sleep of the machine,
     /// the duration restarts.
-    const GAP: Duration = Duration::from_secs(10);
+    const MAX_EVALUATION_GAP: Duration = Duration::from_secs(10);
 
     /// Returns `true` if the value has left its band. A missing value never raises, and counts as
     /// below `clear`: the agent exited, or the source of the value is gone.
     pub fn judge(&mut self, at: Instant, value: Option<f32>, band: &AlertThresholds) -> bool {
-        if self.evaluated.replace(at).is_some_and(|last| at.since(last) > Self::GAP) {
+        if self.evaluated.replace(at).is_some_and(|last| at.since(last) > Self::MAX_EVALUATION_GAP)
+        {
             self.since = None;
         }
         let value = value.map(|value| if band.inverted { -value } else { value });

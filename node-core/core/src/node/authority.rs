@@ -16,11 +16,11 @@ use crate::{
     membership::required_role,
     message::Refusal,
     migration::Migration,
-    node::{Command, Node, machine::tables, names},
+    node::{Command, Node, machine::local_view, names},
     outbox::{CommandError, CommandOutcome, InternalEvent, StoreRecord},
     records::{SharedKey, SharedValue},
     secrets,
-    supervision::{AgentOrder, Supervision, Tables},
+    supervision::{AgentOrder, LocalView, Supervision},
 };
 
 /// Permission required by a command.
@@ -137,9 +137,9 @@ impl Node {
         }
     }
 
-    fn record_settings_changes(&mut self, actor: NodeId, facts: Vec<EventKind>) {
-        for fact in facts {
-            self.out.fact_by(actor, fact);
+    fn record_settings_changes(&mut self, actor: NodeId, events: Vec<EventKind>) {
+        for kind in events {
+            self.out.event_by(actor, kind);
         }
     }
 
@@ -174,13 +174,13 @@ impl Node {
                 self.run_supervision(actor, name, Supervision::remove_agent)?;
             }
             Command::AcceptDataLoss { name } => {
-                self.data.accept_loss(actor, name, tables!(self), &mut self.out)?;
+                self.data.accept_loss(actor, name, local_view!(self), &mut self.out)?;
             }
             Command::DiscardSnapshot { name, id } => {
-                DataService::discard(actor, name, id, tables!(self), &mut self.out)?;
+                DataService::discard(actor, name, id, local_view!(self), &mut self.out)?;
             }
             Command::MoveAgent { name, to } => {
-                self.supervision.move_agent(actor, name, to, tables!(self), &mut self.out)?;
+                self.supervision.move_agent(actor, name, to, local_view!(self), &mut self.out)?;
             }
             Command::Register { .. } if self.membership.is_resuming(self.me) => {
                 self.deferred_commands.push((ticket, actor, command));
@@ -211,10 +211,10 @@ impl Node {
                 return Ok(None);
             }
             Command::Cordon { node, on } => {
-                Migration::cordon(actor, node, on, tables!(self), &mut self.out)?;
+                Migration::cordon(actor, node, on, local_view!(self), &mut self.out)?;
             }
             Command::Drain { node, deadline } => {
-                Migration::drain(actor, node, deadline, tables!(self), &mut self.out)?;
+                Migration::drain(actor, node, deadline, local_view!(self), &mut self.out)?;
             }
             Command::Rebalance(request) => {
                 self.run_supervision(actor, request, without_supervision(Migration::rebalance))?;
@@ -234,10 +234,10 @@ impl Node {
             Command::BeginGeneration { generation, revision } => {
                 self.begin_generation(now, actor, generation, revision);
             }
-            Command::NoteSettings { facts } => self.record_settings_changes(actor, facts),
-            Command::NoteGuard { facts } => self.record_guard_events(now, actor, facts),
+            Command::NoteSettings { events } => self.record_settings_changes(actor, events),
+            Command::NoteGuard { events } => self.record_guard_events(now, actor, events),
             Command::SetSecret { name, value } => {
-                secrets::set(actor, name, value, tables!(self), &mut self.out)?;
+                secrets::set(actor, name, value, local_view!(self), &mut self.out)?;
             }
             Command::RemoveSecret { name } => {
                 self.run_supervision(actor, name, without_supervision(secrets::remove))?;
@@ -290,12 +290,12 @@ impl Node {
             &Supervision,
             NodeId,
             T,
-            Tables<'_>,
+            LocalView<'_>,
             &mut crate::outbox::Outbox,
         ) -> Result<(), CommandError>,
     ) -> Result<(), CommandError> {
-        let tables = tables!(self);
-        how(&self.supervision, actor, what, tables, &mut self.out)
+        let view = local_view!(self);
+        how(&self.supervision, actor, what, view, &mut self.out)
     }
 
     /// Removes a node from the cluster. Members admitted by the node stay.
@@ -306,7 +306,7 @@ impl Node {
         if self.roster.role(node).is_none() {
             return Err(CommandError::NoNode { node });
         }
-        self.out.fact_by(actor, EventKind::MemberRevoked { node });
+        self.out.event_by(actor, EventKind::MemberRevoked { node });
         self.rewrite_shared_values(now, node, None);
         self.gossip.share(now, SharedKey::Member(node), SharedValue::Deleted, &mut self.out);
         self.limit(now, node, None);
@@ -363,7 +363,7 @@ impl Node {
         self.rewrite_shared_values(now, node, Some(role));
         self.limit(now, node, Some(role));
         self.gossip.share(now, key, SharedValue::Member(Arc::new(certificate)), &mut self.out);
-        self.out.internal_event(InternalEvent::Fact(
+        self.out.internal_event(InternalEvent::Event(
             Some(actor),
             EventKind::RoleChanged { node, role },
         ));
@@ -384,8 +384,8 @@ impl Node {
 
     /// Switches the cluster to a new generation of the Raft group.
     fn begin_generation(&mut self, now: Now, actor: NodeId, generation: u64, revision: u64) {
-        let fact = EventKind::GroupRecovered { revision };
-        self.out.fact_by(actor, fact);
+        let kind = EventKind::GroupRecovered { revision };
+        self.out.event_by(actor, kind);
         self.gossip.share(
             now,
             SharedKey::Generation,
@@ -427,9 +427,9 @@ impl Node {
         self.store_profile(now, EventKind::ProgramsAllowed { cluster });
     }
 
-    fn store_profile(&mut self, now: Now, fact: EventKind) {
+    fn store_profile(&mut self, now: Now, kind: EventKind) {
         self.out.record(StoreRecord::Profile(self.profile.clone()));
-        self.out.fact_by(self.me, fact);
+        self.out.event_by(self.me, kind);
         self.update_pairing(now);
         self.publish_summary();
     }
@@ -437,13 +437,13 @@ impl Node {
 
 /// Adapts a command handler that does not use supervision.
 fn without_supervision<T>(
-    how: impl FnOnce(NodeId, T, Tables<'_>, &mut crate::outbox::Outbox) -> Result<(), CommandError>,
+    how: impl FnOnce(NodeId, T, LocalView<'_>, &mut crate::outbox::Outbox) -> Result<(), CommandError>,
 ) -> impl FnOnce(
     &Supervision,
     NodeId,
     T,
-    Tables<'_>,
+    LocalView<'_>,
     &mut crate::outbox::Outbox,
 ) -> Result<(), CommandError> {
-    |_, actor, what, tables, out| how(actor, what, tables, out)
+    |_, actor, what, view, out| how(actor, what, view, out)
 }

@@ -92,15 +92,15 @@ impl Node {
         }
     }
 
-    /// Returns `true` if this node stores `fact`; arrivals and departures are observed by every
+    /// Returns `true` if this node stores `kind`; arrivals and departures are observed by every
     /// member and stored by a few witnesses.
     ///
     /// The witnesses of a node are the members with the lowest rendezvous hash of both ids (Thaler
     /// and Ravishankar, 1998), without members that are gone. If all members stored their
     /// observations, the loss of one in a thousand would be recorded a million times.
-    pub(super) fn is_witness_of(&self, fact: &EventKind) -> bool {
+    pub(super) fn is_witness_of(&self, kind: &EventKind) -> bool {
         #[expect(clippy::wildcard_enum_match_arm, reason = "every other fact is this node's own")]
-        let node = match fact {
+        let node = match kind {
             EventKind::MemberUp { node }
             | EventKind::MemberSuspected { node }
             | EventKind::MemberDown { node, .. }
@@ -117,7 +117,7 @@ impl Node {
     }
 
     pub(super) fn update_pairing(&mut self, now: Now) {
-        let standing = LocalIdentity {
+        let identity = LocalIdentity {
             name: self.profile.name.clone(),
             cluster_name: self.profile.cluster_name.clone(),
             founded: self.profile.founded,
@@ -130,7 +130,7 @@ impl Node {
             default_role: self.default_role(),
             revoked: self.roster.revoked().clone(),
         };
-        self.pairing.set_identity(now, standing);
+        self.pairing.set_identity(now, identity);
     }
 
     pub(super) fn publish_summary(&mut self) {
@@ -184,9 +184,9 @@ impl Node {
 
     /// Returns the known addresses of a member.
     pub(super) fn addresses_of(&self, node: NodeId) -> Vec<String> {
-        let said = summary_of(&self.gossip, node).map(|summary| summary.addresses.as_slice());
+        let published = summary_of(&self.gossip, node).map(|summary| summary.addresses.as_slice());
         let met = self.reported_addresses.get(&node).map(Vec::as_slice);
-        let known: BTreeSet<&String> = said.into_iter().chain(met).flatten().collect();
+        let known: BTreeSet<&String> = published.into_iter().chain(met).flatten().collect();
         known.into_iter().cloned().collect()
     }
 
@@ -297,14 +297,14 @@ impl Node {
                     let role = certificate.role().unwrap_or(Role::Observer);
                     let value = SharedValue::Member(Arc::new(certificate));
                     self.gossip.share(now, SharedKey::Member(node), value, &mut self.out);
-                    let fact = EventKind::MemberAdmitted { node, name, role };
-                    self.out.fact_by(self.me, fact);
+                    let kind = EventKind::MemberAdmitted { node, name, role };
+                    self.out.event_by(self.me, kind);
                 }
                 PairingOutput::MemberMet { node, certificate, addresses } => {
                     self.add_member(now, node, certificate, addresses);
                 }
-                PairingOutput::Fact(fact) => {
-                    self.out.internal_event(InternalEvent::Fact(None, fact));
+                PairingOutput::Event(kind) => {
+                    self.out.internal_event(InternalEvent::Event(None, kind));
                 }
                 PairingOutput::Reply { ticket, result } => self.replies.push((ticket, result)),
             }

@@ -127,12 +127,12 @@ pub enum Command {
     /// Applies a command to the alerts of a rule and a subject.
     Alert { rule: AlertRule, subject: Subject, command: AlertCommand },
     /// Records changes of the settings by this node's user as events.
-    NoteSettings { facts: Vec<EventKind> },
+    NoteSettings { events: Vec<EventKind> },
     /// Records outcomes of calls from this node as events, within a limit per minute.
     NoteGuard {
         /// Events with the names that they concern; attributed to this node's user if caused by a
         /// person.
-        facts: Vec<(Name, EventKind)>,
+        events: Vec<(Name, EventKind)>,
     },
     /// Sets or changes a secret of agents.
     SetSecret { name: SecretName, value: SecretValue },

@@ -10,7 +10,7 @@ impl Node {
     pub fn confirms(&self, assertion: &Assertion) -> bool {
         match assertion {
             Assertion::Owned { agent, owner } => desired_state(&self.gossip, agent)
-                .is_some_and(|wanted| wanted.intent.owner == *owner),
+                .is_some_and(|desired| desired.intent.owner == *owner),
         }
     }
 }

@@ -32,15 +32,15 @@ impl Node {
         let merged = &mut self.crdt;
         let gossip = &self.gossip;
         let done = merged.on_command(now, actor, command, gossip, &mut self.out)?;
-        if let Some((name, fact)) = self.changed(concerned, done) {
-            self.record_limited(now, Some(actor), name, fact);
+        if let Some((name, kind)) = self.changed(concerned, done) {
+            self.record_limited(now, Some(actor), name, kind);
         }
         Ok(done)
     }
 
     /// Returns the event for a change, with the name concerned.
-    fn changed(&self, concerned: ChangedValue, done: CrdtOutcome) -> Option<(Name, EventKind)> {
-        match (concerned, done) {
+    fn changed(&self, concerned: ChangedValue, response: CrdtOutcome) -> Option<(Name, EventKind)> {
+        match (concerned, response) {
             (ChangedValue::Counter(counter, by), CrdtOutcome::Counted { value }) => {
                 let value = value.to_string();
                 Some((counter.clone(), EventKind::CounterChanged { counter, by, value }))
@@ -81,8 +81,8 @@ impl Node {
 
     /// Returns a local variable, or a CRDT variable as known to this node.
     #[must_use]
-    pub fn crdt_variable(&self, variable: &Name, reach: CrdtScope) -> Option<VariableView> {
-        match reach {
+    pub fn crdt_variable(&self, variable: &Name, scope: CrdtScope) -> Option<VariableView> {
+        match scope {
             CrdtScope::Local => {
                 self.crdt.local(variable).map(|found| found.view(variable, self.me))
             }
@@ -95,12 +95,12 @@ impl Node {
 
     /// Returns at most `limit` local or CRDT variables, ordered by name.
     #[must_use]
-    pub fn crdt_variables(&self, reach: CrdtScope, limit: usize) -> Vec<VariableView> {
-        let names: Vec<&Name> = match reach {
+    pub fn crdt_variables(&self, scope: CrdtScope, limit: usize) -> Vec<VariableView> {
+        let names: Vec<&Name> = match scope {
             CrdtScope::Local => self.crdt.locals().map(|(name, _)| name).collect(),
             CrdtScope::Global => self.crdt.variables().collect(),
         };
-        let found = names.into_iter().filter_map(|name| self.crdt_variable(name, reach));
+        let found = names.into_iter().filter_map(|name| self.crdt_variable(name, scope));
         found.take(limit).collect()
     }
 }

@@ -14,12 +14,12 @@ impl Node {
         &mut self,
         now: Now,
         actor: NodeId,
-        facts: Vec<(Name, EventKind)>,
+        events: Vec<(Name, EventKind)>,
     ) {
-        for (name, fact) in facts {
+        for (name, kind) in events {
             let asked =
-                matches!(fact, EventKind::BreakerChanged { to: BreakerTransition::Reset, .. });
-            self.record_limited(now, asked.then_some(actor), name, fact);
+                matches!(kind, EventKind::BreakerChanged { to: BreakerTransition::Reset, .. });
+            self.record_limited(now, asked.then_some(actor), name, kind);
         }
     }
 
@@ -29,13 +29,13 @@ impl Node {
         now: Now,
         actor: Option<NodeId>,
         name: Name,
-        fact: EventKind,
+        kind: EventKind,
     ) {
         self.record_omitted(now);
         match self.minute.count(name) {
-            BudgetVerdict::Told => self.out.internal_event(InternalEvent::Fact(actor, fact)),
+            BudgetVerdict::Recorded => self.out.internal_event(InternalEvent::Event(actor, kind)),
             BudgetVerdict::FirstOmitted(name) => {
-                self.out.fact(EventKind::EventsOmitted { name, count: None });
+                self.out.event(EventKind::EventsOmitted { name, count: None });
             }
             BudgetVerdict::Omitted => {}
         }
@@ -44,7 +44,7 @@ impl Node {
     /// Records the number of events omitted in a past minute.
     pub(super) fn record_omitted(&mut self, now: Now) {
         for (name, count) in self.minute.advance(nanos(now)) {
-            self.out.fact(EventKind::EventsOmitted { name, count: Some(count) });
+            self.out.event(EventKind::EventsOmitted { name, count: Some(count) });
         }
     }
 

@@ -62,7 +62,7 @@ impl Node {
             unheard.clear();
         }
         for peer in unheard.keys() {
-            self.gossip.schedule_sync(now, *peer, self.events.extents(), &mut self.out);
+            self.gossip.schedule_sync(now, *peer, self.events.ranges(), &mut self.out);
         }
         self.graceful_leave = Some(GracefulLeave { ticket, pending: unheard, until });
         self.finish_leave_if_synced(now);
@@ -79,7 +79,7 @@ impl Node {
         if *left == 0 {
             graceful_leave.pending.remove(&peer);
         } else {
-            self.gossip.schedule_sync(now, peer, self.events.extents(), &mut self.out);
+            self.gossip.schedule_sync(now, peer, self.events.ranges(), &mut self.out);
         }
         self.finish_leave_if_synced(now);
     }
@@ -96,7 +96,7 @@ impl Node {
         if self.graceful_leave.is_none() {
             return;
         }
-        let is_backed_up = self.data.is_handed_over(&self.supervision, self.tables());
+        let is_backed_up = self.data.is_handed_over(&self.supervision, self.local_view());
         let heard =
             |it: &mut GracefulLeave| it.pending.is_empty() && is_backed_up || it.until <= now.at;
         if let Some(GracefulLeave { ticket, .. }) = self.graceful_leave.take_if(heard) {

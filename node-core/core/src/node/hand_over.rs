@@ -10,7 +10,7 @@ use covey_types::{
 
 use crate::{
     migration::{HandOverReason, MigrationContext},
-    node::{Node, machine::tables},
+    node::{Node, machine::local_view},
     outbox::CommandOutcome,
 };
 
@@ -26,7 +26,7 @@ impl Node {
     /// Returns `true` if an evacuation of `member` has another node for an agent.
     #[must_use]
     pub fn has_other_node(&self, name: &Name, member: NodeId) -> bool {
-        let context = MigrationContext { tables: self.tables(), supervision: &self.supervision };
+        let context = MigrationContext { view: self.local_view(), supervision: &self.supervision };
         context.successor(name, member).is_some()
     }
 
@@ -68,7 +68,7 @@ impl Node {
         self.graceful_leave.take_if(|sync| sync.is_for_hand_over());
         self.replies.push((ticket, Ok(CommandOutcome::Done)));
         if before == HandOverReason::Departure {
-            self.migration.end_hand_over(tables!(self), &mut self.out);
+            self.migration.end_hand_over(local_view!(self), &mut self.out);
         }
     }
 
@@ -83,7 +83,7 @@ impl Node {
     pub(super) fn end_sleep(&mut self) {
         if self.hand_over.is_none_or(|pending| pending.before == HandOverReason::Sleep) {
             self.finish_hand_over();
-            self.migration.end_hand_over(tables!(self), &mut self.out);
+            self.migration.end_hand_over(local_view!(self), &mut self.out);
         }
     }
 }

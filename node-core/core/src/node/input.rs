@@ -39,7 +39,7 @@ pub enum Input {
     /// Current settings of this node.
     Settings(Box<Values>),
     /// Changes applied from the Raft log, as events in order.
-    Agreed(Vec<Arc<EventRecord>>),
+    Committed(Vec<Arc<EventRecord>>),
     /// Message of a member to this node.
     Message { from: NodeId, message: Message },
     /// Gossip publication of a member.
@@ -75,7 +75,7 @@ pub enum Input {
         ticket: Ticket,
     },
     /// Records could not be written; the node refuses changes until
-    /// [`StoreMended`](Self::StoreMended). If the records are written after all,
+    /// [`StoreMended`](Self::StoreRecovered). If the records are written after all,
     /// [`Appended`](Self::Appended) follows.
     AppendFailed {
         /// Ticket of the [`Effect::Append`](crate::Effect::Append).
@@ -83,7 +83,7 @@ pub enum Input {
         reason: String,
     },
     /// The store accepts records again, and has written all that had failed.
-    StoreMended,
+    StoreRecovered,
     /// Stored events requested by [`Effect::LoadEvents`](crate::Effect::LoadEvents).
     EventsLoaded {
         ticket: Ticket,
@@ -135,8 +135,11 @@ pub enum Input {
         /// Names with their holders; `None` for a released name.
         names: Vec<(Name, Option<NameLease>)>,
     },
-    /// Response to [`Effect::Agree`](crate::Effect::Agree).
-    NamesAgreed { ticket: Ticket, result: Result<name_leases::NameLeaseResponse, NameCommandError> },
+    /// Response to [`Effect::ProposeNameLease`](crate::Effect::ProposeNameLease).
+    NameLeaseResponse {
+        ticket: Ticket,
+        result: Result<name_leases::NameLeaseResponse, NameCommandError>,
+    },
     /// Number of reachable voters of the Raft group.
     Voters(Voters),
     /// The operating system announced the imminent sleep of the machine.

@@ -40,16 +40,16 @@ impl Node {
             counters: self.crdt_counters().collect(),
             variables: self.crdt_variables(CrdtScope::Global, usize::MAX),
             locals: self.crdt.locals().map(|(name, _)| name.clone()).collect(),
-            events: self.events.extents().get(&self.me).map_or(0, |held| held.count()),
+            events: self.events.ranges().get(&self.me).map_or(0, |held| held.count()),
             secrets: self.own_secrets().into_iter().map(|(name, _)| name).collect(),
         }
     }
 
     /// Time for the end of a membership to reach the members: gossip takes some milliseconds.
     /// Members that miss the message receive it from others.
-    const DEPARTURE: Duration = Duration::from_millis(500);
+    const DEPARTURE_DELAY: Duration = Duration::from_millis(500);
 
-    /// Ends the membership of this node, which founds a new cluster after [`Self::DEPARTURE`].
+    /// Ends the membership of this node, which founds a new cluster after [`Self::DEPARTURE_DELAY`].
     pub(super) fn begin_leaving_cluster(
         &mut self,
         now: Now,
@@ -60,7 +60,7 @@ impl Node {
         }
         self.pairing.disable_automatic_join();
         self.gossip.share(now, SharedKey::Member(self.me), SharedValue::Deleted, &mut self.out);
-        self.departure = Some((ticket, now.at + Self::DEPARTURE));
+        self.departure = Some((ticket, now.at + Self::DEPARTURE_DELAY));
         None
     }
 
@@ -89,7 +89,7 @@ impl Node {
         let from = state.cluster_name.clone();
         // A newly started node has no previous cluster to report.
         if !state.is_empty() {
-            self.out.fact(EventKind::ClusterEntered { from, agents });
+            self.out.event(EventKind::ClusterEntered { from, agents });
         }
         self.out.effect(Effect::Archive(Box::new(state)));
         self.profile.certificate = certificate;
@@ -135,7 +135,7 @@ impl Node {
                 }
                 let name = name.clone();
                 self.imported.remove(&name);
-                self.out.fact(EventKind::AgentConflicted { name });
+                self.out.event(EventKind::AgentConflicted { name });
                 return;
             }
             (None, _) | (_, None) => {}

@@ -40,9 +40,9 @@ use crate::{
 };
 
 /// Borrows the tables of a node, and leaves its remaining fields free.
-macro_rules! tables {
+macro_rules! local_view {
     ($node:expr) => {
-        crate::supervision::Tables {
+        crate::supervision::LocalView {
             now: $node.now,
             gossip: &$node.gossip,
             roster: &$node.roster,
@@ -50,13 +50,13 @@ macro_rules! tables {
         }
     };
 }
-pub(super) use tables;
+pub(super) use local_view;
 
 /// Borrows the inputs of migration decisions, and leaves the remaining fields of the node free.
 macro_rules! migration_context {
     ($node:expr) => {
         crate::migration::MigrationContext {
-            tables: tables!($node),
+            view: local_view!($node),
             supervision: &$node.supervision,
         }
     };
@@ -170,7 +170,7 @@ impl Node {
                 self.on_command(now, ticket, actor, command);
             }
             Input::Settings(values) => self.on_settings(now, *values),
-            Input::Agreed(events) => self.events.on_log_events(now, events, &mut self.out),
+            Input::Committed(events) => self.events.on_log_events(now, events, &mut self.out),
             Input::Message { from, message } => self.on_message(now, from, message),
             Input::Published { from, publication } => self.on_published(now, from, publication),
             Input::Connected { peer } => self.on_connected(now, peer),
@@ -189,7 +189,7 @@ impl Node {
             }
             Input::Appended { ticket } => self.on_appended(now, ticket),
             Input::AppendFailed { ticket, reason } => self.on_append_failed(ticket, reason),
-            Input::StoreMended => self.read_only = None,
+            Input::StoreRecovered => self.read_only = None,
             Input::EventsLoaded { ticket, events } => {
                 self.events.on_loaded(ticket, events, &mut self.out);
             }
@@ -222,7 +222,9 @@ impl Node {
                 self.on_lease_update(now, &lock, claim, lease_update);
             }
             Input::NamesHeld { index, whole, names } => self.on_grants(now, index, whole, names),
-            Input::NamesAgreed { ticket, result } => self.on_name_response(now, ticket, result),
+            Input::NameLeaseResponse { ticket, result } => {
+                self.on_name_response(now, ticket, result)
+            }
             Input::Voters(voters) => self.on_voters(now, voters),
             Input::Uplink(uplink) => self.on_uplink(now, uplink),
             Input::Suspending => self.on_suspending(now),
@@ -255,8 +257,8 @@ impl Node {
 
     fn on_snapshot(&mut self, name: &Name, epoch: Epoch, state: AgentState) {
         if !self.supervision.is_restart_requested(name, epoch) {
-            let tables = tables!(self);
-            self.migration.on_snapshot(name, epoch, state, tables, &mut self.out);
+            let view = local_view!(self);
+            self.migration.on_snapshot(name, epoch, state, view, &mut self.out);
         }
     }
 
@@ -264,7 +266,7 @@ impl Node {
         if self.roster.role(peer).is_some() {
             self.membership.on_connected(now, peer, &mut self.out);
             self.events.on_connected(peer);
-            self.gossip.on_connected(now, peer, self.events.extents(), &mut self.out);
+            self.gossip.on_connected(now, peer, self.events.ranges(), &mut self.out);
         }
     }
 
@@ -275,17 +277,17 @@ impl Node {
         self.registry.check_lease(now, &self.gossip, &mut self.out);
         self.membership.on_timeout(now, &mut self.out);
         let peers: Vec<NodeId> = self.membership.connected();
-        self.gossip.on_timeout(now, &peers, self.events.extents(), &mut self.out);
+        self.gossip.on_timeout(now, &peers, self.events.ranges(), &mut self.out);
         self.events.on_timeout(now, &mut self.out);
         self.pairing.on_timeout(now);
         self.record_omitted(now);
         self.registry.on_timeout(now, &mut self.out);
         self.process_events(now);
-        let tables = tables!(self);
-        self.supervision.on_timeout(now, tables, &mut self.out);
+        let view = local_view!(self);
+        self.supervision.on_timeout(now, view, &mut self.out);
         self.data.on_timeout(now);
-        let sight = migration_context!(self);
-        self.migration.on_timeout(now, sight, &mut self.out);
+        let context = migration_context!(self);
+        self.migration.on_timeout(now, context, &mut self.out);
         self.finish_leave_if_synced(now);
         self.expire_hand_over(now);
         self.leave_cluster_if_due(now);
@@ -308,7 +310,7 @@ impl Node {
             self.membership.next_timeout(),
             self.gossip.next_timeout(),
             self.supervision.next_timeout(self.now),
-            self.migration.next_timeout(self.tables()),
+            self.migration.next_timeout(self.local_view()),
         ];
         let graceful_leave = self.graceful_leave.as_ref().map(GracefulLeave::until);
         let due = due.into_iter().chain(self.registry.next_timeout()).chain(graceful_leave);
@@ -320,7 +322,7 @@ impl Node {
 
     fn on_disconnected(&mut self, now: Now, peer: NodeId) {
         self.membership.on_disconnected(now, peer, &mut self.out);
-        self.gossip.on_disconnected(now, peer, self.events.extents(), &mut self.out);
+        self.gossip.on_disconnected(now, peer, self.events.ranges(), &mut self.out);
     }
 
     fn on_message(&mut self, now: Now, from: NodeId, message: Message) {
@@ -328,20 +330,20 @@ impl Node {
             return;
         }
         match message {
-            Message::Detect(detect) => {
-                if let Some((node, life)) = detect.incarnation(from) {
-                    self.gossip.begin_incarnation(node, life, &mut self.out);
+            Message::Detector(detect) => {
+                if let Some((node, incarnation)) = detect.incarnation(from) {
+                    self.gossip.begin_incarnation(node, incarnation, &mut self.out);
                 }
                 self.membership.on_detect(now, from, detect, &mut self.out);
             }
-            Message::Move(said) => {
-                let sight = migration_context!(self);
-                self.migration.on_move(now, from, said, sight, &mut self.out);
+            Message::Migration(message) => {
+                let context = migration_context!(self);
+                self.migration.on_move(now, from, message, context, &mut self.out);
             }
             Message::Repair(SyncMessage::Changes(delta)) => self.on_delta(now, from, delta),
             Message::Events(sync) => self.events.on_event_sync(from, &sync, &mut self.out),
-            Message::Repair(SyncMessage::Events(piece)) => {
-                self.events.on_chunk(now, from, piece, &mut self.out);
+            Message::Repair(SyncMessage::Events(batch)) => {
+                self.events.on_chunk(now, from, batch, &mut self.out);
             }
             Message::Repair(SyncMessage::WantEvents { origin, from: first }) => {
                 self.events.on_event_request(from, origin, first, &mut self.out);
@@ -350,8 +352,8 @@ impl Node {
                 if let SyncMessage::Compare { digest, .. } | SyncMessage::Lack(digest) = &repair {
                     self.events.on_digest(now, from, digest, &mut self.out);
                 }
-                let extents = self.events.extents();
-                self.gossip.on_sync_message(now, from, repair, extents, &mut self.out);
+                let ranges = self.events.ranges();
+                self.gossip.on_sync_message(now, from, repair, ranges, &mut self.out);
             }
         }
     }

@@ -8,7 +8,7 @@ use covey_types::{
 
 use crate::{
     monitor::{AlertCommand, AlertMonitor, AlertNotice, AlertView},
-    node::{Node, machine::tables},
+    node::{Node, machine::local_view},
     outbox::CommandError,
     records::Breach,
 };
@@ -28,7 +28,7 @@ impl Node {
                 self.problem_watch.evaluate(now, &problems, &alerts, &self.settings);
             }
             found.extend(self.problem_watch.breaches());
-            let inputs = tables!(self);
+            let inputs = local_view!(self);
             self.monitor.on_measured(found, inputs, &mut self.out);
         }
     }
@@ -48,7 +48,7 @@ impl Node {
         if !self.supervision.is_settled() {
             return Vec::new();
         }
-        self.monitor.notices(tables!(self))
+        self.monitor.notices(local_view!(self))
     }
 
     /// Records that notifications have reported the change of an alert.
@@ -64,7 +64,7 @@ impl Node {
         subject: Subject,
         command: &AlertCommand,
     ) -> Result<(), CommandError> {
-        let inputs = tables!(self);
+        let inputs = local_view!(self);
         let found =
             AlertMonitor::on_command(actor, (rule, subject), command, inputs, &mut self.out);
         if found { Ok(()) } else { Err(CommandError::NoAlert) }

@@ -124,7 +124,7 @@ impl Node {
         let name = match &alert.subject {
             Subject::Node(id) => nodes.iter().find(|node| node.id == *id)?.name.as_str(),
             Subject::Agent(name) => {
-                desired_state(&self.gossip, name).filter(|wanted| wanted.intent.run)?;
+                desired_state(&self.gossip, name).filter(|desired| desired.intent.run)?;
                 name.as_str()
             }
             Subject::Schedule(_) | Subject::Cluster(_) => return None,

@@ -24,15 +24,15 @@ use crate::{
     },
     node::{
         AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, Node,
-        NodeState, NodeView, PeerOpinionView, PlacementView, StatusView, machine::tables,
+        NodeState, NodeView, PeerOpinionView, PlacementView, StatusView, machine::local_view,
     },
     pairing::PairingView,
     problems::{DataAtStake, Operation},
     records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     registry::{NamespaceView, Registry},
     supervision::{
-        DecisionInputs, DesiredState, FailoverTarget, Lineage, NodeRating, Tables, desired_state,
-        freeze_of, intent_of, placement::PlacementCandidate, spec_of, summary_of,
+        DecisionInputs, DesiredState, FailoverTarget, Lineage, LocalView, NodeRating,
+        desired_state, freeze_of, intent_of, placement::PlacementCandidate, spec_of, summary_of,
     },
 };
 
@@ -58,7 +58,7 @@ impl Node {
     /// Returns the digest of the replicated state; equal on nodes with equal state.
     #[must_use]
     pub fn digest(&self) -> Digest {
-        self.gossip.digest(self.events.extents())
+        self.gossip.digest(self.events.ranges())
     }
 
     /// Returns the shared values.
@@ -71,7 +71,7 @@ impl Node {
     /// state.
     #[must_use]
     pub fn fingerprint(&self) -> u64 {
-        self.gossip.hash(self.events.extents())
+        self.gossip.hash(self.events.ranges())
     }
 
     /// Returns the number of members that are alive or suspect, including this node.
@@ -121,7 +121,7 @@ impl Node {
     /// Returns the node whose user started an agent; `None` if no such agent exists.
     #[must_use]
     pub fn agent_owner(&self, name: &Name) -> Option<NodeId> {
-        desired_state(&self.gossip, name).map(|wanted| wanted.intent.owner)
+        desired_state(&self.gossip, name).map(|desired| desired.intent.owner)
     }
 
     /// Returns the lag of every member behind the events of this node.
@@ -197,8 +197,8 @@ impl Node {
         let this = id == self.me;
         let peer = self.membership.peer(id);
         let judged = self.judged(id);
-        let waking = judged == PeerState::Alive && self.membership.is_resuming(id);
-        let state = if waking { NodeState::Resuming } else { displayed_state(judged) };
+        let resuming = judged == PeerState::Alive && self.membership.is_resuming(id);
+        let state = if resuming { NodeState::Resuming } else { displayed_state(judged) };
         let round_trip_us = |peer: &Peer, percentile| {
             let span = peer.round_trip(percentile).unwrap_or_default();
             u32::try_from(span.as_micros()).unwrap_or(u32::MAX)
@@ -241,7 +241,7 @@ impl Node {
             disk: summary.disk,
             labels: summary.labels,
             programs: summary.programs,
-            scheduling: scheduling_view(id, self.tables()),
+            scheduling: scheduling_view(id, self.local_view()),
             addresses: summary.addresses,
             started: known.then_some(summary.started),
             link,
@@ -299,8 +299,8 @@ impl Node {
     /// replica.
     #[must_use]
     pub fn agents(&self) -> Vec<AgentView> {
-        let candidates = self.supervision.candidates(self.tables());
-        let inputs = self.supervision.decision_inputs(self.tables(), &candidates);
+        let candidates = self.supervision.candidates(self.local_view());
+        let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
         let specs = self.gossip.shared().iter().filter_map(|(_, value)| {
             if let SharedValue::Spec(spec) = value { Some(spec) } else { None }
         });
@@ -313,16 +313,21 @@ impl Node {
     /// Returns an agent; `None` if unknown.
     #[must_use]
     pub fn agent(&self, name: &Name) -> Option<AgentView> {
-        let wanted = desired_state(&self.gossip, name)?;
-        let candidates = self.supervision.candidates(self.tables());
-        Some(self.agent_view(&wanted, self.supervision.decision_inputs(self.tables(), &candidates)))
+        let desired = desired_state(&self.gossip, name)?;
+        let candidates = self.supervision.candidates(self.local_view());
+        Some(
+            self.agent_view(
+                &desired,
+                self.supervision.decision_inputs(self.local_view(), &candidates),
+            ),
+        )
     }
 
     /// Returns the specification of an agent, which the replicas of an agent share; `None` if the
     /// agent is unknown.
     #[must_use]
     pub fn spec(&self, name: &Name) -> Option<&Arc<AgentSpec>> {
-        let of_replica = || desired_state(&self.gossip, name).map(|wanted| wanted.spec);
+        let of_replica = || desired_state(&self.gossip, name).map(|desired| desired.spec);
         spec_of(&self.gossip, name).or_else(of_replica)
     }
 
@@ -332,12 +337,12 @@ impl Node {
         self.supervision.longest_stop_grace()
     }
 
-    fn agent_view(&self, wanted: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> AgentView {
-        let DesiredState { name, spec, intent } = wanted;
+    fn agent_view(&self, desired: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> AgentView {
+        let DesiredState { name, spec, intent } = desired;
         let holder = inputs.holder(name);
         let status = holder.map(|(_, status)| status);
-        let holds = inputs.waiting_reasons(wanted, self.supervision.places(self.tables()));
-        let failure = if holder.is_none() { inputs.failure(wanted) } else { None };
+        let holds = inputs.waiting_reasons(desired, self.supervision.places(self.local_view()));
+        let failure = if holder.is_none() { inputs.failure(desired) } else { None };
         let failed_at = failure.as_ref().map(|(at, _)| *at);
         AgentView {
             id: name.clone(),
@@ -350,7 +355,7 @@ impl Node {
             phase: status.map(|status| status.phase).or(failed_at.map(|_| AgentPhase::Failed)),
             since: status.map(|status| status.since).or(failed_at),
             node: holder.map(|(node, _)| node),
-            moving_to: self.supervision.migration_target(&spec.name, self.tables()),
+            moving_to: self.supervision.migration_target(&spec.name, self.local_view()),
             pin: intent.pin,
             owner: intent.owner,
             restarts: status.map_or(0, |status| status.restarts),
@@ -370,7 +375,7 @@ impl Node {
 
     /// Returns the newest snapshot that a node other than `holder` stores, or else the newest one.
     fn data_view(&self, name: &Name, holder: Option<NodeId>) -> Option<DataView> {
-        let lineage = Lineage::of(name, self.tables());
+        let lineage = Lineage::of(name, self.local_view());
         let head = lineage.head()?;
         let others = lineage.present().filter(|(node, _)| Some(*node) != holder);
         let copies = others.flat_map(|(_, record)| &record.tips);
@@ -391,13 +396,13 @@ impl Node {
     /// Returns the state of an agent's data; `None` if no member reports any.
     #[must_use]
     pub fn data_status(&self, name: &Name) -> Option<DataStatus> {
-        self.data.status(name, self.tables())
+        self.data.status(name, self.local_view())
     }
 
     /// Returns the agents with data that the loss of `node` would destroy.
     #[must_use]
     pub fn data_only_on(&self, node: NodeId) -> Vec<Name> {
-        self.data.only_on(node, self.tables())
+        self.data.only_on(node, self.local_view())
     }
 
     /// Returns the present state of a stopped agent, of which files of a person become the child.
@@ -406,14 +411,14 @@ impl Node {
     ///
     /// See [`DataService::base`].
     pub fn data_base(&self, name: &Name) -> Result<DataStart, DataError> {
-        DataService::base(name, self.tables())
+        DataService::base(name, self.local_view())
     }
 
     /// Returns the newest snapshot of an agent on a present member, with its sources; `None` for an
     /// agent without a data folder.
     #[must_use]
     pub fn newest_data(&self, name: &Name) -> Option<DataStart> {
-        Lineage::of(name, self.tables()).start()
+        Lineage::of(name, self.local_view()).start()
     }
 
     /// Returns the revision of the catalog that the host reported last for an agent.
@@ -427,7 +432,7 @@ impl Node {
     pub fn may_read_data(&self, agent: &Name, member: NodeId) -> bool {
         self.role_of(member) >= Some(Role::Operator)
             || desired_state(&self.gossip, agent)
-                .is_some_and(|wanted| may_have_state(&wanted, member, self.tables()))
+                .is_some_and(|desired| may_have_state(&desired, member, self.local_view()))
     }
 
     /// Explains the placement of an agent; returns `None` if the agent is unknown.
@@ -453,24 +458,24 @@ impl Node {
         self.placement_view(&DesiredState { name, spec: &Arc::new(spec), intent })
     }
 
-    fn placement_view(&self, wanted: &DesiredState<'_>) -> PlacementView {
-        let candidates = self.supervision.candidates(self.tables());
-        let inputs = self.supervision.decision_inputs(self.tables(), &candidates);
-        let explanation = inputs.explain(wanted, self.supervision.places(self.tables()));
-        let holder = inputs.holder(&wanted.name).map(|(node, _)| node);
-        let view = |place: NodeRating| CandidateView {
-            node: place.node,
-            name: inputs.candidate(place.node).map_or_else(String::new, PlacementCandidate::title),
-            score: place
+    fn placement_view(&self, desired: &DesiredState<'_>) -> PlacementView {
+        let candidates = self.supervision.candidates(self.local_view());
+        let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
+        let explanation = inputs.explain(desired, self.supervision.places(self.local_view()));
+        let holder = inputs.holder(&desired.name).map(|(node, _)| node);
+        let view = |rating: NodeRating| CandidateView {
+            node: rating.node,
+            name: inputs.candidate(rating.node).map_or_else(String::new, PlacementCandidate::title),
+            score: rating
                 .excluded
                 .is_empty()
-                .then(|| u32::try_from(place.rating.max(0)).unwrap_or(u32::MAX)),
-            ask: inputs.auction_ask(wanted, place.node),
-            colocated_replicas: place.replicas,
-            excluded: place.excluded.iter().map(ToString::to_string).collect(),
-            hosts: holder == Some(place.node),
-            terms: (inputs.rating_terms(wanted, place.node).into_iter())
-                .chain(place.is_last_choice.then(|| "portable: last choice".to_owned()))
+                .then(|| u32::try_from(rating.rating.max(0)).unwrap_or(u32::MAX)),
+            ask: inputs.auction_ask(desired, rating.node),
+            colocated_replicas: rating.replicas,
+            excluded: rating.excluded.iter().map(ToString::to_string).collect(),
+            hosts: holder == Some(rating.node),
+            terms: (inputs.rating_terms(desired, rating.node).into_iter())
+                .chain(rating.is_last_choice.then(|| "portable: last choice".to_owned()))
                 .collect(),
         };
         PlacementView {
@@ -484,12 +489,12 @@ impl Node {
     #[must_use]
     pub fn failover_targets(&self, node: NodeId) -> Option<Vec<FailoverTargetView>> {
         self.roster.role(node)?;
-        let candidates = self.supervision.candidates(self.tables());
-        let inputs = self.supervision.decision_inputs(self.tables(), &candidates);
-        let view = |refuge: FailoverTarget| FailoverTargetView {
-            agent: refuge.name,
-            to: refuge.to,
-            waiting: refuge.holds.iter().map(|hold| inputs.sentence(hold)).collect(),
+        let candidates = self.supervision.candidates(self.local_view());
+        let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
+        let view = |target: FailoverTarget| FailoverTargetView {
+            agent: target.name,
+            to: target.to,
+            waiting: target.holds.iter().map(|hold| inputs.sentence(hold)).collect(),
         };
         let mut targets: Vec<_> = inputs.failover_targets(node).into_iter().map(view).collect();
         for DataAtStake { agent, text, .. } in self.data_at_stake(&Operation::Retire(node)) {
@@ -505,7 +510,7 @@ impl Node {
     #[must_use]
     pub fn preview_rebalance(&self) -> RebalancePreview {
         plan_moves(crate::migration::MigrationContext {
-            tables: self.tables(),
+            view: self.local_view(),
             supervision: &self.supervision,
         })
     }
@@ -513,7 +518,7 @@ impl Node {
     /// Returns the planned moves and their progress; `None` if no moves were ever planned.
     #[must_use]
     pub fn rebalance(&self) -> Option<PlanView> {
-        plan_view(&self.supervision, self.tables())
+        plan_view(&self.supervision, self.local_view())
     }
 
     /// Returns the copy of an agent's state kept by this node.
@@ -531,8 +536,8 @@ impl Node {
         self.roster.iter().filter(|(_, role)| *role == Role::Admin).count()
     }
 
-    pub(super) fn tables(&self) -> Tables<'_> {
-        tables!(self)
+    pub(super) fn local_view(&self) -> LocalView<'_> {
+        local_view!(self)
     }
 }
 

@@ -32,21 +32,21 @@ impl Node {
         let taken = all.len();
         let terms = vec![NameTerm::Capabilities { all }];
         let mut query = NameQuery { terms, after: None, limit: Some(NameQuery::MAX_LIMIT) };
-        let mut able = Vec::new();
+        let mut eligible = Vec::new();
         for _ in 0..10 {
             let Ok(page) = self.registry().index().search(&query) else { break };
             let running = page.names.into_iter().filter(|name| name.state == NameState::Running);
-            able.extend(running.map(|name| self.task_candidate(name, taken)));
+            eligible.extend(running.map(|name| self.task_candidate(name, taken)));
             let Some(next) = page.next else { break };
             query.after = Some(next);
         }
-        able
+        eligible
     }
 
     fn task_candidate(&self, name: NameView, taken: usize) -> TaskCandidate {
         let extra = name.capabilities.len().saturating_sub(taken);
         let places =
-            desired_state(&self.gossip, &name.id).map_or(Some(1), |wanted| wanted.spec.places());
+            desired_state(&self.gossip, &name.id).map_or(Some(1), |desired| desired.spec.places());
         TaskCandidate {
             agent: name.id,
             node: name.node,
@@ -60,7 +60,7 @@ impl Node {
     /// Returns the nodes that would run a program of the submitter as an agent; none if the submitter
     /// is no operator any more. Each takes as many jobs of a level as it has processors.
     fn job_candidates(&self, job: &JobQueue) -> Vec<TaskCandidate> {
-        let nodes = self.supervision.candidates(self.tables());
+        let nodes = self.supervision.candidates(self.local_view());
         let is_owner = |place: &&PlacementCandidate<'_>| {
             job.is_from(place.node) && place.role >= Role::Operator
         };
@@ -78,7 +78,7 @@ impl Node {
             owner,
             data_set: DataSetId::default(),
         };
-        let able = nodes.iter().filter(|place| {
+        let eligible = nodes.iter().filter(|place| {
             job.permits(place.node) && exclusions(&spec, &intent, place).is_empty()
         });
         let candidate = |node: NodeId| {
@@ -92,7 +92,7 @@ impl Node {
                 places: Some(summary.cpus.into()),
             })
         };
-        able.filter_map(|place| candidate(place.node)).collect()
+        eligible.filter_map(|place| candidate(place.node)).collect()
     }
 
     /// Returns the latest published load of a node; `None` if unknown.

@@ -215,7 +215,7 @@ fn recovered_disk_retries_failed_writes_and_accepts_commands() {
         node.input(Input::Appended { ticket });
     }
 
-    node.input(Input::StoreMended);
+    node.input(Input::StoreRecovered);
 
     assert!(node.node.status().writable);
     node.command(Command::Rename { name: "b".to_owned() });

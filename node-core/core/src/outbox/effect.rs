@@ -97,8 +97,8 @@ pub enum Effect {
     /// Releases a lease that this node no longer uses.
     Release { lock: LockKey, claim: Epoch },
     /// Proposes a change of name ownership to the Raft group; ends in
-    /// [`Input::NamesAgreed`](crate::Input).
-    Agree { ticket: Ticket, act: name_leases::NameLeaseCommand },
+    /// [`Input::NameLeaseResponse`](crate::Input).
+    ProposeNameLease { ticket: Ticket, command: name_leases::NameLeaseCommand },
     /// Passes the state to a started agent that waits for it, or lets the agent begin without a
     /// state; ends in `AgentStarted` or `AgentExited`. May precede `AgentWarm`.
     RestoreAgent { name: Name, epoch: Epoch, state: Option<AgentState> },

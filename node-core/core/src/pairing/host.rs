@@ -78,14 +78,14 @@ impl Pairing {
     }
 
     fn check_may_admit(&self, now: Now, stranger: NodeId) -> Result<&LocalIdentity, Refusal> {
-        let standing = self.identity.as_ref().ok_or(Refusal::Busy)?;
-        if standing.revoked.is_revoked(stranger) {
+        let identity = self.identity.as_ref().ok_or(Refusal::Busy)?;
+        if identity.revoked.is_revoked(stranger) {
             return Err(Refusal::Revoked);
         }
-        if !standing.may_admit(now.wall) {
+        if !identity.may_admit(now.wall) {
             return Err(Refusal::CannotAdmit);
         }
-        if self.new_certificate.is_some() { Err(Refusal::Busy) } else { Ok(standing) }
+        if self.new_certificate.is_some() { Err(Refusal::Busy) } else { Ok(identity) }
     }
 
     /// Resolves conflicting join requests. A node with a pending request admits no nodes, or three
@@ -182,7 +182,7 @@ impl Pairing {
         transcript: &Transcript,
     ) -> LobbyAnswer {
         let code = transcript.code();
-        self.push(PairingOutput::Fact(EventKind::JoinRequested {
+        self.push(PairingOutput::Event(EventKind::JoinRequested {
             node: from,
             name: request.hello.name.clone(),
             code: code.digits.clone(),
@@ -199,11 +199,11 @@ impl Pairing {
         }
         let issued =
             self.join_requests.issued(from).ok_or_else(|| self.join_requests.refusal(from))?;
-        let standing = self.identity.as_ref().ok_or(Refusal::Busy)?;
-        if standing.revoked.is_revoked(from) {
+        let identity = self.identity.as_ref().ok_or(Refusal::Busy)?;
+        if identity.revoked.is_revoked(from) {
             return Err(Refusal::Revoked);
         }
-        Ok(accepted(standing, issued))
+        Ok(accepted(identity, issued))
     }
 
     fn answer_admit(
@@ -213,11 +213,11 @@ impl Pairing {
         certificate: Certificate,
         addresses: Vec<String>,
     ) -> Result<LobbyAnswer, Refusal> {
-        let standing = self.identity.as_ref().ok_or(Refusal::Busy)?;
-        standing.check_member(now.wall, from, &certificate)?;
+        let identity = self.identity.as_ref().ok_or(Refusal::Busy)?;
+        identity.check_member(now.wall, from, &certificate)?;
         let answer = LobbyAnswer::Admitted {
-            certificate: standing.certificate.clone(),
-            addresses: standing.addresses.clone(),
+            certificate: identity.certificate.clone(),
+            addresses: identity.addresses.clone(),
         };
         self.on_member_verified(now, from, certificate, addresses);
         Ok(answer)
@@ -241,9 +241,9 @@ impl Pairing {
         proof: Option<Proof>,
     ) -> Result<(), Refusal> {
         let serial = self.rng.next_u64();
-        let standing = self.check_may_admit(now, node)?;
+        let identity = self.check_may_admit(now, node)?;
         let certificate =
-            standing.certificate.issue(&standing.key, node, role, serial, now.wall, None);
+            identity.certificate.issue(&identity.key, node, role, serial, now.wall, None);
         self.join_requests.issue(now.at, node, certificate.clone(), proof);
         self.push(PairingOutput::Admitted { node, name: name.to_owned(), certificate });
         Ok(())
@@ -328,7 +328,7 @@ impl Pairing {
         let result = self.displayed_request(node).map(|_| ()).map_err(CommandError::Pairing);
         if result.is_ok() {
             self.join_requests.refuse(now.at, node, Refusal::Refused);
-            self.push(PairingOutput::Fact(EventKind::JoinRefused { node }));
+            self.push(PairingOutput::Event(EventKind::JoinRefused { node }));
         }
         self.reply(ticket, result.map(|()| CommandOutcome::Done));
         self.advance(now);
@@ -359,7 +359,7 @@ impl Pairing {
         let mut secret = [0; 16];
         self.rng.fill_bytes(&mut secret);
         let id = self.invites.add(now, secret, role, ttl);
-        self.push(PairingOutput::Fact(EventKind::InviteCreated { role }));
+        self.push(PairingOutput::Event(EventKind::InviteCreated { role }));
         Ok(CommandOutcome::Invite { secret, id })
     }
 
@@ -375,13 +375,13 @@ impl Pairing {
     }
 }
 
-fn accepted(standing: &LocalIdentity, issued: &IssuedCertificate) -> LobbyAnswer {
+fn accepted(identity: &LocalIdentity, issued: &IssuedCertificate) -> LobbyAnswer {
     LobbyAnswer::Accepted {
         certificate: issued.certificate.clone(),
-        host: standing.certificate.clone(),
-        cluster_name: standing.cluster_name.clone(),
-        founded: standing.founded,
+        host: identity.certificate.clone(),
+        cluster_name: identity.cluster_name.clone(),
+        founded: identity.founded,
         proof: issued.proof,
-        addresses: standing.addresses.clone(),
+        addresses: identity.addresses.clone(),
     }
 }

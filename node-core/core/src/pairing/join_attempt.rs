@@ -242,11 +242,11 @@ impl Pairing {
         host: NodeId,
         secret: Option<PairingSecret>,
     ) -> Result<(), Refusal> {
-        let Some(standing) = self.identity.as_ref().filter(|_| self.new_certificate.is_none())
+        let Some(identity) = self.identity.as_ref().filter(|_| self.new_certificate.is_none())
         else {
             return Err(Refusal::Busy);
         };
-        if standing.members.len() > 1 {
+        if identity.members.len() > 1 {
             return Err(Refusal::Member);
         }
         self.drop_join_request(now);

@@ -60,11 +60,11 @@ struct RefusedRequest {
 
 impl JoinRequests {
     /// Maximum number of requests: more than a user sorts out, and few enough that an attacker who
-    /// discards requests in search of a matching code fails; see [`Self::COOLING`].
+    /// discards requests in search of a matching code fails; see [`Self::SLOT_COOLDOWN`].
     pub(super) const CAPACITY: usize = 16;
     /// Time for which a request that ended early occupies its slot. With 16 slots, 192 attempts are
     /// possible in the two minutes for which a code is shown, against 2^52 codes.
-    const COOLING: Duration = Duration::from_secs(10);
+    const SLOT_COOLDOWN: Duration = Duration::from_secs(10);
     /// Time limit for the joiner's nonce, which follows the commitment at once.
     const REVEAL_TIMEOUT: Duration = Duration::from_secs(10);
     const MIN_BACK_OFF: Duration = Duration::from_mins(1);
@@ -116,19 +116,20 @@ impl JoinRequests {
     /// Closes a request without a result.
     pub(super) fn close(&mut self, node: NodeId) -> bool {
         let request = self.requests.remove(&node);
-        self.cooldowns.extend(request.iter().map(|request| request.requested_at + Self::COOLING));
+        self.cooldowns
+            .extend(request.iter().map(|request| request.requested_at + Self::SLOT_COOLDOWN));
         request.is_some()
     }
 
     /// Refuses a request; the back-off before the next request doubles with every refusal.
-    pub(super) fn refuse(&mut self, at: Instant, node: NodeId, why: Refusal) {
+    pub(super) fn refuse(&mut self, at: Instant, node: NodeId, reason: Refusal) {
         self.close(node);
         let count = self.refusals.get(&node).map_or(0, |refused| refused.count);
         let wait = Self::MIN_BACK_OFF.saturating_mul(1 << count.min(6)).min(Self::MAX_BACK_OFF);
         let until = at + wait;
         let count = count.saturating_add(1);
         let forgotten = until + Self::MAX_BACK_OFF;
-        self.add_refusal(node, RefusedRequest { reason: why, count, until, expires: forgotten });
+        self.add_refusal(node, RefusedRequest { reason, count, until, expires: forgotten });
     }
 
     fn add_refusal(&mut self, node: NodeId, refused: RefusedRequest) {
@@ -189,12 +190,9 @@ impl JoinRequests {
         for node in expired {
             self.close(node);
             let count = self.refusals.get(&node).map_or(0, |refused| refused.count);
-            let why = Refusal::Expired;
+            let reason = Refusal::Expired;
             let forgotten = at + Self::MAX_BACK_OFF;
-            self.add_refusal(
-                node,
-                RefusedRequest { reason: why, count, until: at, expires: forgotten },
-            );
+            self.add_refusal(node, RefusedRequest { reason, count, until: at, expires: forgotten });
         }
         self.cooldowns.retain(|free| *free > at);
         self.refusals.retain(|_, refused| refused.expires > at);

@@ -122,20 +122,20 @@ impl Pairing {
 
     /// Applies a change of the membership, the names or the addresses. A change of the cluster ends
     /// all requests and invites of the previous cluster.
-    pub fn set_identity(&mut self, now: Now, standing: LocalIdentity) {
-        if self.new_certificate.as_ref() == Some(&standing.certificate) {
+    pub fn set_identity(&mut self, now: Now, identity: LocalIdentity) {
+        if self.new_certificate.as_ref() == Some(&identity.certificate) {
             self.new_certificate = None;
         }
-        let moved = self.cluster().is_some_and(|cluster| cluster != standing.cluster());
+        let moved = self.cluster().is_some_and(|cluster| cluster != identity.cluster());
         if moved {
             self.reset_requests();
         }
-        let hello = standing.hello(self.join_key.as_ref().map(PairingSecret::id));
+        let hello = identity.hello(self.join_key.as_ref().map(PairingSecret::id));
         if self.hello.as_ref() != Some(&hello) {
             self.outputs.push_back(PairingOutput::SetHello(hello.clone()));
         }
         self.hello = Some(hello);
-        self.identity = Some(standing);
+        self.identity = Some(identity);
         let neighbours: Vec<NodeId> = self.nearby.iter().map(|(node, _)| node).collect();
         for node in neighbours {
             self.prove_to_member(now, node);
@@ -352,23 +352,23 @@ impl Pairing {
 
     /// Proves the membership of this node to a nearby node of the same cluster.
     fn prove(&mut self, now: Now, node: NodeId) {
-        let Some(standing) = &self.identity else { return };
+        let Some(identity) = &self.identity else { return };
         let Some(known) = self.nearby.get_mut(node) else { return };
         let early = known.proven.is_some_and(|proven| now.at < proven + Self::PROVE_INTERVAL);
         if early || self.pending.len() >= Self::PENDING_CAPACITY {
             return;
         }
         known.proven = Some(now.at);
-        let certificate = standing.certificate.clone();
-        let request = LobbyRequest::Admit { certificate, addresses: standing.addresses.clone() };
+        let certificate = identity.certificate.clone();
+        let request = LobbyRequest::Admit { certificate, addresses: identity.addresses.clone() };
         self.send(now, node, PendingRequestKind::Prove, request);
     }
 
     fn on_proven(&mut self, now: Now, from: NodeId, result: Result<LobbyAnswer, LobbyFailure>) {
-        let Some(standing) = &self.identity else { return };
+        let Some(identity) = &self.identity else { return };
         match result {
             Ok(LobbyAnswer::Admitted { certificate, addresses }) => {
-                if standing.check_member(now.wall, from, &certificate).is_ok() {
+                if identity.check_member(now.wall, from, &certificate).is_ok() {
                     self.on_member_verified(now, from, certificate, addresses);
                 }
             }

@@ -138,17 +138,17 @@ impl Nearby {
         gone.chain(greet).min()
     }
 
-    /// Returns the nodes that a node in `standing` can be paired with, for display. Members are
+    /// Returns the nodes that a node in `identity` can be paired with, for display. Members are
     /// left out, as their last hello may precede their admission, and so are nodes that claim the
     /// same cluster.
     pub(super) fn view(
         &self,
-        standing: Option<&LocalIdentity>,
+        identity: Option<&LocalIdentity>,
         key: Option<SecretId>,
     ) -> Vec<NearbyView> {
         let belongs = |node: NodeId, neighbour: &NearbyNode| {
-            standing.is_some_and(|standing| {
-                standing.members.contains(&node) || neighbour.hello.cluster == standing.cluster()
+            identity.is_some_and(|identity| {
+                identity.members.contains(&node) || neighbour.hello.cluster == identity.cluster()
             })
         };
         self.iter()
@@ -161,7 +161,7 @@ impl Nearby {
 impl NearbyNode {
     /// Number of consecutive failures after which this node no longer defers to a node that claims
     /// the same join key: some thirty seconds, long enough for a working host.
-    const PATIENCE: u32 = 5;
+    const MAX_DEFERRALS: u32 = 5;
 
     fn is_greeted(&self, cluster: ClusterId) -> bool {
         self.hello.cluster != cluster && self.source != DiscoveryMethod::Inbound
@@ -186,7 +186,7 @@ impl NearbyNode {
 
     /// Returns `true` if the node may yet admit this node.
     pub(super) const fn may_admit(&self) -> bool {
-        self.failures < Self::PATIENCE
+        self.failures < Self::MAX_DEFERRALS
     }
 
     fn view(&self, node: NodeId, key: Option<SecretId>) -> NearbyView {

@@ -52,7 +52,7 @@ pub enum PairingOutput {
         addresses: Vec<String>,
     },
     /// Records an event.
-    Fact(EventKind),
+    Event(EventKind),
     /// Answers a command.
     Reply { ticket: Ticket, result: Result<CommandOutcome, CommandError> },
 }

@@ -127,7 +127,7 @@ impl StartFailure {
 pub struct ForwardingRecord {
     pub to: NodeId,
     /// Version of the new node's agent records that contains the agent; it supersedes this record.
-    pub said: RecordVersion,
+    pub version: RecordVersion,
 }
 
 impl ForwardingRecord {

@@ -54,11 +54,11 @@ impl Registry {
         out: &mut Outbox,
     ) -> Result<NameStep, CommandError> {
         check(&metadata).map_err(NameError::from)?;
-        let agreed = self.backend(name.namespace()) == NameBackend::Consensus;
+        let is_replicated = self.backend(name.namespace()) == NameBackend::Consensus;
         match self.owner(&name) {
             // The Raft group knows whether the other node has released the name since.
             Some(NameOwner { node, token, .. })
-                if node != self.me && !(agreed && token.is_some()) =>
+                if node != self.me && !(is_replicated && token.is_some()) =>
             {
                 return Err(CommandError::NameTaken { name, owner: node });
             }
@@ -77,14 +77,14 @@ impl Registry {
             return Err(NameError::HeldHere { name, holder: before.holder.clone() }.into());
         }
         if before.is_none() {
-            if !fresh.insert(name.clone()) && !agreed {
+            if !fresh.insert(name.clone()) && !is_replicated {
                 return Ok(NameStep::Done);
             }
             if self.own_count + fresh.len() > Self::CAPACITY {
                 return Err(CommandError::Full { capacity: Self::CAPACITY });
             }
         }
-        if agreed {
+        if is_replicated {
             let since = before.map(|before| before.since).unwrap_or_else(|| claim_time(now, out));
             let revision = self.next_revision(now.wall);
             let over = self.grants.releasing().get(&name).copied();
@@ -212,8 +212,9 @@ impl Registry {
         if let (None, Some(held)) = (self.unleased_claim(&name), self.grants.grant_of(&name)) {
             let token = held.token;
             let revision = self.next_revision(now.wall);
-            let act = NameLeaseCommand::Tell { name, token, expected, revision, metadata };
-            return self.request_metadata_change(now, ticket, act, out).map(|()| None);
+            let command =
+                NameLeaseCommand::SetMetadata { name, token, expected, revision, metadata };
+            return self.request_metadata_change(now, ticket, command, out).map(|()| None);
         }
         if expected.is_some_and(|expected| expected != before.revision) {
             return Err(NameError::Conflict { name, revision: before.revision }.into());

@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_state::{
-    cluster_state::{LeaseUpdate, PATIENCE},
+    cluster_state::{LeaseUpdate, RENEWAL_TIMEOUT},
     name_leases::NameLease,
 };
 use covey_types::{
@@ -41,7 +41,7 @@ impl NameGrants {
     /// that has read the owner has that long to act, and two clocks drift by far less.
     pub(super) const MARGIN: Duration = Duration::from_secs(1);
     /// Duration of the lease.
-    pub(super) const LEASE: Duration = PATIENCE.saturating_add(Self::MARGIN);
+    pub(super) const LEASE: Duration = RENEWAL_TIMEOUT.saturating_add(Self::MARGIN);
 
     pub(super) fn new(me: NodeId) -> Self {
         let (names, index, lease, parting) = Default::default();

@@ -87,7 +87,7 @@ impl IndexEntry {
             let can = offer.capabilities.iter().cloned().map(Facet::Capability);
             can.chain([Facet::Kind(offer.kind)])
         });
-        let told = metadata.iter().flat_map(|(field, values)| {
+        let fields = metadata.iter().flat_map(|(field, values)| {
             let items = values.0.iter().map(|value| Facet::Value(field.clone(), value.clone()));
             items.chain([Facet::Field(field.clone())])
         });
@@ -98,7 +98,7 @@ impl IndexEntry {
         ];
         let holder = holder.iter().cloned().map(Facet::Holder);
         let mut facets: Vec<Facet> =
-            place.into_iter().chain(holder).chain(offered).chain(told).collect();
+            place.into_iter().chain(holder).chain(offered).chain(fields).collect();
         facets.sort_unstable();
         facets.dedup();
         facets
@@ -178,19 +178,19 @@ impl NameIndex {
         old
     }
 
-    fn tally(&mut self, name: &Name, row: Option<&IndexEntry>, turn: CountDirection) {
+    fn tally(&mut self, name: &Name, row: Option<&IndexEntry>, direction: CountDirection) {
         let Some(row) = row.filter(|row| row.state.is_live()) else { return };
         let namespace = name.namespace();
         if !self.counts.contains_key(namespace) {
             self.counts.insert(namespace.to_owned(), BTreeMap::new());
         }
         if let Some(nodes) = self.counts.get_mut(namespace) {
-            adjust_count(nodes, row, turn);
+            adjust_count(nodes, row, direction);
             if nodes.is_empty() {
                 self.counts.remove(namespace);
             }
         }
-        adjust_count(&mut self.nodes, row, turn);
+        adjust_count(&mut self.nodes, row, direction);
     }
 }
 
@@ -202,14 +202,18 @@ enum CountDirection {
 }
 
 /// Adds or removes one name in the counts of its node; a node without names is removed.
-fn adjust_count(nodes: &mut BTreeMap<NodeId, (u32, u32)>, row: &IndexEntry, turn: CountDirection) {
+fn adjust_count(
+    nodes: &mut BTreeMap<NodeId, (u32, u32)>,
+    row: &IndexEntry,
+    direction: CountDirection,
+) {
     let mut entry = match nodes.entry(row.node) {
         Entry::Occupied(entry) => entry,
         Entry::Vacant(entry) => entry.insert_entry((0, 0)),
     };
     let (names, agents) = entry.get_mut();
     let count = if row.claim.epoch == Epoch(0) { names } else { agents };
-    *count = match turn {
+    *count = match direction {
         CountDirection::Comes => *count + 1,
         CountDirection::Goes => count.saturating_sub(1),
     };

@@ -50,7 +50,7 @@ type NameRelease = (Name, u64);
 /// Request to consensus.
 #[derive(Clone, Debug)]
 struct LeaseRequest {
-    act: NameLeaseCommand,
+    command: NameLeaseCommand,
     /// Command behind the request, and the positions of the names in it; `None` for a background
     /// request.
     origin: Option<(Ticket, Vec<usize>)>,
@@ -186,7 +186,7 @@ impl Registry {
             self.submit(now, request, out);
             return;
         }
-        if let (NameLeaseCommand::Release { names }, Some(_)) = (&request.act, &request.origin)
+        if let (NameLeaseCommand::Release { names }, Some(_)) = (&request.command, &request.origin)
             && matches!(result, Err(NameCommandError::NoQuorum(_) | NameCommandError::NoLeader))
         {
             for (name, token) in names {
@@ -271,10 +271,10 @@ impl Registry {
         &mut self,
         now: Now,
         ticket: Ticket,
-        act: NameLeaseCommand,
+        lease_command: NameLeaseCommand,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let NameLeaseCommand::Tell { name, .. } = &act else { return Ok(()) };
+        let NameLeaseCommand::SetMetadata { name, .. } = &lease_command else { return Ok(()) };
         if !self.lease_requests.voters.has_quorum() {
             return Err(no_quorum(self.lease_requests.voters));
         }
@@ -283,7 +283,11 @@ impl Registry {
         self.lease_requests.commands.insert(ticket, command);
         self.submit(
             now,
-            LeaseRequest { act, origin: Some((ticket, vec![0])), is_retry: false },
+            LeaseRequest {
+                command: lease_command,
+                origin: Some((ticket, vec![0])),
+                is_retry: false,
+            },
             out,
         );
         Ok(())
@@ -299,22 +303,22 @@ impl Registry {
         out: &mut Outbox,
     ) {
         let of = |places: Vec<usize>| ticket.map(|ticket| (ticket, places));
-        let mut acts = Vec::new();
+        let mut commands = Vec::new();
         for part in portions(claims, NameClaim::size) {
             let (places, names) = part.into_iter().unzip();
-            acts.push((of(places), NameLeaseCommand::Claim { lease: 0, names }));
+            commands.push((of(places), NameLeaseCommand::Claim { lease: 0, names }));
         }
         for part in portions(releases, |(name, _)| name.as_str().len()) {
             let (places, names) = part.into_iter().unzip();
-            acts.push((of(places), NameLeaseCommand::Release { names }));
+            commands.push((of(places), NameLeaseCommand::Release { names }));
         }
-        for (origin, act) in acts {
-            self.submit(now, LeaseRequest { act, origin, is_retry: false }, out);
+        for (origin, command) in commands {
+            self.submit(now, LeaseRequest { command, origin, is_retry: false }, out);
         }
     }
 
     fn submit(&mut self, now: Now, request: LeaseRequest, out: &mut Outbox) {
-        let claims = matches!(request.act, NameLeaseCommand::Claim { .. });
+        let claims = matches!(request.command, NameLeaseCommand::Claim { .. });
         if !claims || self.grants.token().is_some() {
             return self.send(request, out);
         }
@@ -329,19 +333,19 @@ impl Registry {
 
     fn send(&mut self, mut request: LeaseRequest, out: &mut Outbox) {
         if let (NameLeaseCommand::Claim { lease, .. }, Some(token)) =
-            (&mut request.act, self.grants.token())
+            (&mut request.command, self.grants.token())
         {
             *lease = token;
         }
         let ticket = out.ticket();
-        self.lease_requests.outgoing.push((ticket, request.act.clone()));
+        self.lease_requests.outgoing.push((ticket, request.command.clone()));
         self.lease_requests.sent.insert(ticket, request);
     }
 
     /// Sends the collected requests at the end of a step, after all services saw the releases.
     pub fn send_lease_requests(&mut self, out: &mut Outbox) {
-        for (ticket, act) in self.lease_requests.outgoing.drain(..) {
-            out.effect(Effect::Agree { ticket, act });
+        for (ticket, command) in self.lease_requests.outgoing.drain(..) {
+            out.effect(Effect::ProposeNameLease { ticket, command });
         }
     }
 
@@ -411,10 +415,10 @@ impl Registry {
         let undone = match result {
             Ok(NameLeaseResponse::Claimed { refused: some, .. }) => {
                 let place = |nth: u32| usize::try_from(nth).unwrap_or(usize::MAX);
-                refused.extend(some.into_iter().map(|(nth, why)| (place(nth), why)));
+                refused.extend(some.into_iter().map(|(nth, reason)| (place(nth), reason)));
                 None
             }
-            Ok(NameLeaseResponse::Told { revision, .. }) => {
+            Ok(NameLeaseResponse::MetadataSet { revision, .. }) => {
                 command.form = ReplyForm::Revision(revision);
                 None
             }
@@ -423,9 +427,9 @@ impl Registry {
         };
         for (nth, place) in places.into_iter().enumerate() {
             let Some((name, outcome)) = command.names.get_mut(place) else { continue };
-            let why =
+            let reason =
                 refused.remove(&nth).map(NameCommandError::Refused).or_else(|| undone.clone());
-            *outcome = Some(why.map_or(Ok(()), |why| Err(error(name, why))));
+            *outcome = Some(reason.map_or(Ok(()), |reason| Err(error(name, reason))));
         }
     }
 
@@ -496,7 +500,7 @@ fn portions<T>(all: Vec<Positioned<T>>, size: impl Fn(&T) -> usize) -> Vec<Vec<P
     for (place, one) in all {
         let more = size(&one);
         let full =
-            part.len() == NameLeaseCommand::MOST || bytes + more > NameLeaseCommand::MAX_BYTES;
+            part.len() == NameLeaseCommand::MAX_NAMES || bytes + more > NameLeaseCommand::MAX_BYTES;
         if full && !part.is_empty() {
             parts.push(std::mem::take(&mut part));
             bytes = 0;

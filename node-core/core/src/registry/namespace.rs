@@ -52,8 +52,8 @@ impl Registry {
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         check(&namespace)?;
-        let fact = EventKind::NamespaceSet { namespace: namespace.clone(), backend };
-        out.fact_by(actor, fact);
+        let kind = EventKind::NamespaceSet { namespace: namespace.clone(), backend };
+        out.event_by(actor, kind);
         let value = SharedValue::Namespace(backend);
         out.write_shared(SharedKey::Namespace(namespace), value);
         Ok(())
@@ -73,8 +73,8 @@ impl Registry {
         out: &mut Outbox,
     ) -> Result<Vec<Name>, CommandError> {
         check(namespace)?;
-        let fact = EventKind::NamespaceCleaned { namespace: namespace.to_owned() };
-        out.fact_by(actor, fact);
+        let kind = EventKind::NamespaceCleaned { namespace: namespace.to_owned() };
+        out.event_by(actor, kind);
         let value = SharedValue::Cleanup(claim_time(now, out));
         out.write_shared(SharedKey::Cleanup(namespace.to_owned()), value);
         let agents = gossip.shared().iter().filter_map(|(key, _)| {
@@ -123,8 +123,8 @@ impl Registry {
         for name in &plain {
             if let Some(claim) = self.unleased_claim(name).filter(|claim| claim.epoch == Epoch(0)) {
                 // The claims of this node are unchanged; only their replication differs.
-                let told = (chosen != NameBackend::Local).then(|| Arc::clone(claim));
-                ReplicatedClaims.write(name, told, out);
+                let reported = (chosen != NameBackend::Local).then(|| Arc::clone(claim));
+                ReplicatedClaims.write(name, reported, out);
             }
             self.track_ungranted(name);
         }
@@ -153,8 +153,8 @@ impl Registry {
 
     /// Records whether consensus has yet to grant a claim of this node.
     pub(super) fn track_ungranted(&mut self, name: &Name) {
-        let agreed = self.backend(name.namespace()) == NameBackend::Consensus;
-        if agreed && self.unleased_claim(name).is_some_and(|claim| claim.epoch == Epoch(0)) {
+        let is_replicated = self.backend(name.namespace()) == NameBackend::Consensus;
+        if is_replicated && self.unleased_claim(name).is_some_and(|claim| claim.epoch == Epoch(0)) {
             self.ungranted.insert(name.clone());
         } else {
             self.ungranted.remove(name);

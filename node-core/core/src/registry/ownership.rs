@@ -67,10 +67,10 @@ impl Registry {
         let plain = self.claims.get(name).and_then(|claims| claims.owner(present)).cloned();
         let Some(held) = self.grants.get(name) else { return Some((plain?, None)) };
         let granted = (held.node, Arc::clone(&held.claim));
-        let agreed = self.backend(name.namespace()) == NameBackend::Consensus;
+        let is_replicated = self.backend(name.namespace()) == NameBackend::Consensus;
         match plain {
             Some(agent) if agent.1.epoch != Epoch(0) => Some((agent, None)),
-            _ if agreed => Some((granted, Some(held.token))),
+            _ if is_replicated => Some((granted, Some(held.token))),
             Some(plain) if !present(held.node) || wins(&plain, &granted) => Some((plain, None)),
             Some(_) | None => present(held.node).then_some((granted, None)),
         }
@@ -78,9 +78,9 @@ impl Registry {
 
     /// Removes the replicated claim of this node once consensus has granted the name.
     fn drop_replicated_claim(&self, name: &Name, out: &mut Outbox) {
-        let agreed = self.backend(name.namespace()) == NameBackend::Consensus;
+        let is_replicated = self.backend(name.namespace()) == NameBackend::Consensus;
         let granted = self.grants.get(name).is_some_and(|held| held.node == self.me);
-        if agreed
+        if is_replicated
             && granted
             && self.unleased_claim(name).is_some_and(|claim| claim.epoch == Epoch(0))
         {
@@ -128,14 +128,14 @@ impl Registry {
     /// Notifies watchers of new conflicting claims.
     fn publish_conflicts(&mut self, name: &Name, owner: Option<&Claimant>) {
         let claims = self.claims.get(name).map_or(&[][..], Claims::as_slice);
-        let told = self.conflicts.remove(name).unwrap_or_default();
+        let reported = self.conflicts.remove(name).unwrap_or_default();
         let mut rivals = BTreeSet::new();
-        for rival in claims.iter().filter(|(node, _)| self.present.contains(node)) {
-            let Some(winner) = owner.filter(|winner| winner.0 != rival.0) else { continue };
-            rivals.insert(rival.0);
-            if !told.contains(&rival.0) && !told.contains(&winner.0) {
+        for competitor in claims.iter().filter(|(node, _)| self.present.contains(node)) {
+            let Some(winner) = owner.filter(|winner| winner.0 != competitor.0) else { continue };
+            rivals.insert(competitor.0);
+            if !reported.contains(&competitor.0) && !reported.contains(&winner.0) {
                 let winner = winner.clone();
-                let loser = rival.clone();
+                let loser = competitor.clone();
                 self.changes.push(name, ChangedItem::Conflict { winner, loser });
             }
         }
@@ -156,7 +156,7 @@ impl Registry {
         let winner = *node;
         let is_handed_off = mine.epoch != Epoch(0) && self.handed_off.contains(name);
         if !is_handed_off {
-            out.fact(EventKind::ClaimLost {
+            out.event(EventKind::ClaimLost {
                 name: name.clone(),
                 winner,
                 reason: Precedence::between(claim, mine),

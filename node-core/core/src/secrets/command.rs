@@ -17,7 +17,7 @@ use super::{
 use crate::{
     outbox::{CommandError, Outbox},
     records::{SealedSecret, SharedKey, SharedValue, WrappedKey},
-    supervision::Tables,
+    supervision::LocalView,
 };
 
 /// Maximum number of secrets: each has a key per member, so a thousand members store 100,000 keys.
@@ -32,17 +32,17 @@ pub fn set(
     actor: NodeId,
     name: SecretName,
     value: SecretValue,
-    tables: Tables<'_>,
+    view: LocalView<'_>,
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
-    let gossip = tables.gossip;
+    let gossip = view.gossip;
     if find(&name, gossip).is_none() && secrets(gossip).count() >= MAX_SECRETS {
         return Err(CommandError::TooManySecrets { max: MAX_SECRETS });
     }
-    for (key, value) in seal(actor, tables.now.wall, &name, &value, readers(actor, tables), out) {
+    for (key, value) in seal(actor, view.now.wall, &name, &value, readers(actor, view), out) {
         out.write_shared(key, value);
     }
-    out.fact_by(actor, EventKind::SecretSet { name });
+    out.event_by(actor, EventKind::SecretSet { name });
     Ok(())
 }
 
@@ -54,18 +54,18 @@ pub fn set(
 pub fn remove(
     actor: NodeId,
     name: SecretName,
-    tables: Tables<'_>,
+    view: LocalView<'_>,
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
-    if find(&name, tables.gossip).is_none() {
+    if find(&name, view.gossip).is_none() {
         return Err(CommandError::NoSecret { name });
     }
-    let wrapped = wrapped_keys(&name, tables.gossip);
+    let wrapped = wrapped_keys(&name, view.gossip);
     let wrapped = wrapped.map(|(node, _)| SharedKey::WrappedKey(name.clone(), node));
     for key in wrapped.chain([SharedKey::Secret(name.clone())]) {
         out.write_shared(key, SharedValue::Deleted);
     }
-    out.fact_by(actor, EventKind::SecretRemoved { name });
+    out.event_by(actor, EventKind::SecretRemoved { name });
     Ok(())
 }
 

@@ -15,7 +15,7 @@ use super::{
 use crate::{
     outbox::{InternalEvent, Outbox},
     records::{NodeRecordKey, SealedSecret, SharedKey, SharedValue, WrappedKey},
-    supervision::{Tables, summary_of},
+    supervision::{LocalView, summary_of},
 };
 
 /// Distribution of the secrets' keys to their readers.
@@ -36,7 +36,7 @@ impl Secrets {
     }
 
     /// Handles an internal event.
-    pub fn on_internal_event(&mut self, event: &InternalEvent, tables: Tables<'_>) {
+    pub fn on_internal_event(&mut self, event: &InternalEvent, view: LocalView<'_>) {
         #[expect(
             clippy::wildcard_enum_match_arm,
             reason = "a service follows only what concerns it"
@@ -49,7 +49,7 @@ impl Secrets {
             }
             // A summary also changes with each load sample.
             InternalEvent::RecordChanged(node, NodeRecordKey::Summary) => {
-                is_host(*node, tables) != self.hosts.contains(node)
+                is_host(*node, view) != self.hosts.contains(node)
             }
             _ => false,
         };
@@ -58,14 +58,14 @@ impl Secrets {
 
     /// Wraps the keys that readers lack, where this node is the one to do so; `identity` is the key
     /// of this node.
-    pub fn distribute(&mut self, identity: &SigningKey, tables: Tables<'_>, out: &mut Outbox) {
+    pub fn distribute(&mut self, identity: &SigningKey, view: LocalView<'_>, out: &mut Outbox) {
         if !std::mem::take(&mut self.is_outdated) {
             return;
         }
-        let members = tables.roster.iter().map(|(node, _)| node);
-        self.hosts = members.filter(|node| is_host(*node, tables)).collect();
-        for (name, secret) in secrets(tables.gossip) {
-            self.distribute_key(name, secret, identity, tables, out);
+        let members = view.roster.iter().map(|(node, _)| node);
+        self.hosts = members.filter(|node| is_host(*node, view)).collect();
+        for (name, secret) in secrets(view.gossip) {
+            self.distribute_key(name, secret, identity, view, out);
         }
     }
 
@@ -74,32 +74,32 @@ impl Secrets {
         name: &SecretName,
         secret: &SealedSecret,
         identity: &SigningKey,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         let version = secret.version;
-        let keys = wrapped_keys(name, tables.gossip).filter(|(_, key)| key.version == version);
+        let keys = wrapped_keys(name, view.gossip).filter(|(_, key)| key.version == version);
         let keys: BTreeMap<NodeId, &WrappedKey> = keys.collect();
         let reads = |node: &NodeId| keys.get(node).is_some_and(|key| key.sealed.is_some());
         let distributes = |node: &NodeId| {
-            let may_write = tables.roster.role(*node) >= Some(Role::Worker);
-            reads(node) && may_write && tables.membership.is_present(*node)
+            let may_write = view.roster.role(*node) >= Some(Role::Worker);
+            reads(node) && may_write && view.membership.is_present(*node)
         };
         let first = Some(secret.owner).filter(distributes);
         if first.or_else(|| keys.keys().copied().find(distributes)) != Some(self.me) {
             return;
         }
-        for node in keys.keys().filter(|node| reads(node) && was_removed(**node, tables.gossip)) {
+        for node in keys.keys().filter(|node| reads(node) && was_removed(**node, view.gossip)) {
             let key = SharedKey::WrappedKey(name.clone(), *node);
             let removed = SharedValue::WrappedKey(Arc::new(WrappedKey { version, sealed: None }));
             out.write_shared(key, removed);
         }
         let lacking: Vec<NodeId> =
-            readers(secret.owner, tables).filter(|node| !reads(node)).collect();
+            readers(secret.owner, view).filter(|node| !reads(node)).collect();
         if lacking.is_empty() {
             return;
         }
-        let content_key = content_key(name, version, identity, tables.gossip);
+        let content_key = content_key(name, version, identity, view.gossip);
         let Some(content_key) = content_key else { return };
         for reader in lacking {
             if let Some((key, value)) = wrap(name, version, content_key, reader, out) {
@@ -110,13 +110,13 @@ impl Secrets {
 }
 
 /// Returns the members that may read the secrets of `owner`.
-pub(super) fn readers(owner: NodeId, tables: Tables<'_>) -> impl Iterator<Item = NodeId> {
-    let members = tables.roster.iter().map(|(node, _)| node);
-    members.filter(move |node| *node == owner || is_host(*node, tables))
+pub(super) fn readers(owner: NodeId, view: LocalView<'_>) -> impl Iterator<Item = NodeId> {
+    let members = view.roster.iter().map(|(node, _)| node);
+    members.filter(move |node| *node == owner || is_host(*node, view))
 }
 
 /// Returns `true` if a member runs programs of other nodes' users.
-fn is_host(node: NodeId, tables: Tables<'_>) -> bool {
-    let policy = summary_of(tables.gossip, node).map(|summary| summary.programs);
-    tables.roster.role(node) >= Some(Role::Worker) && policy == Some(ProgramPolicy::Cluster)
+fn is_host(node: NodeId, view: LocalView<'_>) -> bool {
+    let policy = summary_of(view.gossip, node).map(|summary| summary.programs);
+    view.roster.role(node) >= Some(Role::Worker) && policy == Some(ProgramPolicy::Cluster)
 }

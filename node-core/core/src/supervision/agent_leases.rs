@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_state::cluster_state::{LeaseUpdate, PATIENCE, Voters};
+use covey_state::cluster_state::{LeaseUpdate, RENEWAL_TIMEOUT, Voters};
 use covey_types::{
     agent::AgentSpec,
     ids::{Epoch, Name, NodeId},
@@ -40,7 +40,7 @@ impl AgentLeases {
     /// agent.
     #[must_use]
     pub fn lease(spec: &AgentSpec) -> Duration {
-        PATIENCE + Self::end_timeout(spec)
+        RENEWAL_TIMEOUT + Self::end_timeout(spec)
     }
 
     fn end_timeout(spec: &AgentSpec) -> Duration {
@@ -152,7 +152,7 @@ mod tests {
     fn token_expires_while_the_agent_can_still_be_stopped() {
         let mut agent_leases = granted(7, 60_000);
         let name = spec().name;
-        let ending = AgentLeases::lease(&spec()) - PATIENCE;
+        let ending = AgentLeases::lease(&spec()) - RENEWAL_TIMEOUT;
         let last = at(60_000).ago(ending);
 
         assert_eq!(agent_leases.token(&name, last.ago(Duration::from_millis(1))), Some(7));

@@ -17,7 +17,7 @@ use crate::{
     outbox::{CommandError, Outbox},
     records::{SharedKey, SharedValue},
     supervision::{
-        Supervision, Tables, desired_state, intent_of, placement,
+        LocalView, Supervision, desired_state, intent_of, placement,
         relations::cycle,
         stored_agent,
         tcp_ports::{choose_numbers, moves_by_hand_off},
@@ -59,14 +59,14 @@ impl Supervision {
         &self,
         actor: NodeId,
         AgentOrder { mut spec, pin, replace, run }: AgentOrder,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         spec.check()?;
         self.check_quorum(&spec)?;
         // The server of an endpoint runs on the node of the user who shares it.
         let pin = pin.or((spec.runtime.kind() == RuntimeKind::Endpoint).then_some(actor));
-        let gossip = tables.gossip;
+        let gossip = view.gossip;
         let name = spec.name.clone();
         let before =
             stored_agent(gossip, &name).is_some().then(|| existing(&name, gossip)).transpose()?;
@@ -77,7 +77,7 @@ impl Supervision {
         let own = copies.chain(before.is_none().then(|| name.clone()));
         let taken = |copy: &Name| {
             stored_agent(gossip, copy).is_some()
-                || desired_state(gossip, copy).is_some_and(|wanted| wanted.spec.name != name)
+                || desired_state(gossip, copy).is_some_and(|desired| desired.spec.name != name)
         };
         if let Some(name) = own.into_iter().find(taken) {
             return Err(CommandError::AgentExists { name });
@@ -89,12 +89,12 @@ impl Supervision {
             data_set = DataSetId(1 + out.random_below(u64::MAX));
         }
         let intent = Intent { run, generation, moves: 0, pin, owner: actor, data_set };
-        self.check_pin(&spec, &name, &intent, tables)?;
+        self.check_pin(&spec, &name, &intent, view)?;
         if let Some(path) = cycle(&spec, &self.relations, gossip) {
             return Err(SpecError::Cycle { path }.into());
         }
         if run {
-            out.fact_by(actor, EventKind::AgentStartRequested { name: name.clone() });
+            out.event_by(actor, EventKind::AgentStartRequested { name: name.clone() });
         }
         if let Some(before) = before {
             delete_replica_intents(&before.own_intents, out);
@@ -121,11 +121,11 @@ impl Supervision {
         &self,
         actor: NodeId,
         name: Name,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let asked = existing(&name, tables.gossip)?;
-        out.fact_by(actor, EventKind::AgentStopRequested { name: name.clone() });
+        let asked = existing(&name, view.gossip)?;
+        out.event_by(actor, EventKind::AgentStopRequested { name: name.clone() });
         delete_replica_intents(&asked.own_intents, out);
         write_intent(name, Intent { run: false, ..asked.intent }, out);
         Ok(())
@@ -140,12 +140,12 @@ impl Supervision {
         &self,
         actor: NodeId,
         name: Name,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let asked = existing(&name, tables.gossip)?;
+        let asked = existing(&name, view.gossip)?;
         self.check_quorum(&asked.spec)?;
-        out.fact_by(actor, EventKind::AgentRestartRequested { name: name.clone() });
+        out.event_by(actor, EventKind::AgentRestartRequested { name: name.clone() });
         delete_replica_intents(&asked.own_intents, out);
         let generation = asked.intent.generation + 1;
         write_intent(name, Intent { run: true, generation, moves: 0, ..asked.intent }, out);
@@ -161,17 +161,17 @@ impl Supervision {
         &self,
         actor: NodeId,
         name: Name,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let phase = self.holder(&name, tables).map(|(_, status)| status.phase);
+        let phase = self.holder(&name, view).map(|(_, status)| status.phase);
         if matches!(phase, Some(AgentPhase::Finished | AgentPhase::Failed)) {
             // An ended instance is replaced only by one of a later generation.
-            return self.restart_agent(actor, name, tables, out);
+            return self.restart_agent(actor, name, view, out);
         }
-        let asked = existing(&name, tables.gossip)?;
+        let asked = existing(&name, view.gossip)?;
         self.check_quorum(&asked.spec)?;
-        out.fact_by(actor, EventKind::AgentStartRequested { name: name.clone() });
+        out.event_by(actor, EventKind::AgentStartRequested { name: name.clone() });
         delete_replica_intents(&asked.own_intents, out);
         write_intent(name, Intent { run: true, ..asked.intent }, out);
         Ok(())
@@ -188,12 +188,12 @@ impl Supervision {
         actor: NodeId,
         name: Name,
         to: Option<NodeId>,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        self.pin(name.clone(), to, tables, out)?;
+        self.pin(name.clone(), to, view, out)?;
         if let Some(to) = to {
-            out.fact_by(actor, EventKind::AgentMoveRequested { name, to });
+            out.event_by(actor, EventKind::AgentMoveRequested { name, to });
         }
         Ok(())
     }
@@ -208,19 +208,19 @@ impl Supervision {
         &self,
         name: Name,
         to: Option<NodeId>,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let asked = existing(&name, tables.gossip)?;
+        let asked = existing(&name, view.gossip)?;
         // The node of the agent moves it by a hand-off, without a restart.
-        let holder = self.holder(&name, tables).map(|(node, _)| node);
+        let holder = self.holder(&name, view).map(|(node, _)| node);
         let is_handed_off =
-            holder.zip(to).is_some_and(|(from, to)| moves_by_hand_off(&name, from, to, tables));
+            holder.zip(to).is_some_and(|(from, to)| moves_by_hand_off(&name, from, to, view));
         let restarts = to.is_some() && !is_handed_off;
         let generation = asked.intent.generation + u64::from(restarts);
         let moves = asked.intent.moves + u64::from(restarts);
         let intent = Intent { pin: to, generation, moves, ..asked.intent };
-        self.check_pin(&asked.spec, &name, &Intent { pin: to, ..asked.effective }, tables)?;
+        self.check_pin(&asked.spec, &name, &Intent { pin: to, ..asked.effective }, view)?;
         delete_replica_intents(&asked.own_intents, out);
         write_intent(name, intent, out);
         Ok(())
@@ -235,16 +235,16 @@ impl Supervision {
         &self,
         actor: NodeId,
         name: Name,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let asked = existing(&name, tables.gossip)?;
+        let asked = existing(&name, view.gossip)?;
         if asked.spec.name != name {
             return Err(SpecError::Replica { of: asked.spec.name.clone() }.into());
         }
-        out.fact_by(actor, EventKind::AgentRemoved { name: name.clone() });
+        out.event_by(actor, EventKind::AgentRemoved { name: name.clone() });
         delete_replica_intents(&asked.own_intents, out);
-        remove_assignments(&asked.spec, tables.gossip, out);
+        remove_assignments(&asked.spec, view.gossip, out);
         for key in [SharedKey::Spec(name.clone()), SharedKey::Intent(name)] {
             out.write_shared(key, SharedValue::Deleted);
         }
@@ -256,7 +256,7 @@ impl Supervision {
         spec: &AgentSpec,
         name: &Name,
         intent: &Intent,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
     ) -> Result<(), CommandError> {
         let Some(node) = intent.pin else {
             if spec.placement.strategy == PlacementStrategy::Pinned {
@@ -265,7 +265,7 @@ impl Supervision {
             }
             return Ok(());
         };
-        let candidates = self.candidates(tables);
+        let candidates = self.candidates(view);
         let chosen = candidates.iter().find(|candidate| candidate.node == node);
         let chosen = chosen.ok_or(CommandError::NoNode { node })?;
         let reasons: Vec<String> =
@@ -297,13 +297,13 @@ fn existing(name: &Name, gossip: &GossipState) -> Result<NamedTarget, CommandErr
         });
     }
     let none = || CommandError::NoAgent { name: name.clone() };
-    let wanted = desired_state(gossip, name).ok_or_else(none)?;
-    let effective = wanted.intent;
+    let desired = desired_state(gossip, name).ok_or_else(none)?;
+    let effective = desired.intent;
     let intent = match intent_of(gossip, name) {
         Some(own) => **own,
         None => Intent { generation: 0, ..effective },
     };
-    Ok(NamedTarget { spec: Arc::clone(wanted.spec), intent, effective, own_intents: Vec::new() })
+    Ok(NamedTarget { spec: Arc::clone(desired.spec), intent, effective, own_intents: Vec::new() })
 }
 
 /// Deletes the separate intents of replicas.

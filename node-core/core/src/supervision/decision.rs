@@ -67,13 +67,14 @@ impl DecisionInputs<'_> {
         {
             return Decision::Stop;
         }
-        let wanted = self.desired_state(name);
+        let desired = self.desired_state(name);
         let phase = hosted.map(|hosted| hosted.status.phase);
-        let Some(wanted) = wanted.as_ref().filter(|wanted| wanted.intent.run) else {
+        let Some(wanted) = desired.as_ref().filter(|desired| desired.intent.run) else {
             // A finished agent stays listed until it is removed or started again.
-            return if phase.is_some() && (wanted.is_none() || phase != Some(AgentPhase::Finished)) {
+            return if phase.is_some() && (desired.is_none() || phase != Some(AgentPhase::Finished))
+            {
                 Decision::Stop
-            } else if wanted.is_none() && self.leaves_assignment(name) {
+            } else if desired.is_none() && self.leaves_assignment(name) {
                 Decision::Unassign
             } else {
                 Decision::Nothing
@@ -103,27 +104,27 @@ impl DecisionInputs<'_> {
         }
     }
 
-    fn decide_hosted(&self, hosted: &HostedAgent, wanted: &DesiredState<'_>) -> Decision {
-        let generation = wanted.intent.generation;
+    fn decide_hosted(&self, hosted: &HostedAgent, desired: &DesiredState<'_>) -> Decision {
+        let generation = desired.intent.generation;
         if hosted.migration == MigrationStage::Arriving {
             let outdated = hosted.status.generation < generation;
             return if outdated { Decision::Stop } else { Decision::Nothing };
         }
         if hosted.status.generation < generation {
             let elsewhere = self.candidates.iter().any(|candidate| {
-                wanted.intent.pin == Some(candidate.node)
+                desired.intent.pin == Some(candidate.node)
                     && candidate.node != self.me
-                    && placement::exclusions(wanted.spec, &wanted.intent, candidate).is_empty()
+                    && placement::exclusions(desired.spec, &desired.intent, candidate).is_empty()
             });
-            if self.lacks_lease(wanted) || self.is_barred_away(wanted) {
+            if self.lacks_lease(desired) || self.is_barred_away(desired) {
                 return Decision::Stop;
             }
-            return Decision::Renew((!elsewhere).then(|| (wanted.own_spec(), generation)));
+            return Decision::Renew((!elsewhere).then(|| (desired.own_spec(), generation)));
         }
         if hosted.status.phase == AgentPhase::Finished {
-            return Decision::Finish(self.done(wanted));
+            return Decision::Finish(self.done(desired));
         }
-        match self.rule(hosted, wanted) {
+        match self.rule(hosted, desired) {
             HostedDecision::Keep => Decision::Nothing,
             HostedDecision::Stop => Decision::Stop,
             HostedDecision::Restart => Decision::Restart,
@@ -140,9 +141,9 @@ impl DecisionInputs<'_> {
 
     /// Returns the reason for starting an agent without a present host. The loss of its node counts
     /// as an exit of the previous instance, unless the intent changed since.
-    fn reason(&self, wanted: &DesiredState<'_>) -> PlacedFor {
-        let lost = self.holders.all(&wanted.name, self.tables.gossip).any(|(_, status)| {
-            status.generation == wanted.intent.generation
+    fn reason(&self, desired: &DesiredState<'_>) -> PlacedFor {
+        let lost = self.holders.all(&desired.name, self.view.gossip).any(|(_, status)| {
+            status.generation == desired.intent.generation
                 && matches!(
                     status.phase,
                     AgentPhase::Starting
@@ -155,16 +156,16 @@ impl DecisionInputs<'_> {
     }
 
     /// Returns the intent that marks the agent as complete, stored under its own name.
-    fn done(&self, wanted: &DesiredState<'_>) -> Intent {
-        match intent_of(self.tables.gossip, &wanted.name) {
+    fn done(&self, desired: &DesiredState<'_>) -> Intent {
+        match intent_of(self.view.gossip, &desired.name) {
             Some(own) => Intent { run: false, ..**own },
-            None => Intent { run: false, generation: 0, ..wanted.intent },
+            None => Intent { run: false, generation: 0, ..desired.intent },
         }
     }
 
     /// Returns `true` if this node, as steward, has to delete the assignment of a removed agent.
     fn leaves_assignment(&self, name: &Name) -> bool {
-        let gossip = self.tables.gossip;
+        let gossip = self.view.gossip;
         let assigned = gossip.shared().get(&SharedKey::Assignment(name.clone())).is_some();
         let stands = |name: &Name| spec_of(gossip, name).is_some();
         assigned
@@ -180,9 +181,9 @@ pub(super) fn with_lost_node<'a>(
     node: NodeId,
 ) -> Vec<PlacementCandidate<'a>> {
     let lost = |candidate: &PlacementCandidate<'a>| {
-        let sight =
+        let reachability =
             if candidate.node == node { MemberReachability::Away } else { candidate.reachability };
-        PlacementCandidate { reachability: sight, ..*candidate }
+        PlacementCandidate { reachability, ..*candidate }
     };
     candidates.iter().map(lost).collect()
 }

@@ -9,7 +9,7 @@ use covey_types::{
 use crate::{
     records::{PeerState, SharedKey, SharedValue},
     supervision::{
-        DesiredState, Tables, agent_leases::AgentLeases, desired_state, holders::ReportingNodes,
+        DesiredState, LocalView, agent_leases::AgentLeases, desired_state, holders::ReportingNodes,
         majority::PartitionTracker, placement::PlacementCandidate, relations::Relations,
         steward::PendingAssignments, stored_agent,
     },
@@ -20,7 +20,7 @@ use crate::{
 pub struct DecisionInputs<'a> {
     pub me: NodeId,
     /// Replicated state, members and their liveness.
-    pub tables: Tables<'a>,
+    pub view: LocalView<'a>,
     /// Every member as a candidate.
     pub candidates: &'a [PlacementCandidate<'a>],
     /// Hosting nodes of agents.
@@ -39,13 +39,13 @@ impl<'a> DecisionInputs<'a> {
     /// Returns the desired state under `name`.
     #[must_use]
     pub fn desired_state(&self, name: &Name) -> Option<DesiredState<'a>> {
-        desired_state(self.tables.gossip, name)
+        desired_state(self.view.gossip, name)
     }
 
     /// Returns the present host of `name`, with the status.
     #[must_use]
     pub fn holder(&self, name: &Name) -> Option<(NodeId, &'a AgentStatus)> {
-        self.holders.holder(name, self.tables)
+        self.holders.holder(name, self.view)
     }
 
     /// Returns `true` if an agent without a known present host exists nevertheless: it was moved to
@@ -53,7 +53,7 @@ impl<'a> DecisionInputs<'a> {
     /// its new host are in transit.
     #[must_use]
     pub fn is_elsewhere(&self, name: &Name) -> bool {
-        let Tables { now, gossip, membership, .. } = self.tables;
+        let LocalView { now, gossip, membership, .. } = self.view;
         let unheard = |node: NodeId| {
             membership.state(node) == PeerState::Left
                 && self
@@ -61,7 +61,7 @@ impl<'a> DecisionInputs<'a> {
                     .lost_since(node)
                     .is_some_and(|left| now.at.since(left) < SHUTDOWN_GRACE)
         };
-        self.holders.is_moving(name, self.tables)
+        self.holders.is_moving(name, self.view)
             || self
                 .holders
                 .all(name, gossip)
@@ -71,7 +71,7 @@ impl<'a> DecisionInputs<'a> {
     /// Returns the names of the instances behind `name`: the name itself, or its replicas.
     #[must_use]
     pub fn instances(&self, name: &Name) -> Vec<Name> {
-        match stored_agent(self.tables.gossip, name) {
+        match stored_agent(self.view.gossip, name) {
             Some((spec, _)) => spec.instances().collect(),
             None => vec![name.clone()],
         }
@@ -94,17 +94,17 @@ impl<'a> DecisionInputs<'a> {
         if let Some((node, _)) = self.holder(name) {
             return Some(node);
         }
-        let wanted = self.desired_state(name).filter(|wanted| wanted.intent.run)?;
-        self.assignments.assigned(name).or_else(|| self.assignment(&wanted))
+        let desired = self.desired_state(name).filter(|desired| desired.intent.run)?;
+        self.assignments.assigned(name).or_else(|| self.assignment(&desired))
     }
 
     /// Returns the node that the steward assigned for the current intent.
     #[must_use]
-    pub fn assignment(&self, wanted: &DesiredState<'_>) -> Option<NodeId> {
-        let key = SharedKey::Assignment(wanted.name.clone());
-        let value = self.tables.gossip.shared().get(&key)?;
+    pub fn assignment(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
+        let key = SharedKey::Assignment(desired.name.clone());
+        let value = self.view.gossip.shared().get(&key)?;
         if let SharedValue::Assignment(assignment) = value
-            && assignment.generation == wanted.intent.generation
+            && assignment.generation == desired.intent.generation
         {
             Some(assignment.node)
         } else {

@@ -13,7 +13,7 @@ use covey_types::{
 use crate::{
     gossip::GossipState,
     records::{SharedKey, SharedValue},
-    supervision::{Tables, placement, summary_of},
+    supervision::{LocalView, placement, summary_of},
 };
 
 /// Desired state under a name.
@@ -39,9 +39,9 @@ impl DesiredState<'_> {
     /// Returns `true` for an agent with data whose chosen node is a portable computer: the agent stays
     /// there during a sleep and away from home, and is taken over only by choice.
     #[must_use]
-    pub fn travels(&self, tables: Tables<'_>) -> bool {
+    pub fn travels(&self, view: LocalView<'_>) -> bool {
         self.intent.pin.is_some_and(|pin| {
-            let summary = summary_of(tables.gossip, pin);
+            let summary = summary_of(view.gossip, pin);
             summary.is_some_and(|it| placement::travels_with(self.spec, &self.intent, pin, it))
         })
     }

@@ -32,22 +32,22 @@ pub struct FailoverTarget {
 impl DecisionInputs<'_> {
     /// Explains the placement of an agent.
     #[must_use]
-    pub fn explain(&self, wanted: &DesiredState<'_>, settled: bool) -> Explanation {
-        let mut places = self.places(wanted);
-        let rank = |place: &NodeRating| {
-            let tier = std::cmp::Reverse((place.replicas, place.is_last_choice));
-            (place.excluded.is_empty(), tier, place.rating, place.node)
+    pub fn explain(&self, desired: &DesiredState<'_>, settled: bool) -> Explanation {
+        let mut candidates = self.places(desired);
+        let rank = |rating: &NodeRating| {
+            let tier = std::cmp::Reverse((rating.replicas, rating.is_last_choice));
+            (rating.excluded.is_empty(), tier, rating.rating, rating.node)
         };
-        places.sort_by_key(|place| std::cmp::Reverse(rank(place)));
-        Explanation { places, holds: self.waiting_reasons(wanted, settled) }
+        candidates.sort_by_key(|candidate| std::cmp::Reverse(rank(candidate)));
+        Explanation { places: candidates, holds: self.waiting_reasons(desired, settled) }
     }
 
     /// Returns the reasons why an agent does not run although it should; `settled` is `true` once
     /// this node has synchronized with the members.
     #[must_use]
-    pub fn waiting_reasons(&self, wanted: &DesiredState<'_>, settled: bool) -> Vec<HoldReason> {
-        match self.holder(&wanted.name).map(|(_, status)| status.phase) {
-            Some(AgentPhase::Failed) if wanted.spec.keeps_trying() => {
+    pub fn waiting_reasons(&self, desired: &DesiredState<'_>, settled: bool) -> Vec<HoldReason> {
+        match self.holder(&desired.name).map(|(_, status)| status.phase) {
+            Some(AgentPhase::Failed) if desired.spec.keeps_trying() => {
                 return vec![HoldReason::Retrying];
             }
             Some(AgentPhase::Failed) => return vec![HoldReason::Failed],
@@ -60,17 +60,19 @@ impl DecisionInputs<'_> {
                 | AgentPhase::Stopping
                 | AgentPhase::Finished,
             ) => return Vec::new(),
-            None if !wanted.intent.run => return Vec::new(),
+            None if !desired.intent.run => return Vec::new(),
             None => {}
         }
-        let mut holds = self.hold_reasons(wanted);
-        match self.choose(wanted, false) {
+        let mut holds = self.hold_reasons(desired);
+        match self.choose(desired, false) {
             TargetChoice::Nowhere(hold) => holds.push(hold),
             _ if !holds.is_empty() => {}
-            TargetChoice::Node(node) => holds.push(match self.agent_leases.refused(&wanted.name) {
-                Some(holder) if node == self.me => HoldReason::Lease(holder),
-                _ => HoldReason::Starts(node),
-            }),
+            TargetChoice::Node(node) => {
+                holds.push(match self.agent_leases.refused(&desired.name) {
+                    Some(holder) if node == self.me => HoldReason::Lease(holder),
+                    _ => HoldReason::Starts(node),
+                })
+            }
             TargetChoice::Assign(_) => holds.push(HoldReason::Steward(self.me)),
         }
         if !settled {
@@ -84,29 +86,30 @@ impl DecisionInputs<'_> {
     pub fn failover_targets(&self, node: NodeId) -> Vec<FailoverTarget> {
         let candidates = with_lost_node(self.candidates, node);
         let mut assignments = self.assignments.clone();
-        let mut refuges = Vec::new();
-        for (name, _) in self.tables.gossip.agents_of(node) {
+        let mut targets = Vec::new();
+        for (name, _) in self.view.gossip.agents_of(node) {
             let here = self.holder(name).is_some_and(|(holder, _)| holder == node);
-            let Some(wanted) = self.desired_state(name).filter(|wanted| wanted.intent.run && here)
+            let Some(desired) =
+                self.desired_state(name).filter(|desired| desired.intent.run && here)
             else {
                 continue;
             };
             let inputs =
                 DecisionInputs { candidates: &candidates, assignments: &assignments, ..*self };
-            let refuge = inputs.failover_target(&wanted);
-            if let Some(to) = refuge.to {
+            let target = inputs.failover_target(&desired);
+            if let Some(to) = target.to {
                 assignments.assign(name, to);
             }
-            refuges.push(refuge);
+            targets.push(target);
         }
-        refuges
+        targets
     }
 
-    fn failover_target(&self, wanted: &DesiredState<'_>) -> FailoverTarget {
+    fn failover_target(&self, desired: &DesiredState<'_>) -> FailoverTarget {
         let side = self.side();
-        let minority = wanted.spec.class == covey_types::agent::PartitionClass::MajorityOnly
+        let minority = desired.spec.class == covey_types::agent::PartitionClass::MajorityOnly
             && !side.is_majority();
-        let (to, hold) = match self.choose(wanted, true) {
+        let (to, hold) = match self.choose(desired, true) {
             _ if minority => (None, Some(HoldReason::Minority(side))),
             TargetChoice::Node(node) => (Some(node), None),
             TargetChoice::Assign(nodes) => match nodes[..] {
@@ -115,7 +118,7 @@ impl DecisionInputs<'_> {
             },
             TargetChoice::Nowhere(hold) => (None, Some(hold)),
         };
-        FailoverTarget { name: wanted.name.clone(), to, holds: hold.into_iter().collect() }
+        FailoverTarget { name: desired.name.clone(), to, holds: hold.into_iter().collect() }
     }
 
     /// Returns a reason as a sentence.

@@ -15,7 +15,8 @@ use crate::{
     gossip::GossipState,
     records::{Freeze, SharedKey, SharedValue},
     supervision::{
-        DecisionInputs, DesiredState, HoldReason, Supervision, Tables, TargetChoice, exclusions_of,
+        DecisionInputs, DesiredState, HoldReason, LocalView, Supervision, TargetChoice,
+        exclusions_of,
     },
 };
 
@@ -28,31 +29,31 @@ pub(crate) fn freeze_of(gossip: &GossipState) -> Option<(Stamp, &Freeze)> {
 
 impl Supervision {
     /// Returns a freeze of all agents on present nodes.
-    pub(crate) fn freeze(&self, tables: Tables<'_>) -> Freeze {
+    pub(crate) fn freeze(&self, view: LocalView<'_>) -> Freeze {
         let held_by = |node: NodeId| {
-            let names = tables.gossip.agents_of(node).map(|(name, _)| name.clone());
+            let names = view.gossip.agents_of(node).map(|(name, _)| name.clone());
             let is_held =
-                |name: &Name| self.holder(name, tables).is_some_and(|(holder, _)| holder == node);
+                |name: &Name| self.holder(name, view).is_some_and(|(holder, _)| holder == node);
             names.filter(is_held).collect::<BTreeSet<Name>>()
         };
-        Freeze { agents: tables.roster.iter().map(|(node, _)| (node, held_by(node))).collect() }
+        Freeze { agents: view.roster.iter().map(|(node, _)| (node, held_by(node))).collect() }
     }
 }
 
 impl DecisionInputs<'_> {
     /// Returns the target of an agent that a freeze keeps on its node; `None` for other agents.
-    pub(super) fn frozen_target(&self, wanted: &DesiredState<'_>) -> Option<TargetChoice> {
-        let gossip = self.tables.gossip;
+    pub(super) fn frozen_target(&self, desired: &DesiredState<'_>) -> Option<TargetChoice> {
+        let gossip = self.view.gossip;
         let (frozen, freeze) = freeze_of(gossip)?;
         let is_newer =
             |name: &Name| gossip.shared().stamp(&SharedKey::Intent(name.clone())) > Some(frozen);
         // A replica follows the intent of the replicated agent, unless a user gave it a separate one.
-        if is_newer(&wanted.name) || is_newer(&wanted.spec.name) {
+        if is_newer(&desired.name) || is_newer(&desired.spec.name) {
             return None;
         }
-        let (node, _) = freeze.agents.iter().find(|(_, agents)| agents.contains(&wanted.name))?;
+        let (node, _) = freeze.agents.iter().find(|(_, agents)| agents.contains(&desired.name))?;
         let is_able =
-            self.candidate(*node).is_some_and(|it| exclusions_of(gossip, wanted, it).is_empty());
+            self.candidate(*node).is_some_and(|it| exclusions_of(gossip, desired, it).is_empty());
         Some(if is_able {
             TargetChoice::Node(*node)
         } else {

@@ -85,56 +85,56 @@ pub(super) enum HostedDecision {
 impl DecisionInputs<'_> {
     /// Returns all reasons that prevent the start of an agent in this partition.
     #[must_use]
-    pub fn hold_reasons(&self, wanted: &DesiredState<'_>) -> Vec<HoldReason> {
+    pub fn hold_reasons(&self, desired: &DesiredState<'_>) -> Vec<HoldReason> {
         let mut holds = Vec::new();
-        if self.is_left_at_home(wanted) {
+        if self.is_left_at_home(desired) {
             holds.push(HoldReason::Away);
         }
-        if wanted.spec.class == PartitionClass::MajorityOnly {
+        if desired.spec.class == PartitionClass::MajorityOnly {
             let side = self.side();
             if !side.is_majority() {
                 holds.push(HoldReason::Minority(side));
             } else if side.members > 1 {
-                holds.extend(self.margin(wanted.spec).map(HoldReason::Margin));
+                holds.extend(self.margin(desired.spec).map(HoldReason::Margin));
             }
         }
-        if self.holder(&wanted.name).is_none() {
-            if wanted.spec.data.is_some() {
-                holds.extend(self.missing_data(wanted));
-            } else if wanted.spec.class == PartitionClass::Witnessed {
-                holds.extend(self.unseen_loss(wanted));
+        if self.holder(&desired.name).is_none() {
+            if desired.spec.data.is_some() {
+                holds.extend(self.missing_data(desired));
+            } else if desired.spec.class == PartitionClass::Witnessed {
+                holds.extend(self.unseen_loss(desired));
             }
         }
         let voters = self.agent_leases.voters();
-        if wanted.spec.class == PartitionClass::Exclusive && !voters.has_quorum() {
+        if desired.spec.class == PartitionClass::Exclusive && !voters.has_quorum() {
             holds.push(HoldReason::NoQuorum(voters));
         }
-        for dependency in &wanted.spec.depends_on {
+        for dependency in &desired.spec.depends_on {
             holds.extend(self.missing_dependency(&dependency.on, HoldReason::Dependency));
         }
-        for near in &wanted.spec.placement.near {
+        for near in &desired.spec.placement.near {
             holds.extend(self.missing_dependency(near, HoldReason::Near));
         }
-        if wanted.spec.group.is_some() {
-            holds.extend(self.failed_sibling(wanted).map(HoldReason::FailedSibling));
-            holds.extend(self.earlier_sibling(wanted).map(HoldReason::Earlier));
+        if desired.spec.group.is_some() {
+            holds.extend(self.failed_sibling(desired).map(HoldReason::FailedSibling));
+            holds.extend(self.earlier_sibling(desired).map(HoldReason::Earlier));
         }
         holds
     }
 
     /// Returns `true` if this node lacks the lease of an exclusive agent.
-    pub(super) fn lacks_lease(&self, wanted: &DesiredState<'_>) -> bool {
-        let granted = self.agent_leases.token(&wanted.name, self.tables.now.at).is_some();
-        wanted.spec.class == PartitionClass::Exclusive && !granted
+    pub(super) fn lacks_lease(&self, desired: &DesiredState<'_>) -> bool {
+        let granted = self.agent_leases.token(&desired.name, self.view.now.at).is_some();
+        desired.spec.class == PartitionClass::Exclusive && !granted
     }
 
     /// Returns the wait of an agent for its data. After the start of this node, the members first get
     /// time to report a later holder.
-    fn missing_data(&self, wanted: &DesiredState<'_>) -> Option<HoldReason> {
-        match Lineage::of(&wanted.name, self.tables).gate() {
+    fn missing_data(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
+        match Lineage::of(&desired.name, self.view).gate() {
             DataGate::Awaits(node) => Some(HoldReason::DataAway(node)),
             DataGate::Closing(node) => Some(HoldReason::LastSnapshot(node)),
-            DataGate::Open | DataGate::Only(_) => self.unheard_member(wanted),
+            DataGate::Open | DataGate::Only(_) => self.unheard_member(desired),
         }
     }
 
@@ -146,36 +146,36 @@ impl DecisionInputs<'_> {
         if self.running(name).next().is_some() {
             return None;
         }
-        let gossip = self.tables.gossip;
+        let gossip = self.view.gossip;
         let exists = stored_agent(gossip, name).is_some() || self.desired_state(name).is_some();
         Some(if exists { hold(name.clone()) } else { HoldReason::Unknown(name.clone()) })
     }
 
     /// Decides about a hosted instance whose agent should run; a parked instance stays parked.
-    pub(super) fn rule(&self, hosted: &HostedAgent, wanted: &DesiredState<'_>) -> HostedDecision {
+    pub(super) fn rule(&self, hosted: &HostedAgent, desired: &DesiredState<'_>) -> HostedDecision {
         if !matches!(
             hosted.status.phase,
             AgentPhase::Starting | AgentPhase::Running | AgentPhase::BackingOff
         ) {
             return HostedDecision::Keep;
         }
-        if wanted.spec.class == PartitionClass::MajorityOnly && !self.side().is_majority() {
+        if desired.spec.class == PartitionClass::MajorityOnly && !self.side().is_majority() {
             return HostedDecision::Stop;
         }
-        if self.lacks_lease(wanted) || self.is_barred_away(wanted) {
+        if self.lacks_lease(desired) || self.is_barred_away(desired) {
             return HostedDecision::Stop;
         }
         let uses_folder = hosted.spec.data.is_some() && hosted.status.phase == AgentPhase::Running;
-        if uses_folder && Lineage::of(&wanted.name, self.tables).is_displaced(self.me) {
+        if uses_folder && Lineage::of(&desired.name, self.view).is_displaced(self.me) {
             return HostedDecision::Stop;
         }
         let lost = |on: &Name| self.running(on).next().is_none();
-        let mut depends = wanted.spec.depends_on.iter();
+        let mut depends = desired.spec.depends_on.iter();
         if depends.any(|needs| needs.loss == OnLoss::Stop && lost(&needs.on)) {
             return HostedDecision::Stop;
         }
-        let grouped = wanted.spec.group.is_some();
-        if grouped && self.failed_sibling(wanted).is_some() {
+        let grouped = desired.spec.group.is_some();
+        if grouped && self.failed_sibling(desired).is_some() {
             return HostedDecision::Stop;
         }
         if hosted.status.phase == AgentPhase::BackingOff {
@@ -183,13 +183,13 @@ impl DecisionInputs<'_> {
         }
         let epoch = hosted.status.epoch;
         let back = |on: &Name| self.running(on).map(|(_, running)| running).min() > Some(epoch);
-        let mut depends = wanted.spec.depends_on.iter();
+        let mut depends = desired.spec.depends_on.iter();
         if depends.any(|needs| needs.loss == OnLoss::Restart && back(&needs.on)) {
             return HostedDecision::Restart;
         }
-        if grouped && self.has_sibling_failed(wanted, epoch) {
+        if grouped && self.has_sibling_failed(desired, epoch) {
             // An agent that has to wait gives up its node meanwhile.
-            let waits = !self.hold_reasons(wanted).is_empty();
+            let waits = !self.hold_reasons(desired).is_empty();
             return if waits { HostedDecision::Stop } else { HostedDecision::Restart };
         }
         HostedDecision::Keep

@@ -21,34 +21,34 @@ struct Sibling<'a> {
 
 impl<'a> DecisionInputs<'a> {
     /// Returns `true` if a relevant sibling ended unexpectedly after the start of instance `epoch`.
-    pub(super) fn has_sibling_failed(&self, wanted: &DesiredState<'_>, epoch: Epoch) -> bool {
-        self.restart_siblings(wanted).any(|sibling| sibling.status.is_some_and(|s| s.fell > epoch))
+    pub(super) fn has_sibling_failed(&self, desired: &DesiredState<'_>, epoch: Epoch) -> bool {
+        self.restart_siblings(desired).any(|sibling| sibling.status.is_some_and(|s| s.fell > epoch))
     }
 
     /// Returns a relevant sibling that exceeded its restart limit, which keeps this agent from
     /// running.
-    pub(super) fn failed_sibling(&self, wanted: &DesiredState<'_>) -> Option<Name> {
+    pub(super) fn failed_sibling(&self, desired: &DesiredState<'_>) -> Option<Name> {
         let failed = |status: &AgentStatus| status.phase == AgentPhase::Failed;
-        self.restart_siblings(wanted)
+        self.restart_siblings(desired)
             .find(|sibling| sibling.status.is_some_and(failed))
             .map(|sibling| sibling.name)
     }
 
     /// Returns a sibling with a lower start order that must run before this agent starts.
-    pub(super) fn earlier_sibling(&self, wanted: &DesiredState<'_>) -> Option<Name> {
-        let group = wanted.spec.group.as_ref()?;
+    pub(super) fn earlier_sibling(&self, desired: &DesiredState<'_>) -> Option<Name> {
+        let group = desired.spec.group.as_ref()?;
         let settled = |status: &AgentStatus| {
             matches!(status.phase, AgentPhase::Running | AgentPhase::Finished | AgentPhase::Failed)
         };
-        self.siblings(wanted, group)
+        self.siblings(desired, group)
             .find(|sibling| sibling.order < group.order && !sibling.status.is_some_and(settled))
             .map(|sibling| sibling.name)
     }
 
     /// Returns the siblings whose exits restart this agent.
-    fn restart_siblings(&self, wanted: &DesiredState<'_>) -> impl Iterator<Item = Sibling<'a>> {
-        let group = wanted.spec.group.as_ref();
-        let siblings = group.into_iter().flat_map(|group| self.siblings(wanted, group));
+    fn restart_siblings(&self, desired: &DesiredState<'_>) -> impl Iterator<Item = Sibling<'a>> {
+        let group = desired.spec.group.as_ref();
+        let siblings = group.into_iter().flat_map(|group| self.siblings(desired, group));
         let rule = group.map(|group| (group.strategy, group.order));
         siblings.filter(move |sibling| match rule {
             Some((GroupStrategy::OneForAll, _)) => true,
@@ -60,22 +60,22 @@ impl<'a> DecisionInputs<'a> {
     /// Returns the other agents of the supervision group that should run.
     fn siblings(
         &self,
-        wanted: &DesiredState<'_>,
+        desired: &DesiredState<'_>,
         group: &SupervisionGroup,
     ) -> impl Iterator<Item = Sibling<'a>> {
         let inputs = *self;
-        let own = wanted.name.clone();
+        let own = desired.name.clone();
         let members: Vec<&'a Name> = self.relations.members(&group.name).collect();
         members
             .into_iter()
-            .filter_map(move |member| stored_agent(inputs.tables.gossip, member))
+            .filter_map(move |member| stored_agent(inputs.view.gossip, member))
             .flat_map(|(spec, _)| {
                 let order = spec.group.as_ref().map_or(0, |group| group.order);
                 spec.instances().map(move |name| (name, order))
             })
             .filter(move |(name, _)| *name != own)
             .filter(move |(name, _)| {
-                inputs.desired_state(name).is_some_and(|wanted| wanted.intent.run)
+                inputs.desired_state(name).is_some_and(|desired| desired.intent.run)
             })
             .map(move |(name, order)| {
                 let status = inputs.holder(&name).map(|(_, status)| status);

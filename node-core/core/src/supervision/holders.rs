@@ -11,7 +11,7 @@ use covey_types::{
 use crate::{
     gossip::GossipState,
     records::{ForwardingRecord, NodeRecord, NodeRecordKey},
-    supervision::Tables,
+    supervision::LocalView,
 };
 
 /// Nodes that report agents, present or not.
@@ -59,22 +59,22 @@ impl ReportingNodes {
     }
 
     /// Records the target of a moved agent, as reported by its source.
-    pub fn record_target(&mut self, origin: NodeId, name: &Name, tables: Tables<'_>) {
+    pub fn record_target(&mut self, origin: NodeId, name: &Name, view: LocalView<'_>) {
         let key = NodeRecordKey::Moved(name.clone());
-        if let Some(NodeRecord::Moved(moved)) = tables.gossip.record_of(origin, &key) {
-            self.moved.insert(name.clone(), (*moved, tables.now.at));
+        if let Some(NodeRecord::Moved(moved)) = view.gossip.record_of(origin, &key) {
+            self.moved.insert(name.clone(), (*moved, view.now.at));
         }
     }
 
     /// Removes the moves whose agents are known to have arrived, or should have by now.
-    pub fn sweep(&mut self, tables: Tables<'_>) {
-        self.moved.retain(|_, moved| is_under_way(*moved, tables));
+    pub fn sweep(&mut self, view: LocalView<'_>) {
+        self.moved.retain(|_, moved| is_under_way(*moved, view));
     }
 
     /// Returns `true` if `name` was moved to a present node that has not reported since.
     #[must_use]
-    pub fn is_moving(&self, name: &Name, tables: Tables<'_>) -> bool {
-        self.moved.get(name).is_some_and(|moved| is_under_way(*moved, tables))
+    pub fn is_moving(&self, name: &Name, view: LocalView<'_>) -> bool {
+        self.moved.get(name).is_some_and(|moved| is_under_way(*moved, view))
     }
 
     /// Returns the number of agents on `node`.
@@ -96,28 +96,32 @@ impl ReportingNodes {
     /// Returns the present host of `name`, with the status; of several, the active host, then the
     /// latest instance.
     #[must_use]
-    pub fn holder<'a>(&self, name: &Name, tables: Tables<'a>) -> Option<(NodeId, &'a AgentStatus)> {
-        self.all(name, tables.gossip)
-            .filter(|(node, _)| tables.membership.is_present(*node))
+    pub fn holder<'a>(
+        &self,
+        name: &Name,
+        view: LocalView<'a>,
+    ) -> Option<(NodeId, &'a AgentStatus)> {
+        self.all(name, view.gossip)
+            .filter(|(node, _)| view.membership.is_present(*node))
             .max_by_key(|(node, status)| (rank(status.phase), status.epoch, *node))
     }
 
     /// Returns the present node that prepares to receive the state of `name`.
     #[must_use]
-    pub fn migration_target(&self, name: &Name, tables: Tables<'_>) -> Option<NodeId> {
-        let mut all = self.all(name, tables.gossip);
+    pub fn migration_target(&self, name: &Name, view: LocalView<'_>) -> Option<NodeId> {
+        let mut all = self.all(name, view.gossip);
         let arrives = |node, status: &AgentStatus| {
-            status.phase == AgentPhase::Arriving && tables.membership.is_present(node)
+            status.phase == AgentPhase::Arriving && view.membership.is_present(node)
         };
         all.find(|(node, status)| arrives(*node, status)).map(|(node, _)| node)
     }
 }
 
-fn is_under_way((moved, heard): (ForwardingRecord, Instant), tables: Tables<'_>) -> bool {
-    let ForwardingRecord { to, said } = moved;
-    tables.now.at.since(heard) < ForwardingRecord::LIFETIME
-        && tables.membership.is_present(to)
-        && tables.gossip.agent_records_version(to) < Some(said)
+fn is_under_way((moved, heard): (ForwardingRecord, Instant), view: LocalView<'_>) -> bool {
+    let ForwardingRecord { to, version: published } = moved;
+    view.now.at.since(heard) < ForwardingRecord::LIFETIME
+        && view.membership.is_present(to)
+        && view.gossip.agent_records_version(to) < Some(published)
 }
 
 /// Returns the status of an agent, as reported by `node`.
@@ -146,7 +150,7 @@ fn rank(phase: AgentPhase) -> u8 {
 
 /// Returns `true` if a node has published that it is shutting down.
 #[must_use]
-pub(crate) fn is_leaving(tables: Tables<'_>, node: NodeId) -> bool {
-    let said = tables.gossip.record_of(node, &NodeRecordKey::Moves);
-    matches!(said, Some(NodeRecord::Moves(moves)) if moves.leaving)
+pub(crate) fn is_leaving(view: LocalView<'_>, node: NodeId) -> bool {
+    let record = view.gossip.record_of(node, &NodeRecordKey::Moves);
+    matches!(record, Some(NodeRecord::Moves(moves)) if moves.leaving)
 }

@@ -9,13 +9,13 @@ use covey_types::{
 use crate::{
     gossip::GossipState,
     records::{DataRecord, Discarded, NodeRecord, NodeRecordKey, SharedKey, SharedValue},
-    supervision::{Tables, desired_state},
+    supervision::{LocalView, desired_state},
 };
 
 /// Data of one agent, as the members publish it.
 #[derive(Debug)]
 pub struct Lineage<'a> {
-    tables: Tables<'a>,
+    view: LocalView<'a>,
     /// Data set of the agent; `None` if no agent of this name has a data folder.
     set: Option<DataSetId>,
     /// Records of the members, also the last ones of absent members.
@@ -43,19 +43,19 @@ pub enum DataGate {
 impl<'a> Lineage<'a> {
     /// Collects the records about an agent's data.
     #[must_use]
-    pub fn of(name: &Name, tables: Tables<'a>) -> Self {
-        let wanted = desired_state(tables.gossip, name).filter(|it| it.spec.data.is_some());
-        let set = wanted.map(|wanted| wanted.intent.data_set);
-        let record = |(node, _)| Some((node, data_record(tables.gossip, node, name)?));
-        let records: Vec<(NodeId, &DataRecord)> = tables.roster.iter().filter_map(record).collect();
+    pub fn of(name: &Name, view: LocalView<'a>) -> Self {
+        let desired = desired_state(view.gossip, name).filter(|it| it.spec.data.is_some());
+        let set = desired.map(|desired| desired.intent.data_set);
+        let record = |(node, _)| Some((node, data_record(view.gossip, node, name)?));
+        let records: Vec<(NodeId, &DataRecord)> = view.roster.iter().filter_map(record).collect();
         let holder = records
             .iter()
             .flat_map(|(_, it)| it.holder.iter().chain(it.folder.iter().map(|it| &it.holder)))
             .filter(|holder| Some(holder.set) == set)
             .reduce(|latest, holder| if holder.supersedes(latest) { holder } else { latest });
-        let discarded = discarded(tables.gossip, name);
+        let discarded = discarded(view.gossip, name);
         let mut lineage =
-            Self { tables, set, records, discarded, holder, tips: Vec::new(), head: None };
+            Self { view, set, records, discarded, holder, tips: Vec::new(), head: None };
         lineage.tips = lineage.maximal_tips();
         let own = lineage.tips.iter().copied().filter(|tip| lineage.is_current(&tip.version));
         lineage.head = own.reduce(|head, tip| if tip.prevails_over(head) { tip } else { head });
@@ -119,7 +119,7 @@ impl<'a> Lineage<'a> {
 
     /// Returns the records of the present members.
     pub fn present(&self) -> impl Iterator<Item = (NodeId, &'a DataRecord)> {
-        self.records.iter().copied().filter(|(node, _)| self.tables.membership.is_present(*node))
+        self.records.iter().copied().filter(|(node, _)| self.view.membership.is_present(*node))
     }
 
     /// Returns the last known record of a member.
@@ -140,7 +140,7 @@ impl<'a> Lineage<'a> {
     /// Returns the present members that store a version or a descendant of it.
     #[must_use]
     pub fn sources(&self, version: &Version) -> Vec<NodeId> {
-        self.members_with(version).filter(|node| self.tables.membership.is_present(*node)).collect()
+        self.members_with(version).filter(|node| self.view.membership.is_present(*node)).collect()
     }
 
     /// Returns the latest version on a present member that contains `least`.
@@ -163,7 +163,7 @@ impl<'a> Lineage<'a> {
             return DataGate::Closing(node);
         }
         let Some(known @ Holder { node, state, .. }) = self.holder else { return DataGate::Open };
-        let Tables { roster, membership, .. } = self.tables;
+        let LocalView { roster, membership, .. } = self.view;
         let is_member = roster.role(*node).is_some();
         if is_member && membership.is_present(*node) {
             // After a split, another member may report the holder before its own record arrives.

@@ -38,7 +38,7 @@ use crate::{
 
 /// Inputs of supervision: replicated state, members and their liveness.
 #[derive(Clone, Copy, Debug)]
-pub struct Tables<'a> {
+pub struct LocalView<'a> {
     pub now: Now,
     pub gossip: &'a GossipState,
     /// Members and their roles.
@@ -120,14 +120,18 @@ impl Supervision {
     /// Returns the present host of `name`, with the status; of several, the active host, then the
     /// latest instance.
     #[must_use]
-    pub fn holder<'a>(&self, name: &Name, tables: Tables<'a>) -> Option<(NodeId, &'a AgentStatus)> {
-        self.holders.holder(name, tables)
+    pub fn holder<'a>(
+        &self,
+        name: &Name,
+        view: LocalView<'a>,
+    ) -> Option<(NodeId, &'a AgentStatus)> {
+        self.holders.holder(name, view)
     }
 
     /// Returns the present node that prepares to receive the state of `name`.
     #[must_use]
-    pub fn migration_target(&self, name: &Name, tables: Tables<'_>) -> Option<NodeId> {
-        self.holders.migration_target(name, tables)
+    pub fn migration_target(&self, name: &Name, view: LocalView<'_>) -> Option<NodeId> {
+        self.holders.migration_target(name, view)
     }
 
     /// Returns `true` if this node has synchronized with the members, or waited long enough to
@@ -138,8 +142,8 @@ impl Supervision {
 
     /// Returns `true` if this node starts agents: it has settled, and no partition is healing (S7).
     #[must_use]
-    pub fn places(&self, tables: Tables<'_>) -> bool {
-        self.is_settled() && !self.partition.is_healing(tables)
+    pub fn places(&self, view: LocalView<'_>) -> bool {
+        self.is_settled() && !self.partition.is_healing(view)
     }
 
     /// Returns `true` if a user requested a clean restart of this instance, which discards its
@@ -152,32 +156,32 @@ impl Supervision {
 
     /// Returns every member as a candidate for agents.
     #[must_use]
-    pub fn candidates<'a>(&self, tables: Tables<'a>) -> Vec<PlacementCandidate<'a>> {
+    pub fn candidates<'a>(&self, view: LocalView<'a>) -> Vec<PlacementCandidate<'a>> {
         let candidate = |(node, role)| {
             let mine = node == self.me;
             PlacementCandidate {
                 node,
                 role,
-                reachability: reachability(tables, node),
-                cordoned: is_cordoned(tables.gossip, node) || is_leaving(tables, node),
+                reachability: reachability(view, node),
+                cordoned: is_cordoned(view.gossip, node) || is_leaving(view, node),
                 agents: if mine { count(self.hosted.len()) } else { self.holders.count(node) },
-                summary: summary_of(tables.gossip, node),
+                summary: summary_of(view.gossip, node),
             }
         };
-        tables.roster.iter().map(candidate).collect()
+        view.roster.iter().map(candidate).collect()
     }
 
     /// Returns the inputs of decisions about agents.
     #[must_use]
     pub fn decision_inputs<'a>(
         &'a self,
-        tables: Tables<'a>,
+        view: LocalView<'a>,
         candidates: &'a [PlacementCandidate<'a>],
     ) -> DecisionInputs<'a> {
         let Self { me, holders, relations, partition, assignments, agent_leases, .. } = self;
         DecisionInputs {
             me: *me,
-            tables,
+            view,
             candidates,
             holders,
             relations,
@@ -204,7 +208,7 @@ impl Supervision {
         &mut self,
         now: Now,
         event: &InternalEvent,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         #[expect(
@@ -212,39 +216,39 @@ impl Supervision {
             reason = "a service follows only what concerns it"
         )]
         match event {
-            InternalEvent::RecordChanged(origin, key) => self.on_record(*origin, key, tables),
+            InternalEvent::RecordChanged(origin, key) => self.on_record(*origin, key, view),
             InternalEvent::SharedChanged(SharedKey::Scheduling(_) | SharedKey::Freeze) => {
                 self.dirty.append(&mut self.waiting);
             }
-            InternalEvent::MembersChanged => self.on_partition_change(now, tables),
+            InternalEvent::MembersChanged => self.on_partition_change(now, view),
             InternalEvent::SharedChanged(SharedKey::Spec(name)) => {
-                let spec = spec_of(tables.gossip, name);
+                let spec = spec_of(view.gossip, name);
                 self.relations.note(name, spec.map(|spec| &**spec));
                 self.tcp_ports.note(name, spec.map(|spec| &**spec));
                 self.reset_history(name, out);
-                self.schedule_evaluation(name, tables.gossip);
-                self.record_majority(now, tables, true);
+                self.schedule_evaluation(name, view.gossip);
+                self.record_majority(now, view, true);
             }
             InternalEvent::SharedChanged(SharedKey::Intent(name)) => {
-                self.schedule_evaluation(name, tables.gossip);
+                self.schedule_evaluation(name, view.gossip);
             }
             InternalEvent::SharedChanged(SharedKey::Assignment(name)) => {
                 self.dirty.insert(name.clone());
             }
             InternalEvent::LivenessChanged(node, liveness) => {
-                self.partition.note(*node, *liveness, tables);
-                for (name, _) in tables.gossip.agents_of(*node) {
-                    self.schedule_related_evaluations(name, tables.gossip);
+                self.partition.note(*node, *liveness, view);
+                for (name, _) in view.gossip.agents_of(*node) {
+                    self.schedule_related_evaluations(name, view.gossip);
                     self.dirty.insert(name.clone());
                 }
-                self.on_partition_change(now, tables);
+                self.on_partition_change(now, view);
                 if self.settles_at.is_some() {
-                    self.settle_if_heard(tables);
+                    self.settle_if_heard(view);
                 }
             }
             InternalEvent::Synced(node) if self.settles_at.is_some() => {
                 self.synced.insert(*node);
-                self.settle_if_heard(tables);
+                self.settle_if_heard(view);
             }
             InternalEvent::Stalled => self.suspend_placements(now),
             InternalEvent::Resumed => {
@@ -254,7 +258,7 @@ impl Supervision {
             }
             InternalEvent::Awake => {
                 self.is_resuming = false;
-                self.schedule_all_evaluations(tables.gossip);
+                self.schedule_all_evaluations(view.gossip);
             }
             InternalEvent::ClaimLost { name, epoch, .. }
             | InternalEvent::ArrivalCancelled(name, epoch) => {
@@ -264,7 +268,7 @@ impl Supervision {
                 self.on_hand_off(now, name, *epoch, *step, out);
             }
             InternalEvent::Arrives(name, epoch, generation) => {
-                self.on_incoming_agent(now, name, *epoch, *generation, tables, out);
+                self.on_incoming_agent(now, name, *epoch, *generation, view, out);
             }
             InternalEvent::Arrived(name, epoch) => self.on_state_arrived(now, name, *epoch, out),
             InternalEvent::AgentReleased(name) => self.stop(now, name, None, out),
@@ -273,20 +277,20 @@ impl Supervision {
     }
 
     /// Evaluates changed agents, and restarts agents whose back-off has ended.
-    pub fn on_timeout(&mut self, now: Now, tables: Tables<'_>, out: &mut Outbox) {
+    pub fn on_timeout(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
         if self.settles_at.is_some_and(|at| at <= now.at) {
-            self.settle_in_time(tables);
+            self.settle_in_time(view);
         }
         if self.sweep_at <= now.at {
             self.sweep_at = now.at + Self::SWEEP_INTERVAL;
-            self.holders.sweep(tables);
+            self.holders.sweep(view);
             self.clear_start_failures(|_, until| until <= now.at, out);
             self.dirty.append(&mut self.waiting);
         }
         self.stop_expiring_agents(now, out);
         let finished = self.finishing.extract_if(.., |_, until| *until <= now.at);
         for (name, _) in finished.collect::<Vec<_>>() {
-            self.on_finished(now, &name, tables, out);
+            self.on_finished(now, &name, view, out);
         }
         while let Some((at, _)) = self.due.first()
             && *at <= now.at
@@ -296,7 +300,7 @@ impl Supervision {
                 self.on_restart_due(now, &name, out);
             }
         }
-        self.reconcile(now, tables, out);
+        self.reconcile(now, view, out);
     }
 
     /// Returns the due time of [`Self::on_timeout`].
@@ -309,15 +313,15 @@ impl Supervision {
     }
 
     /// Reconciles every changed agent on this node with its desired state.
-    pub fn reconcile(&mut self, now: Now, tables: Tables<'_>, out: &mut Outbox) {
+    pub fn reconcile(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
         if self.leaving || self.dirty.is_empty() {
             return;
         }
-        let mut candidates = self.candidates(tables);
+        let mut candidates = self.candidates(view);
         let mine = candidates.iter().position(|candidate| candidate.node == self.me);
-        let places = self.places(tables);
+        let places = self.places(view);
         for name in std::mem::take(&mut self.dirty) {
-            let inputs = self.decision_inputs(tables, &candidates);
+            let inputs = self.decision_inputs(view, &candidates);
             let decision = inputs.decide(&name, self.hosted.get(&name), places);
             self.execute(now, &name, decision, out);
             if self.agent_leases.was_granted(&name) && !self.hosted.contains_key(&name) {
@@ -328,7 +332,7 @@ impl Supervision {
                 own.agents = count(self.hosted.len());
             }
         }
-        self.tcp_ports.update(self.me, &self.hosted, &self.holders, tables, out);
+        self.tcp_ports.update(self.me, &self.hosted, &self.holders, view, out);
     }
 
     fn execute(&mut self, now: Now, name: &Name, decision: Decision, out: &mut Outbox) {
@@ -387,8 +391,8 @@ pub fn summary_of(gossip: &GossipState, node: NodeId) -> Option<&NodeSummary> {
 }
 
 /// Returns the reachability of a member.
-fn reachability(tables: Tables<'_>, node: NodeId) -> MemberReachability {
-    let membership = tables.membership;
+fn reachability(view: LocalView<'_>, node: NodeId) -> MemberReachability {
+    let membership = view.membership;
     if membership.is_present(node) {
         return if membership.is_resuming(node) {
             MemberReachability::Waking
@@ -398,7 +402,7 @@ fn reachability(tables: Tables<'_>, node: NodeId) -> MemberReachability {
     }
     if membership.state(node) == PeerState::Left {
         MemberReachability::Left
-    } else if membership.is_awaited(tables.now, node) {
+    } else if membership.is_awaited(view.now, node) {
         MemberReachability::Awaited
     } else {
         MemberReachability::Away

@@ -14,7 +14,7 @@ use crate::{
     outbox::Liveness,
     records::PeerState,
     supervision::{
-        Tables,
+        LocalView,
         decision_inputs::DecisionInputs,
         placement::{MemberReachability, PlacementCandidate},
     },
@@ -57,10 +57,10 @@ impl PartitionTracker {
     pub(super) const KILL: Duration = Duration::from_millis(2_000);
     /// Maximum time from the connection of a member to its second heartbeat, which makes it
     /// present.
-    const RETURN: Duration = HEARTBEAT_INTERVAL.saturating_mul(2);
+    const MAX_RETURN_TIME: Duration = HEARTBEAT_INTERVAL.saturating_mul(2);
     /// Maximum time between the returns of two partitions: the longest delay between dial attempts,
     /// and two heartbeats.
-    const HEAL: Duration = Peer::BACKOFF.1.saturating_add(Self::RETURN);
+    const MAX_HEAL_TIME: Duration = Peer::BACKOFF.1.saturating_add(Self::MAX_RETURN_TIME);
 
     /// Creates an empty state.
     #[must_use]
@@ -74,8 +74,8 @@ impl PartitionTracker {
     }
 
     /// Records that a member became present or absent.
-    pub fn note(&mut self, node: NodeId, liveness: Liveness, tables: Tables<'_>) {
-        let at = tables.now.at;
+    pub fn note(&mut self, node: NodeId, liveness: Liveness, view: LocalView<'_>) {
+        let at = view.now.at;
         match liveness {
             Liveness::Present => {
                 if self.since.remove(&node).is_some_and(|loss| loss.silent) {
@@ -84,7 +84,7 @@ impl PartitionTracker {
             }
             Liveness::Absent => {
                 let silent = |peer: &Peer| peer.state == PeerState::Down && peer.refused.is_none();
-                let silent = tables.membership.peer(node).is_some_and(silent);
+                let silent = view.membership.peer(node).is_some_and(silent);
                 self.since.insert(node, MemberLoss { at, silent });
             }
         }
@@ -93,14 +93,15 @@ impl PartitionTracker {
     /// Returns `true` while a partition heals: members that may have kept running return one by
     /// one, and an agent missing on the returned members may run on the next (S7).
     #[must_use]
-    pub fn is_healing(&self, tables: Tables<'_>) -> bool {
-        let now = tables.now.at;
+    pub fn is_healing(&self, view: LocalView<'_>) -> bool {
+        let now = view.now.at;
         let mut silent = self.since.iter().filter(|(_, loss)| loss.silent).map(|(node, _)| *node);
         let returns = |node| {
-            let fresh = |peer: &Peer| peer.connected && peer.phi.silence(now) < Self::RETURN;
-            tables.membership.peer(node).is_some_and(fresh)
+            let fresh =
+                |peer: &Peer| peer.connected && peer.phi.silence(now) < Self::MAX_RETURN_TIME;
+            view.membership.peer(node).is_some_and(fresh)
         };
-        let recent = self.healed.is_some_and(|at| now.since(at) < Self::HEAL);
+        let recent = self.healed.is_some_and(|at| now.since(at) < Self::MAX_HEAL_TIME);
         silent.any(|node| recent || returns(node))
     }
 
@@ -147,11 +148,11 @@ impl PartitionSide {
     /// Counts the members.
     #[must_use]
     pub fn of(members: impl Iterator<Item = MemberReachability>) -> Self {
-        let stay = members.filter(|sight| *sight != MemberReachability::Left);
-        stay.fold(Self { reachable: 0, members: 0 }, |side, sight| Self {
+        let stay = members.filter(|reachability| *reachability != MemberReachability::Left);
+        stay.fold(Self { reachable: 0, members: 0 }, |side, reachability| Self {
             reachable: side.reachable
                 + usize::from(matches!(
-                    sight,
+                    reachability,
                     MemberReachability::Present | MemberReachability::Waking
                 )),
             members: side.members + 1,
@@ -169,7 +170,7 @@ impl DecisionInputs<'_> {
     /// Returns the partition of this node.
     #[must_use]
     pub fn side(&self) -> PartitionSide {
-        PartitionSide::of(self.candidates.iter().map(|place| place.reachability))
+        PartitionSide::of(self.candidates.iter().map(|candidate| candidate.reachability))
     }
 
     /// Returns the time for which an unreachable member may still run an agent that requires a
@@ -180,13 +181,13 @@ impl DecisionInputs<'_> {
     /// a different majority, or may not have reported their agents yet.
     #[must_use]
     pub fn margin(&self, spec: &AgentSpec) -> Option<Duration> {
-        let now = self.tables.now.at;
+        let now = self.view.now.at;
         let gained = match self.partition.majority {
             MajorityState::Minority => Some(now),
             MajorityState::Majority(since) => Some(since),
             MajorityState::Whole => None,
         };
-        let silent = self.candidates.iter().filter(|place| self.may_run_on(place));
+        let silent = self.candidates.iter().filter(|candidate| self.may_run_on(candidate));
         let lost = silent.map(|place| self.partition.of(place.node)).max();
         let until = lost.max(gained)? + PartitionTracker::margin(spec);
         let left = until.since(now);
@@ -195,13 +196,13 @@ impl DecisionInputs<'_> {
 
     /// Returns `true` if a member may run agents unseen: it is unreachable, did not leave, and its
     /// process is not known to be gone.
-    fn may_run_on(&self, place: &PlacementCandidate<'_>) -> bool {
+    fn may_run_on(&self, candidate: &PlacementCandidate<'_>) -> bool {
         let gone = self
-            .tables
+            .view
             .membership
-            .peer(place.node)
+            .peer(candidate.node)
             .is_some_and(|peer| peer.state == PeerState::Down && peer.refused.is_some());
-        matches!(place.reachability, MemberReachability::Awaited | MemberReachability::Away)
+        matches!(candidate.reachability, MemberReachability::Awaited | MemberReachability::Away)
             && !gone
     }
 }

@@ -89,11 +89,11 @@ pub fn highest<'a>(
     intent: &Intent,
     candidates: impl IntoIterator<Item = &'a PlacementCandidate<'a>>,
 ) -> Option<NodeId> {
-    let able =
+    let eligible =
         candidates.into_iter().filter(|candidate| exclusions(spec, intent, candidate).is_empty());
-    let rank = |place: &&PlacementCandidate<'_>| {
-        let score = score(name.as_str(), place.node, place.weight());
-        (!place.is_last_choice(intent), score, place.node)
+    let rank = |candidate: &&PlacementCandidate<'_>| {
+        let score = score(name.as_str(), candidate.node, candidate.weight());
+        (!candidate.is_last_choice(intent), score, candidate.node)
     };
-    able.max_by_key(rank).map(|place| place.node)
+    eligible.max_by_key(rank).map(|candidate| candidate.node)
 }

@@ -38,8 +38,8 @@ impl Relations {
         } else {
             self.majority.remove(name);
         }
-        let said = spec.map(PublishedRelations::of).filter(|said| !said.is_empty());
-        if self.published.get(name) == said.as_ref() {
+        let published = spec.map(PublishedRelations::of).filter(|published| !published.is_empty());
+        if self.published.get(name) == published.as_ref() {
             return;
         }
         if let Some(old) = self.published.remove(name) {
@@ -47,7 +47,7 @@ impl Relations {
             old.anti_affine.iter().for_each(|from| remove(&mut self.anti_affine, from, name));
             old.group.iter().for_each(|group| remove(&mut self.groups, group, name));
         }
-        if let Some(new) = said {
+        if let Some(new) = published {
             new.follows.iter().for_each(|on| insert(&mut self.followers, on, name));
             new.anti_affine.iter().for_each(|from| insert(&mut self.anti_affine, from, name));
             new.group.iter().for_each(|group| insert(&mut self.groups, group, name));
@@ -59,7 +59,7 @@ impl Relations {
     #[must_use]
     pub fn affected_by(&self, name: &Name) -> BTreeSet<Name> {
         let followers = self.followers.get(name).into_iter().flatten();
-        let group = self.published.get(name).and_then(|said| said.group.as_ref());
+        let group = self.published.get(name).and_then(|published| published.group.as_ref());
         let siblings = group.map(|group| self.members(group));
         followers.chain(siblings.into_iter().flatten()).cloned().collect()
     }

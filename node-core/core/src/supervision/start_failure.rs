@@ -21,12 +21,12 @@ use crate::{
 /// Returns the recent failure of `node` to run the program of an agent.
 pub(super) fn start_failure<'a>(
     gossip: &'a GossipState,
-    wanted: &DesiredState<'_>,
+    desired: &DesiredState<'_>,
     node: NodeId,
 ) -> Option<&'a StartFailure> {
-    let said = gossip.record_of(node, &NodeRecordKey::StartFailure(wanted.name.clone()))?;
-    let NodeRecord::StartFailure(failure) = said else { return None };
-    (failure.generation == wanted.intent.generation).then_some(failure)
+    let record = gossip.record_of(node, &NodeRecordKey::StartFailure(desired.name.clone()))?;
+    let NodeRecord::StartFailure(failure) = record else { return None };
+    (failure.generation == desired.intent.generation).then_some(failure)
 }
 
 /// Returns the constraints that exclude `candidate` regardless of other agents, with a recent start
@@ -34,11 +34,11 @@ pub(super) fn start_failure<'a>(
 #[must_use]
 pub fn exclusions_of(
     gossip: &GossipState,
-    wanted: &DesiredState<'_>,
+    desired: &DesiredState<'_>,
     candidate: &PlacementCandidate<'_>,
 ) -> Vec<Exclusion> {
-    let mut found = placement::exclusions(wanted.spec, &wanted.intent, candidate);
-    let failure = start_failure(gossip, wanted, candidate.node);
+    let mut found = placement::exclusions(desired.spec, &desired.intent, candidate);
+    let failure = start_failure(gossip, desired, candidate.node);
     found.extend(failure.map(|failure| Exclusion::StartFailure(failure.error.clone())));
     found
 }
@@ -47,18 +47,18 @@ impl DecisionInputs<'_> {
     /// Returns the time and the cause of the failure if no node can run an agent, after an attempt
     /// on every permitted node. The agent starts automatically once a node can run it.
     #[must_use]
-    pub fn failure(&self, wanted: &DesiredState<'_>) -> Option<(Wall, AgentExit)> {
+    pub fn failure(&self, desired: &DesiredState<'_>) -> Option<(Wall, AgentExit)> {
         let mut errors: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         let mut last = None;
         for candidate in self.candidates.iter().filter(|candidate| candidate.present()) {
-            if let Some(found) = start_failure(self.tables.gossip, wanted, candidate.node) {
+            if let Some(found) = start_failure(self.view.gossip, desired, candidate.node) {
                 errors.entry(&found.error).or_default().push(candidate.title());
                 last = last.max(Some(found.at));
             }
         }
-        let at = last.filter(|_| wanted.intent.run)?;
+        let at = last.filter(|_| desired.intent.run)?;
         let TargetChoice::Nowhere(HoldReason::Nowhere | HoldReason::PinAway(_)) =
-            self.choose(wanted, true)
+            self.choose(desired, true)
         else {
             return None;
         };

@@ -107,9 +107,13 @@ impl DecisionInputs<'_> {
     /// Returns the steward of a namespace.
     #[must_use]
     pub fn steward(&self, namespace: &str) -> Option<NodeId> {
-        let able =
-            |place: &&PlacementCandidate<'_>| place.present() && place.role != Role::Observer;
-        placement::steward(namespace, self.candidates.iter().filter(able).map(|place| place.node))
+        let is_eligible = |candidate: &&PlacementCandidate<'_>| {
+            candidate.present() && candidate.role != Role::Observer
+        };
+        placement::steward(
+            namespace,
+            self.candidates.iter().filter(is_eligible).map(|candidate| candidate.node),
+        )
     }
 
     /// Returns `true` if the placement of an agent depends on other agents.
@@ -135,56 +139,56 @@ impl DecisionInputs<'_> {
 
     /// Returns the rating of every member for an agent, with the violated constraints.
     #[must_use]
-    pub fn places(&self, wanted: &DesiredState<'_>) -> Vec<NodeRating> {
-        let near = &wanted.spec.placement.near;
+    pub fn places(&self, desired: &DesiredState<'_>) -> Vec<NodeRating> {
+        let near = &desired.spec.placement.near;
         let near: Vec<(&Name, BTreeSet<NodeId>)> = near
             .iter()
             .map(|name| (name, self.running(name).map(|(node, _)| node).collect()))
             .collect();
-        let apart = self.anti_affine_agents(wanted);
-        let beside = self.replicas_by_location(wanted);
-        let place = |candidate: &PlacementCandidate<'_>| {
-            let mut excluded = exclusions_of(self.tables.gossip, wanted, candidate);
+        let apart = self.anti_affine_agents(desired);
+        let beside = self.replicas_by_location(desired);
+        let candidate = |candidate: &PlacementCandidate<'_>| {
+            let mut excluded = exclusions_of(self.view.gossip, desired, candidate);
             let far = near.iter().filter(|(_, nodes)| !nodes.contains(&candidate.node));
             excluded.extend(far.map(|(name, _)| Exclusion::Far((*name).clone())));
             let met = apart.iter().filter(|(_, node)| *node == candidate.node);
             excluded.extend(met.map(|(name, _)| Exclusion::Near(name.clone())));
-            let group = self.place_of(wanted.spec, candidate);
+            let group = self.place_of(desired.spec, candidate);
             NodeRating {
                 node: candidate.node,
                 excluded,
                 replicas: beside.get(&group).copied().unwrap_or(0),
-                is_last_choice: candidate.is_last_choice(&wanted.intent),
-                rating: self.rating(wanted, candidate),
-                score: score(wanted.name.as_str(), candidate.node, candidate.weight()),
+                is_last_choice: candidate.is_last_choice(&desired.intent),
+                rating: self.rating(desired, candidate),
+                score: score(desired.name.as_str(), candidate.node, candidate.weight()),
             }
         };
-        self.candidates.iter().map(place).collect()
+        self.candidates.iter().map(candidate).collect()
     }
 
     /// Returns the agents that must not share a node with the agent, with their locations.
-    fn anti_affine_agents(&self, wanted: &DesiredState<'_>) -> Vec<(Name, NodeId)> {
-        let said = wanted.spec.placement.apart.iter();
-        let by_others = self.relations.anti_affinity_of(&wanted.spec.name);
-        let of_one = self.relations.anti_affinity_of(&wanted.name);
-        let names: BTreeSet<&Name> = said.chain(by_others).chain(of_one).collect();
+    fn anti_affine_agents(&self, desired: &DesiredState<'_>) -> Vec<(Name, NodeId)> {
+        let published = desired.spec.placement.apart.iter();
+        let by_others = self.relations.anti_affinity_of(&desired.spec.name);
+        let of_one = self.relations.anti_affinity_of(&desired.name);
+        let names: BTreeSet<&Name> = published.chain(by_others).chain(of_one).collect();
         let instances = names.into_iter().flat_map(|name| self.instances(name));
         instances
-            .filter(|name| *name != wanted.name)
+            .filter(|name| *name != desired.name)
             .filter_map(|name| self.location(&name).map(|node| (name, node)))
             .collect()
     }
 
     /// Returns the number of other replicas per location.
-    fn replicas_by_location(&self, wanted: &DesiredState<'_>) -> BTreeMap<Vec<u8>, u32> {
+    fn replicas_by_location(&self, desired: &DesiredState<'_>) -> BTreeMap<Vec<u8>, u32> {
         let mut counts = BTreeMap::new();
-        if wanted.spec.copies() == 1 {
+        if desired.spec.copies() == 1 {
             return counts;
         }
-        for name in wanted.spec.instances().filter(|name| *name != wanted.name) {
+        for name in desired.spec.instances().filter(|name| *name != desired.name) {
             let node = self.location(&name).and_then(|node| self.candidate(node));
             if let Some(candidate) = node {
-                *counts.entry(self.place_of(wanted.spec, candidate)).or_default() += 1;
+                *counts.entry(self.place_of(desired.spec, candidate)).or_default() += 1;
             }
         }
         counts
@@ -193,14 +197,14 @@ impl DecisionInputs<'_> {
     /// Returns a node whose location has fewer replicas of the agent, apart from this one, than the
     /// location of this node.
     #[must_use]
-    pub fn less_crowded(&self, wanted: &DesiredState<'_>) -> Option<NodeId> {
-        if wanted.spec.copies() == 1 || self.frozen_target(wanted).is_some() {
+    pub fn less_crowded(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
+        if desired.spec.copies() == 1 || self.frozen_target(desired).is_some() {
             return None;
         }
-        let mut places = self.places(wanted);
-        let beside = places.iter().find(|place| place.node == self.me)?.replicas;
-        places.retain(|place| place.replicas < beside);
-        self.best(wanted.spec, &places).first().copied()
+        let mut candidates = self.places(desired);
+        let beside = candidates.iter().find(|candidate| candidate.node == self.me)?.replicas;
+        candidates.retain(|candidate| candidate.replicas < beside);
+        self.best(desired.spec, &candidates).first().copied()
     }
 
     /// Returns the location of a node for replicas: the node itself, or the value of a label.
@@ -210,11 +214,11 @@ impl DecisionInputs<'_> {
         value.map(|value| value.clone().into_bytes()).unwrap_or_default()
     }
 
-    fn rating(&self, wanted: &DesiredState<'_>, candidate: &PlacementCandidate<'_>) -> i64 {
+    fn rating(&self, desired: &DesiredState<'_>, candidate: &PlacementCandidate<'_>) -> i64 {
         let node = candidate.node;
-        match wanted.spec.placement.strategy {
+        match desired.spec.placement.strategy {
             PlacementStrategy::Rendezvous | PlacementStrategy::Pinned => {
-                i64::from(score(wanted.name.as_str(), node, candidate.weight()))
+                i64::from(score(desired.name.as_str(), node, candidate.weight()))
             }
             PlacementStrategy::LeastLoaded => {
                 i64::from(candidate.idle_percent())
@@ -239,17 +243,17 @@ impl DecisionInputs<'_> {
 
     /// Returns the ask of a node; `None` unless the agent is placed by auction.
     #[must_use]
-    pub fn auction_ask(&self, wanted: &DesiredState<'_>, node: NodeId) -> Option<Ask> {
-        let is_auctioned = wanted.spec.placement.strategy == PlacementStrategy::Auction;
+    pub fn auction_ask(&self, desired: &DesiredState<'_>, node: NodeId) -> Option<Ask> {
+        let is_auctioned = desired.spec.placement.strategy == PlacementStrategy::Auction;
         self.candidate(node).filter(|_| is_auctioned)?.summary?.ask
     }
 
     /// Returns the terms of a node's rating as phrases; none if the rating is random or a price.
     #[must_use]
-    pub fn rating_terms(&self, wanted: &DesiredState<'_>, node: NodeId) -> Vec<String> {
+    pub fn rating_terms(&self, desired: &DesiredState<'_>, node: NodeId) -> Vec<String> {
         let Some(candidate) = self.candidate(node) else { return Vec::new() };
         let weight = format!("weight {}", candidate.weight());
-        match wanted.spec.placement.strategy {
+        match desired.spec.placement.strategy {
             PlacementStrategy::Rendezvous | PlacementStrategy::Pinned => vec![weight],
             PlacementStrategy::LeastLoaded => {
                 let percent = self.assignments.estimated_percent(node);
@@ -268,63 +272,67 @@ impl DecisionInputs<'_> {
     /// Returns the target of an agent; `steward` permits decisions that are reserved to the
     /// steward.
     #[must_use]
-    pub fn choose(&self, wanted: &DesiredState<'_>, steward: bool) -> TargetChoice {
-        let is_unplaced = wanted.spec.data.is_some() && self.holder(&wanted.name).is_none();
-        let lineage = is_unplaced.then(|| Lineage::of(&wanted.name, self.tables));
+    pub fn choose(&self, desired: &DesiredState<'_>, steward: bool) -> TargetChoice {
+        let is_unplaced = desired.spec.data.is_some() && self.holder(&desired.name).is_none();
+        let lineage = is_unplaced.then(|| Lineage::of(&desired.name, self.view));
         if let Some(DataGate::Only(node)) = lineage.as_ref().map(Lineage::gate) {
             // A drain or a choice of another node does not separate the agent from its data.
-            let can_run = start_failure(self.tables.gossip, wanted, node).is_none();
+            let can_run = start_failure(self.view.gossip, desired, node).is_none();
             let waits = TargetChoice::Nowhere(HoldReason::LastSnapshot(node));
             return if can_run { TargetChoice::Node(node) } else { waits };
         }
-        if let Some(node) = lineage.as_ref().and_then(|it| self.leaving_with(wanted, it)) {
+        if let Some(node) = lineage.as_ref().and_then(|it| self.leaving_with(desired, it)) {
             return TargetChoice::Nowhere(HoldReason::PinAway(node));
         }
-        if let Some(target) = self.frozen_target(wanted) {
+        if let Some(target) = self.frozen_target(desired) {
             return target;
         }
-        let pin = wanted.intent.pin.and_then(|pin| self.candidate(pin));
-        let relations = self.needs_steward(wanted.spec, &wanted.name);
+        let pin = desired.intent.pin.and_then(|pin| self.candidate(pin));
+        let relations = self.needs_steward(desired.spec, &desired.name);
         if let Some(chosen) = pin {
-            let able = if relations {
-                self.places(wanted).iter().any(|p| p.node == chosen.node && p.excluded.is_empty())
+            let eligible = if relations {
+                self.places(desired).iter().any(|p| p.node == chosen.node && p.excluded.is_empty())
             } else {
-                exclusions_of(self.tables.gossip, wanted, chosen).is_empty()
+                exclusions_of(self.view.gossip, desired, chosen).is_empty()
             };
-            if able {
+            if eligible {
                 return TargetChoice::Node(chosen.node);
             }
             if chosen.reachability == MemberReachability::Awaited {
                 return TargetChoice::Nowhere(HoldReason::Awaited(chosen.node));
             }
         }
-        if wanted.spec.placement.strategy == PlacementStrategy::Pinned {
-            let hold = wanted.intent.pin.map_or(HoldReason::NoPin, HoldReason::PinAway);
+        if desired.spec.placement.strategy == PlacementStrategy::Pinned {
+            let hold = desired.intent.pin.map_or(HoldReason::NoPin, HoldReason::PinAway);
             return TargetChoice::Nowhere(hold);
         }
         if relations {
-            return self.assigned_or_picked(wanted, steward);
+            return self.assigned_or_picked(desired, steward);
         }
-        let gossip = self.tables.gossip;
+        let gossip = self.view.gossip;
         let home = lineage.and_then(|lineage| self.candidate(lineage.home()?));
-        if let Some(home) = home.filter(|home| exclusions_of(gossip, wanted, home).is_empty()) {
+        if let Some(home) = home.filter(|home| exclusions_of(gossip, desired, home).is_empty()) {
             return TargetChoice::Node(home.node);
         }
-        let untried =
-            |place: &&PlacementCandidate<'_>| start_failure(gossip, wanted, place.node).is_none();
+        let untried = |candidate: &&PlacementCandidate<'_>| {
+            start_failure(gossip, desired, candidate.node).is_none()
+        };
         placement::highest(
-            &wanted.name,
-            &**wanted.spec,
-            &wanted.intent,
+            &desired.name,
+            &**desired.spec,
+            &desired.intent,
             self.candidates.iter().filter(untried),
         )
         .map_or(TargetChoice::Nowhere(HoldReason::Nowhere), TargetChoice::Node)
     }
 
-    fn assigned_or_picked(&self, wanted: &DesiredState<'_>, steward: bool) -> TargetChoice {
-        let places = self.places(wanted);
-        if let Some(node) = self.assignment(wanted) {
-            if places.iter().any(|place| place.node == node && place.excluded.is_empty()) {
+    fn assigned_or_picked(&self, desired: &DesiredState<'_>, steward: bool) -> TargetChoice {
+        let candidates = self.places(desired);
+        if let Some(node) = self.assignment(desired) {
+            if candidates
+                .iter()
+                .any(|candidate| candidate.node == node && candidate.excluded.is_empty())
+            {
                 return TargetChoice::Node(node);
             }
             if self
@@ -334,11 +342,11 @@ impl DecisionInputs<'_> {
                 return TargetChoice::Nowhere(HoldReason::Awaited(node));
             }
         }
-        let best = self.best(wanted.spec, &places);
+        let best = self.best(desired.spec, &candidates);
         if best.is_empty() {
             return TargetChoice::Nowhere(HoldReason::Nowhere);
         }
-        match self.steward(wanted.name.namespace()) {
+        match self.steward(desired.name.namespace()) {
             Some(node) if node == self.me || steward => TargetChoice::Assign(best),
             Some(node) => TargetChoice::Nowhere(HoldReason::Steward(node)),
             None => TargetChoice::Nowhere(HoldReason::Nowhere),
@@ -347,21 +355,22 @@ impl DecisionInputs<'_> {
 
     /// Returns the best place; several if the choice is random.
     fn best(&self, spec: &AgentSpec, places: &[NodeRating]) -> Vec<NodeId> {
-        let room = |place: &&NodeRating| {
-            place.excluded.is_empty()
-                && self.candidate(place.node).is_some_and(|candidate| {
+        let room = |rating: &&NodeRating| {
+            rating.excluded.is_empty()
+                && self.candidate(rating.node).is_some_and(|candidate| {
                     let most = candidate.summary.map_or(0, |summary| summary.max_agents);
-                    candidate.agents.saturating_add(self.assignments.count(place.node)) < most
+                    candidate.agents.saturating_add(self.assignments.count(rating.node)) < most
                 })
         };
-        let able: Vec<&NodeRating> = places.iter().filter(room).collect();
-        let tier = |place: &NodeRating| (place.replicas, place.is_last_choice);
-        let least = able.iter().map(|place| tier(place)).min();
-        let able = able.into_iter().filter(|place| Some(tier(place)) == least);
+        let eligible: Vec<&NodeRating> = places.iter().filter(room).collect();
+        let tier = |rating: &NodeRating| (rating.replicas, rating.is_last_choice);
+        let least = eligible.iter().map(|candidate| tier(candidate)).min();
+        let eligible = eligible.into_iter().filter(|candidate| Some(tier(candidate)) == least);
         if spec.placement.strategy == PlacementStrategy::Random {
-            return able.map(|place| place.node).collect();
+            return eligible.map(|candidate| candidate.node).collect();
         }
-        let best = able.min_by_key(|place| Reverse((place.rating, place.score, place.node)));
+        let best = eligible
+            .min_by_key(|candidate| Reverse((candidate.rating, candidate.score, candidate.node)));
         best.map(|place| place.node).into_iter().collect()
     }
 }

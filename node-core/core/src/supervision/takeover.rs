@@ -18,47 +18,47 @@ impl DecisionInputs<'_> {
     /// Returns the evidence about an absent member; `None` while the member is present.
     #[must_use]
     pub fn loss(&self, node: NodeId) -> Option<Loss> {
-        self.tables.membership.loss(self.tables.now, node)
+        self.view.membership.loss(self.view.now, node)
     }
 
     /// Returns the absent member with the latest known instance of an agent; `None` if a user has
     /// restarted or moved the agent since.
     #[must_use]
-    pub fn absent_holder(&self, wanted: &DesiredState<'_>) -> Option<NodeId> {
-        let reports = self.holders.all(&wanted.name, self.tables.gossip);
+    pub fn absent_holder(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
+        let reports = self.holders.all(&desired.name, self.view.gossip);
         let instances = reports.filter(|(_, status)| status.phase != AgentPhase::Arriving);
         let (node, status) = instances.max_by_key(|(node, status)| (status.epoch, *node))?;
-        let is_current = status.generation >= wanted.intent.generation;
-        (is_current && !self.tables.membership.is_present(node)).then_some(node)
+        let is_current = status.generation >= desired.intent.generation;
+        (is_current && !self.view.membership.is_present(node)).then_some(node)
     }
 
     /// Returns the wait of an agent without data and without a present host, for an absent member that
     /// may still run it.
-    pub(super) fn unseen_loss(&self, wanted: &DesiredState<'_>) -> Option<HoldReason> {
-        match self.absent_holder(wanted) {
+    pub(super) fn unseen_loss(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
+        match self.absent_holder(desired) {
             Some(node) if self.loss(node) == Some(Loss::Unseen) => self.return_wait(node),
             Some(_) => None,
-            None => self.unheard_member(wanted),
+            None => self.unheard_member(desired),
         }
     }
 
     /// Returns the wait for a member that this node has not heard since its start, and whose agents
     /// it therefore does not know.
     #[must_use]
-    pub fn unheard_member(&self, wanted: &DesiredState<'_>) -> Option<HoldReason> {
-        let membership = self.tables.membership;
+    pub fn unheard_member(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
+        let membership = self.view.membership;
         let members = self.candidates.iter().map(|candidate| candidate.node);
         let unheard = members.filter(|node| membership.state(*node) == PeerState::Unseen);
         let wait =
             unheard.filter(|node| !self.has_left(*node)).find_map(|node| self.return_wait(node))?;
-        let is_pinned = wanted.spec.placement.strategy == PlacementStrategy::Pinned;
-        (!is_pinned && !self.is_recent_request(wanted) && !self.has_older_member()).then_some(wait)
+        let is_pinned = desired.spec.placement.strategy == PlacementStrategy::Pinned;
+        (!is_pinned && !self.is_recent_request(desired) && !self.has_older_member()).then_some(wait)
     }
 
     /// Returns the wait for the return of an absent member; `None` once its time has passed.
     fn return_wait(&self, node: NodeId) -> Option<HoldReason> {
-        let now = self.tables.now;
-        let membership = self.tables.membership;
+        let now = self.view.now;
+        let membership = self.view.membership;
         if membership.is_refusing(now, node) {
             return None;
         }
@@ -70,9 +70,9 @@ impl DecisionInputs<'_> {
     }
 
     /// Returns `true` if a user asked for the agent after the start of this node.
-    fn is_recent_request(&self, wanted: &DesiredState<'_>) -> bool {
-        let shared = self.tables.gossip.shared();
-        let names = [&wanted.name, &wanted.spec.name].into_iter();
+    fn is_recent_request(&self, desired: &DesiredState<'_>) -> bool {
+        let shared = self.view.gossip.shared();
+        let names = [&desired.name, &desired.spec.name].into_iter();
         let stamps = names.filter_map(|name| shared.stamp(&SharedKey::Intent(name.clone())));
         stamps.map(|stamp| stamp.wall).max() >= self.start_of(self.me)
     }
@@ -81,7 +81,7 @@ impl DecisionInputs<'_> {
     /// knows their agents.
     fn has_older_member(&self) -> bool {
         let age =
-            |started: Wall| Duration::from_millis(self.tables.now.wall.0.saturating_sub(started.0));
+            |started: Wall| Duration::from_millis(self.view.now.wall.0.saturating_sub(started.0));
         let mut starts = self.present_peers().filter_map(|node| self.start_of(node));
         starts.any(|started| age(started) >= Membership::RETURN_TIME)
     }
@@ -89,7 +89,7 @@ impl DecisionInputs<'_> {
     /// Returns `true` if a present member has received the leave or sleep of `node`.
     fn has_left(&self, node: NodeId) -> bool {
         self.present_peers().any(|peer| {
-            let record = self.tables.gossip.record_of(peer, &NodeRecordKey::Views);
+            let record = self.view.gossip.record_of(peer, &NodeRecordKey::Views);
             let Some(NodeRecord::Views(views)) = record else { return false };
             matches!(views.get(&node), Some(PeerState::Left | PeerState::Sleeping))
         })
@@ -97,10 +97,10 @@ impl DecisionInputs<'_> {
 
     fn present_peers(&self) -> impl Iterator<Item = NodeId> {
         let members = self.candidates.iter().map(|candidate| candidate.node);
-        members.filter(|node| *node != self.me && self.tables.membership.is_present(*node))
+        members.filter(|node| *node != self.me && self.view.membership.is_present(*node))
     }
 
     fn start_of(&self, node: NodeId) -> Option<Wall> {
-        summary_of(self.tables.gossip, node).map(|summary| summary.started)
+        summary_of(self.view.gossip, node).map(|summary| summary.started)
     }
 }

@@ -22,7 +22,7 @@ use crate::{
     outbox::{Effect, Outbox},
     records::SharedValue,
     supervision::{
-        HostedAgent, ReportingNodes, Tables, desired_state, spec_of, status_of, summary_of,
+        HostedAgent, LocalView, ReportingNodes, desired_state, spec_of, status_of, summary_of,
     },
 };
 
@@ -86,24 +86,24 @@ impl TcpPorts {
         me: NodeId,
         hosted: &BTreeMap<Name, HostedAgent>,
         holders: &ReportingNodes,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         if self.specs.is_empty() && self.for_containers.is_empty() && self.on_lan.is_empty() {
             return;
         }
-        self.update_lan(me, holders, tables, out);
-        let gossip = tables.gossip;
-        let neighbours = neighbours(me, tables);
+        self.update_lan(me, holders, view, out);
+        let gossip = view.gossip;
+        let neighbours = neighbours(me, view);
         // An agent without a node may start beside this one at any moment.
         let is_elsewhere = |name: Name| {
-            let holder = holders.holder(&name, tables);
+            let holder = holders.holder(&name, view);
             holder.map_or(neighbours.is_empty(), |(node, _)| !neighbours.contains(&node))
         };
         let own = hosted.values().flat_map(|hosted| loopback_ports(&hosted.spec));
         let own: BTreeSet<u16> = own.map(|(number, _)| number).collect();
         let should_run =
-            |name: Name| desired_state(gossip, &name).is_some_and(|wanted| wanted.intent.run);
+            |name: Name| desired_state(gossip, &name).is_some_and(|desired| desired.intent.run);
         // Two partitions may have given away the same number: the first name wins on every node.
         let specs = self.specs.iter().rev().filter_map(|name| spec_of(gossip, name));
         let open: BTreeMap<u16, Name> = specs
@@ -135,12 +135,12 @@ impl TcpPorts {
         &mut self,
         me: NodeId,
         holders: &ReportingNodes,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let specs = self.specs.iter().filter_map(|name| spec_of(tables.gossip, name));
+        let specs = self.specs.iter().filter_map(|name| spec_of(view.gossip, name));
         let is_served = |spec: &&Arc<AgentSpec>| {
-            let mut nodes = spec.instances().filter_map(|name| holders.holder(&name, tables));
+            let mut nodes = spec.instances().filter_map(|name| holders.holder(&name, view));
             Port::is_any_on_lan(&spec.ports) && nodes.next().is_some_and(|(node, _)| node == me)
         };
         let on_lan: BTreeSet<Name> =
@@ -163,15 +163,20 @@ fn is_starting_program(hosted: &HostedAgent) -> bool {
 ///
 /// A service without state could not listen at its port numbers on a computer with several nodes:
 /// the first instance does, or another node on its behalf.
-pub(crate) fn moves_by_hand_off(name: &Name, from: NodeId, to: NodeId, tables: Tables<'_>) -> bool {
-    let status = status_of(tables.gossip, from, name);
-    let Some((wanted, status)) = desired_state(tables.gossip, name).zip(status) else {
+pub(crate) fn moves_by_hand_off(
+    name: &Name,
+    from: NodeId,
+    to: NodeId,
+    view: LocalView<'_>,
+) -> bool {
+    let status = status_of(view.gossip, from, name);
+    let Some((desired, status)) = desired_state(view.gossip, name).zip(status) else {
         return false;
     };
-    let has_state = wanted.spec.hands_over_state();
+    let has_state = desired.spec.hands_over_state();
     match status.phase {
         AgentPhase::Running | AgentPhase::Migrating => {
-            has_state || wanted.spec.may_overlap() && neighbours(to, tables).is_empty()
+            has_state || desired.spec.may_overlap() && neighbours(to, view).is_empty()
         }
         // Without a state, a start elsewhere loses nothing.
         AgentPhase::Starting => has_state,
@@ -185,8 +190,8 @@ pub(crate) fn moves_by_hand_off(name: &Name, from: NodeId, to: NodeId, tables: T
 
 /// Returns the other present nodes on the computer of `me`: those with the same addresses.
 /// Different computers may share some, such as those of bridges.
-fn neighbours(me: NodeId, tables: Tables<'_>) -> BTreeSet<NodeId> {
-    let hosts = |node| hosts_of(summary_of(tables.gossip, node));
+fn neighbours(me: NodeId, view: LocalView<'_>) -> BTreeSet<NodeId> {
+    let hosts = |node| hosts_of(summary_of(view.gossip, node));
     let own: BTreeSet<&str> = hosts(me).collect();
     if own.is_empty() {
         return BTreeSet::new();
@@ -196,8 +201,8 @@ fn neighbours(me: NodeId, tables: Tables<'_>) -> BTreeSet<NodeId> {
         hosts(*node).all(|host| own.contains(host))
             && own.iter().all(|address| hosts(*node).any(|host| host == *address))
     };
-    let others = tables.roster.iter().map(|(node, _)| node).filter(|node| *node != me);
-    others.filter(|node| tables.membership.is_present(*node) && is_equal(node)).collect()
+    let others = view.roster.iter().map(|(node, _)| node).filter(|node| *node != me);
+    others.filter(|node| view.membership.is_present(*node) && is_equal(node)).collect()
 }
 
 /// Iterates over the addresses of a node's fabric without their ports.

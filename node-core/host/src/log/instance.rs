@@ -78,8 +78,8 @@ impl InstanceLog {
         let mut ring = self.ring.lock();
         let open = (!ended).then_some(stream);
         let grows = std::mem::replace(&mut ring.open, open) == Some(stream);
-        let of_this_life = ring.current > 0;
-        let is_due = match ring.lines.back_mut().filter(|_| of_this_life) {
+        let of_this_instance = ring.current > 0;
+        let is_due = match ring.lines.back_mut().filter(|_| of_this_instance) {
             Some(last) if grows => {
                 last.text = text;
                 ended

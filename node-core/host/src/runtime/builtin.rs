@@ -152,11 +152,11 @@ impl Builtins {
 /// with any other agent.
 pub(crate) async fn sleep(
     instance: &Arc<Instance>,
-    place: Option<MailboxSlot>,
+    slot: Option<MailboxSlot>,
     call: &LocalCall,
 ) -> Result<Bytes, LocalCallError> {
     let SleepParams { ms } = parse(&call.params)?;
-    let place = place.ok_or(LocalCallError::Busy)?;
+    let place = slot.ok_or(LocalCallError::Busy)?;
     let limit_ms = instance.limits.handle_ms;
     let nap = time::sleep(Duration::from_millis(ms.min(limit_ms)));
     let deadline = call.begin();

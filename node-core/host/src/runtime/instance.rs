@@ -152,13 +152,13 @@ impl Instance {
     /// Requests a graceful stop, and rejects calls from then on.
     pub(crate) fn stop(&self, grace: Duration) {
         self.refuse_calls();
-        let _told_already = self.orders.try_send(TerminateOrder::Stop(grace));
+        let _already_ordered = self.orders.try_send(TerminateOrder::Stop(grace));
     }
 
     /// Kills the instance, and rejects calls from then on.
     pub(crate) fn kill(&self, reason: ExitReason) {
         self.refuse_calls();
-        let _told_already = self.orders.try_send(TerminateOrder::Kill(reason));
+        let _already_ordered = self.orders.try_send(TerminateOrder::Kill(reason));
     }
 
     /// Marks the instance as ended; pending calls get no answer.

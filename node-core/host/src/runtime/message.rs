@@ -154,18 +154,18 @@ pub(crate) fn parse(line: &OutputLine) -> ProgramMessage {
     let last = end.as_deref().and_then(last_id);
     let id = non_null(members.id.or(last));
     match (non_null(members.method), id, problem) {
-        (Some(_), Some(id), Some(why)) => {
-            ProgramMessage::Unreadable { id: id.get().to_owned(), why }
+        (Some(_), Some(id), Some(reason)) => {
+            ProgramMessage::Unreadable { id: id.get().to_owned(), why: reason }
         }
         // A program that wrote half an answer to `initialize` has not started.
         (None, Some(id), Some(_)) if !line.is_truncated() && number(id) == Some(INITIALIZE) => {
             ProgramMessage::Log(text.to_owned())
         }
-        (None, Some(id), Some(why)) => {
+        (None, Some(id), Some(reason)) => {
             let error = if line.is_truncated() {
                 LocalCallError::TooBig { size: line.length, max: LocalCall::MAX_SIZE }
             } else {
-                unusable(format!("the answer is no JSON: {why}"))
+                unusable(format!("the answer is no JSON: {reason}"))
             };
             ProgramMessage::Answer { id: number(id), result: Err(error) }
         }
@@ -235,8 +235,8 @@ fn parse_error(error: &RawValue) -> LocalCallError {
 }
 
 /// Creates the error of a call with an unusable answer.
-fn unusable(why: String) -> LocalCallError {
-    LocalCallError::agent(LocalCallError::INTERNAL_ERROR, why)
+fn unusable(reason: String) -> LocalCallError {
+    LocalCallError::agent(LocalCallError::INTERNAL_ERROR, reason)
 }
 
 fn notification(method: &str, params: Option<&RawValue>) -> ProgramMessage {
@@ -459,7 +459,7 @@ mod tests {
 
     #[test]
     fn invalid_response_names_its_call_and_the_reason() {
-        for (text, id, why) in [
+        for (text, id, reason) in [
             (r#"{"id":7,"result":NaN}"#, Some(7), "-32603 the answer is no JSON: expected"),
             (r#"{"result": NaN, "id": 7}"#, Some(7), "-32603 the answer is no JSON: expected"),
             (
@@ -473,7 +473,7 @@ mod tests {
             let (found, result) = answered(text);
 
             assert_eq!(found, id, "{text}");
-            assert!(result.as_ref().is_err_and(|error| error.starts_with(why)), "{result:?}");
+            assert!(result.as_ref().is_err_and(|error| error.starts_with(reason)), "{result:?}");
         }
     }
 

@@ -175,7 +175,7 @@ mod tests {
 
         let refused = assign(&[port("web", Some(taken))]).await;
 
-        let Err(ProgramStartError::CannotRun(why)) = refused else { panic!("{refused:?}") };
-        assert!(why.contains(&format!("port {taken} is in use")), "{why}");
+        let Err(ProgramStartError::CannotRun(reason)) = refused else { panic!("{refused:?}") };
+        assert!(reason.contains(&format!("port {taken} is in use")), "{reason}");
     }
 }

@@ -82,7 +82,7 @@ impl BeaconSources {
 
 impl LinkState {
     fn new(now: Instant) -> Self {
-        let (sent, heard, met, unsent, deaf) = Default::default();
+        let (sent, heard, met, unsent, receive_error) = Default::default();
         Self {
             next: now,
             pause: PAUSE,
@@ -91,7 +91,7 @@ impl LinkState {
             last_own_beacon: heard,
             last_other_beacon: met,
             send_error: unsent,
-            receive_error: deaf,
+            receive_error,
         }
     }
 
@@ -131,15 +131,15 @@ impl BeaconState {
     pub(super) fn set_receive_state(
         &mut self,
         link: &MulticastLink,
-        deaf: Option<MulticastFailure>,
+        receive_error: Option<MulticastFailure>,
         now: Instant,
     ) {
         if let Some(state) = self.links.get_mut(link) {
-            if state.receive_error.is_some() && deaf.is_none() {
+            if state.receive_error.is_some() && receive_error.is_none() {
                 state.is_query = true;
                 state.schedule_now(now);
             }
-            state.receive_error = deaf;
+            state.receive_error = receive_error;
         }
     }
 
@@ -274,8 +274,8 @@ impl BeaconState {
     /// Returns the first fault if all links are faulty.
     pub(super) fn fault(&self) -> Option<String> {
         let fault = |state: &LinkState| {
-            let deaf = state.receive_error.as_ref().map(ToString::to_string);
-            deaf.or_else(|| state.send_error.clone())
+            let receive_error = state.receive_error.as_ref().map(ToString::to_string);
+            receive_error.or_else(|| state.send_error.clone())
         };
         let faults: Option<Vec<_>> = self.links.values().map(fault).collect();
         faults?.into_iter().next()

@@ -136,7 +136,7 @@ impl ConnectedMember {
     /// Returns the idle lanes to reopen on the newest connection, and marks their streams as
     /// opening.
     pub(super) fn reopen(&mut self) -> Vec<(ConnectionId, Lane)> {
-        let on = self.streams.as_ref().map_or([None; Lane::COUNT], |standing| standing.connections);
+        let on = self.streams.as_ref().map_or([None; Lane::COUNT], |streams| streams.connections);
         let Some(newest) = self.connections.last_mut() else { return Vec::new() };
         let idle = Lane::ALL.into_iter().zip(&mut newest.streams).zip(on);
         idle.filter_map(|((lane, slot), on)| {
@@ -165,8 +165,8 @@ impl ConnectedMember {
 
     /// Records that no writer uses the stream any more.
     fn detach_writer(&mut self, id: ConnectionId, lane: Lane) {
-        if let Some(standing) = &mut self.streams
-            && let Some(on) = standing.connections.get_mut(lane.index())
+        if let Some(streams) = &mut self.streams
+            && let Some(on) = streams.connections.get_mut(lane.index())
             && *on == Some(id)
         {
             *on = None;
@@ -175,9 +175,8 @@ impl ConnectedMember {
 
     /// Moves the writers to the newest connections with an open stream (L1).
     fn switch_connections(&mut self) {
-        let Some(standing) = &mut self.streams else { return };
-        for (lane, (writer, on)) in
-            standing.writers.iter().zip(&mut standing.connections).enumerate()
+        let Some(streams) = &mut self.streams else { return };
+        for (lane, (writer, on)) in streams.writers.iter().zip(&mut streams.connections).enumerate()
         {
             for connection in self.connections.iter_mut().rev() {
                 if *on == Some(connection.id) {

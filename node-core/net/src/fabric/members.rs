@@ -150,10 +150,10 @@ impl ConnectedMembers {
     fn read(&mut self, node: NodeId, id: ConnectionId, lane: Lane, stream: Stream) {
         let Some(member) = self.members.get_mut(&node) else { return };
         let reader = LaneReader::new(stream, lane, member.activity_flag(id));
-        let Some(standing) = &mut member.streams else { return };
+        let Some(streams) = &mut member.streams else { return };
         let events = self.events.clone();
         let sink = Arc::clone(&self.sink);
-        standing.replace_reader(lane, |before| match lane {
+        streams.replace_reader(lane, |before| match lane {
             Lane::Detect | Lane::Repair | Lane::Move => {
                 streams::spawn_messages(reader, node, events, before)
             }
@@ -215,8 +215,8 @@ impl ConnectedMembers {
             self.owners.remove(&id);
         }
         self.table.remove(node);
-        if let Some(standing) = &member.streams {
-            standing.stop_reading();
+        if let Some(streams) = &member.streams {
+            streams.stop_reading();
         }
         Some((member.peer, member.streams.is_some()))
     }

@@ -136,7 +136,7 @@ impl Peer {
     pub(super) async fn heartbeat(&mut self) -> u64 {
         self.wait_for(|event| match event {
             Ok(Input::Message {
-                message: Message::Detect(DetectorMessage::Heartbeat { seq, .. }),
+                message: Message::Detector(DetectorMessage::Heartbeat { seq, .. }),
                 ..
             }) => Some(seq),
             _ => None,
@@ -173,7 +173,7 @@ pub(super) async fn connected_pair() -> (Peer, Peer) {
 
 pub(super) fn heartbeat(seq: u64) -> Message {
     let sign = LivenessStamp { incarnation: Incarnation(1), refuted: 0 };
-    Message::Detect(DetectorMessage::Heartbeat { sign, seq, waking: false })
+    Message::Detector(DetectorMessage::Heartbeat { stamp: sign, seq, resuming: false })
 }
 
 pub(super) fn hello(name: &str) -> Hello {

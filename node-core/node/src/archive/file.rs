@@ -76,17 +76,20 @@ pub(crate) struct Archives {
 }
 
 impl From<&ClusterState> for ArchivedGroup {
-    fn from(agreed: &ClusterState) -> Self {
-        let state = agreed.coordination();
-        let settings = agreed.settings().values().map(|(target, key, held)| SettingChange {
+    fn from(cluster_state: &ClusterState) -> Self {
+        let state = cluster_state.coordination();
+        let settings = cluster_state.settings().values().map(|(target, key, held)| SettingChange {
             key: key.clone(),
             target,
             value: Some(held.value.clone()),
         });
         Self {
-            revision: agreed.revision(),
+            revision: cluster_state.revision(),
             settings: settings.collect(),
-            locks: state.places().map(|(lock, seats)| LockView::new(lock, seats)).collect(),
+            locks: state
+                .places()
+                .map(|(lock, lock_state)| LockView::new(lock, lock_state))
+                .collect(),
             barriers: state.barriers().map(|(name, there)| BarrierView::new(name, there)).collect(),
             counters: state.counters().map(|(name, at)| CounterView::new(name, *at)).collect(),
             variables: state

@@ -56,10 +56,10 @@ pub fn set_level(level: Option<Level>) {
 }
 
 fn directives(level: Option<Level>) -> EnvFilter {
-    let said = env::var(VARIABLE).ok().filter(|_| level.is_none());
-    let said = said.and_then(|levels| EnvFilter::try_new(levels).ok());
+    let filter = env::var(VARIABLE).ok().filter(|_| level.is_none());
+    let filter = filter.and_then(|levels| EnvFilter::try_new(levels).ok());
     let word = level.unwrap_or(Level::Info).word();
-    said.unwrap_or_else(|| EnvFilter::new(format!("{word},{LIBRARIES}")))
+    filter.unwrap_or_else(|| EnvFilter::new(format!("{word},{LIBRARIES}")))
 }
 
 #[cfg(test)]

@@ -88,7 +88,7 @@ pub struct UnusableSetting {
 impl StartOptions {
     /// Discovery settings, which are ignored if invalid: a node that is not discovered can still be
     /// diagnosed, a node that does not start cannot.
-    const FORGIVEN: [&str; 5] = ["mdns", "same_machine", "peers", "dns", "dns_servers"];
+    const IGNORED_IF_INVALID: [&str; 5] = ["mdns", "same_machine", "peers", "dns", "dns_servers"];
     /// Name of the settings file in the data folder.
     pub const FILE: &str = "covey.toml";
     /// Name of the default profile.
@@ -162,7 +162,7 @@ impl StartOptions {
     /// Removes invalid discovery settings from `table` and returns them.
     fn take_unusable(table: &mut toml::Table) -> Vec<UnusableSetting> {
         let mut unusable = Vec::new();
-        for key in Self::FORGIVEN {
+        for key in Self::IGNORED_IF_INVALID {
             let Some(value) = table.get(key) else { continue };
             let alone = toml::Table::from_iter([(key.to_owned(), value.clone())]);
             if let Err(error) = Self::deserialize(alone) {

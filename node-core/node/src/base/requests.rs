@@ -25,7 +25,7 @@ pub(crate) enum DriverRequest {
         reply: oneshot::Sender<Result<CommandOutcome, CommandError>>,
     },
     /// Reads from the node's state.
-    Look(NodeReader),
+    Read(NodeReader),
     /// Refreshes the views immediately.
     View { reply: oneshot::Sender<Arc<Views>> },
     /// Announces a subscriber of the views.
@@ -103,7 +103,7 @@ impl RequestQueue {
         // The caller may have given up.
         let look =
             |reply: oneshot::Sender<T>| NodeReader(Box::new(|node| drop(reply.send(look(node)))));
-        self.request(|reply| DriverRequest::Look(look(reply))).await
+        self.request(|reply| DriverRequest::Read(look(reply))).await
     }
 
     /// Sends a request, and waits for the answer.

@@ -55,8 +55,8 @@ impl Stewardship {
     /// Returns `true` if a member is up and may run programs, as this node sees it.
     pub(crate) fn is_able(&self, node: NodeId) -> bool {
         let membership = self.membership.borrow();
-        let mut able = membership.iter().flat_map(|(_, members)| members.able_members(self.me));
-        able.any(|able| able == node)
+        let mut eligible = membership.iter().flat_map(|(_, members)| members.able_members(self.me));
+        eligible.any(|eligible| eligible == node)
     }
 
     /// Returns `true` if this node does the work alone, outside the log.
@@ -102,7 +102,7 @@ impl Stewardship {
     /// returns `false` once the node has stopped.
     pub(crate) async fn changed(&mut self) -> bool {
         let Self { opened, membership, group, inputs, .. } = self;
-        let agreed = async {
+        let applied = async {
             if let Some((_, changes)) = group
                 && changes.changed().await.is_ok()
             {
@@ -113,7 +113,7 @@ impl Stewardship {
         };
         let runs = tokio::select! {
             () = inputs.closed() => false,
-            () = agreed => true,
+            () = applied => true,
             changed = membership.changed() => changed.is_ok(),
             changed = opened.changed() => changed.is_ok(),
         };

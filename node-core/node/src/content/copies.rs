@@ -31,12 +31,12 @@ pub(super) async fn keep_copies(base: Base, content: Content) {
     let mut ticks = Ticks::new(INTERVAL, &inputs);
     while ticks.next().await {
         let Ok(mut files) = requests.read(files_of_agents).await else { return };
-        let able = membership
+        let eligible = membership
             .borrow()
             .as_ref()
             .map(|(_, members)| -> BTreeSet<NodeId> { members.able_members(me).collect() });
-        let Some(able) = able else { continue };
-        files.retain(|owner, _| is_selected(me, owner, &able));
+        let Some(eligible) = eligible else { continue };
+        files.retain(|owner, _| is_selected(me, owner, &eligible));
         if let Err(error) = keep(&content, files).await {
             tracing::warn!(%error, "the content store fails");
         }
@@ -54,9 +54,9 @@ fn files_of_agents(node: &Node) -> BTreeMap<String, ContentId> {
 }
 
 /// Returns `true` if the node `me` is one of the two that keep the files of an owner.
-fn is_selected(me: NodeId, owner: &str, able: &BTreeSet<NodeId>) -> bool {
-    let first = steward(owner, able.iter().copied());
-    let others = able.iter().copied().filter(|node| Some(*node) != first);
+fn is_selected(me: NodeId, owner: &str, eligible: &BTreeSet<NodeId>) -> bool {
+    let first = steward(owner, eligible.iter().copied());
+    let others = eligible.iter().copied().filter(|node| Some(*node) != first);
     first == Some(me) || steward(owner, others) == Some(me)
 }
 
@@ -87,9 +87,9 @@ mod tests {
 
     #[test]
     fn two_members_keep_the_files_of_an_agent() {
-        let able: BTreeSet<NodeId> = (0..9).map(|number| NodeId([number; 32])).collect();
+        let eligible: BTreeSet<NodeId> = (0..9).map(|number| NodeId([number; 32])).collect();
 
-        let selected = able.iter().filter(|node| is_selected(**node, "agent/a", &able));
+        let selected = eligible.iter().filter(|node| is_selected(**node, "agent/a", &eligible));
 
         assert_eq!(selected.count(), 2);
     }

@@ -30,7 +30,7 @@ use crate::base::tunnel;
 const BATCH: usize = 64;
 /// Number of missing objects up to which a download involves no further members, unless its holders fail: a
 /// megabyte on average.
-const FEW: usize = 16;
+const SMALL_DOWNLOAD_OBJECTS: usize = 16;
 /// Time for which known holders are asked for few objects before a search begins: some round trips.
 const HEAD_START: Duration = Duration::from_millis(500);
 /// Time limit for each object.
@@ -120,7 +120,7 @@ impl Content {
             if objects.is_empty() {
                 return Ok(());
             }
-            if objects.len() > FEW && !is_announced {
+            if objects.len() > SMALL_DOWNLOAD_OBJECTS && !is_announced {
                 // Others can fetch the parts that are here already. For less, it is not worthwhile.
                 self.provide(id);
                 is_announced = true;
@@ -162,7 +162,7 @@ impl Content {
         while !transfers.is_empty() || !missing.open.lock().is_empty() {
             if found.is_none()
                 && (transfers.is_empty()
-                    || missing.order.len() > FEW
+                    || missing.order.len() > SMALL_DOWNLOAD_OBJECTS
                     || missing.begun.elapsed() >= HEAD_START)
             {
                 found = Some(self.net.providers(id).await);

@@ -302,9 +302,9 @@ mod tests {
         );
     }
 
-    fn event(wall: u64, fact: EventKind) -> EventRecord {
+    fn event(wall: u64, kind: EventKind) -> EventRecord {
         let node = NodeId([1; 32]);
         let stamp = Stamp { wall: Wall(wall), counter: 0, node };
-        EventRecord { origin: node, seq: wall, stamp, actor: None, fact }
+        EventRecord { origin: node, seq: wall, stamp, actor: None, fact: kind }
     }
 }

@@ -34,10 +34,10 @@ pub(super) async fn list(control: &Control, _: ListArchives) -> ApiResult<Vec<Ar
     Ok(control.node.parts.archives.list()?)
 }
 
-pub(super) async fn get(control: &Control, asked: GetArchive) -> ApiResult<Archive> {
-    Ok(control.node.parts.archives.read(asked.id)?)
+pub(super) async fn get(control: &Control, request: GetArchive) -> ApiResult<Archive> {
+    Ok(control.node.parts.archives.read(request.id)?)
 }
 
-pub(super) async fn replay(control: &Control, asked: ReplayArchive) -> ApiResult<Replayed> {
-    Ok(control.node.replay_archive(asked.id).await?)
+pub(super) async fn replay(control: &Control, request: ReplayArchive) -> ApiResult<Replayed> {
+    Ok(control.node.replay_archive(request.id).await?)
 }

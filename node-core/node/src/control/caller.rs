@@ -11,7 +11,7 @@ use super::{ApiResult, ErrorCode};
 use crate::{
     NodeHandle, Views,
     decide::market::{Market, TradingParty},
-    handle::{Convener, ScopedPrimitives, Workload},
+    handle::{ScopedPrimitives, SessionClient, TaskClient},
     observe::monitor::Monitor,
     settings::NodeSettings,
     work::messages::Messages,
@@ -24,8 +24,8 @@ pub(crate) struct Caller {
     pub(super) party: TradingParty,
     pub(super) primitives: ScopedPrimitives,
     pub(super) market: Market,
-    pub(super) convener: Convener,
-    pub(super) workload: Workload,
+    pub(super) session_client: SessionClient,
+    pub(super) task_client: TaskClient,
     pub(super) store: Store,
     pub(super) monitor: Monitor,
     /// Source of default leases and timeouts.
@@ -41,8 +41,8 @@ impl Caller {
             party: TradingParty::Owner,
             primitives: node.scoped_primitives(),
             market: node.market(),
-            convener: node.convener(),
-            workload: node.workload(),
+            session_client: node.session_client(),
+            task_client: node.task_client(),
             store: node.parts.store.clone(),
             monitor: node.parts.monitor.clone(),
             settings: node.settings().clone(),
@@ -127,6 +127,6 @@ impl Caller {
 
     /// Returns the messaging interface.
     pub(super) fn messages(&self) -> &Messages {
-        self.convener.messages()
+        self.session_client.messages()
     }
 }

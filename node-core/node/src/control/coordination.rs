@@ -95,50 +95,50 @@ pub(super) async fn coordination(
     Ok(control.caller.primitives.whole_view().await?)
 }
 
-pub(super) async fn decide(caller: &Caller, asked: ProposeDecision) -> ApiResult<Settled> {
-    let ProposeDecision { question, value, key } = asked;
-    let act = CoordinationCommand::Decide { question: question.clone(), value };
-    let done = propose(caller, act, key).await?;
+pub(super) async fn decide(caller: &Caller, request: ProposeDecision) -> ApiResult<Settled> {
+    let ProposeDecision { question, value, key } = request;
+    let command = CoordinationCommand::Decide { question: question.clone(), value };
+    let done = propose(caller, command, key).await?;
     let CoordinationResponse::Decided { first, .. } = done else { return Err(unexpected(&done)) };
     let read = ReadDecision { question, stale: false };
     Ok(Settled { first, decision: decision(caller, read).await?.found })
 }
 
-pub(super) async fn decision(caller: &Caller, asked: ReadDecision) -> ApiResult<DecisionRead> {
-    let ReadDecision { question, stale } = asked;
-    let agreed = &caller.primitives.consensus;
-    let (found, index) = agreed.decision(&question, freshness(stale)).await?;
+pub(super) async fn decision(caller: &Caller, request: ReadDecision) -> ApiResult<DecisionRead> {
+    let ReadDecision { question, stale } = request;
+    let consensus = &caller.primitives.consensus;
+    let (found, index) = consensus.decision(&question, freshness(stale)).await?;
     let found = found.map(|found| DecisionView::new(&question, &found));
     Ok(DecisionRead { found, index })
 }
 
-pub(super) async fn reopen(control: &Control, asked: ReopenDecision) -> ApiResult<()> {
-    let act = CoordinationCommand::Reopen { question: asked.question };
-    propose(&control.caller, act, None).await.map(drop)
+pub(super) async fn reopen(control: &Control, request: ReopenDecision) -> ApiResult<()> {
+    let command = CoordinationCommand::Reopen { question: request.question };
+    propose(&control.caller, command, None).await.map(drop)
 }
 
 async fn propose(
     caller: &Caller,
-    act: CoordinationCommand,
+    command: CoordinationCommand,
     text: Option<String>,
 ) -> ApiResult<CoordinationResponse> {
-    Ok(caller.primitives.consensus.propose(act, key(text)?).await?)
+    Ok(caller.primitives.consensus.propose(command, key(text)?).await?)
 }
 
-fn fenced(fence: Option<Fence>, act: CoordinationCommand) -> CoordinationCommand {
+fn fenced(fence: Option<Fence>, command: CoordinationCommand) -> CoordinationCommand {
     match fence {
         Some(Fence { lock, token }) => {
-            CoordinationCommand::Fenced { lock, token, act: Box::new(act) }
+            CoordinationCommand::Fenced { lock, token, command: Box::new(command) }
         }
-        None => act,
+        None => command,
     }
 }
 
-/// Returns the session of a request: `said`, or a generated session. Generated sessions are unique,
+/// Returns the session of a request: `requested`, or a generated session. Generated sessions are unique,
 /// so an idempotency key, which is for retries, requires a named session.
-fn session(said: Option<Name>, key: Option<&String>) -> ApiResult<Name> {
+fn session(requested: Option<Name>, key: Option<&String>) -> ApiResult<Name> {
     let bad = |reason: String| ErrorCode::BadArguments { reason };
-    match (said, key) {
+    match (requested, key) {
         (Some(session), _) => Ok(session),
         (None, Some(_)) => {
             Err(bad("a key takes a session, which asks again with it".into()).into())

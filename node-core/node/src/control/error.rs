@@ -262,7 +262,7 @@ impl ErrorCode {
 
 impl From<ErrorCode> for ApiError {
     fn from(cause: ErrorCode) -> Self {
-        let (what, why, next) = sentences::sentences(&cause);
-        Self { what: what.into(), why: why.into(), next: next.into(), cause }
+        let (what, reason, next) = sentences::sentences(&cause);
+        Self { what: what.into(), why: reason.into(), next: next.into(), cause }
     }
 }

@@ -368,7 +368,7 @@ mod tests {
             source: None,
         };
         let stamp = Stamp { wall: Wall(seq), counter: 0, node: origin };
-        let fact = EventKind::Reported(report);
-        Arc::new(EventRecord { origin, seq, stamp, actor: None, fact }).into()
+        let kind = EventKind::Reported(report);
+        Arc::new(EventRecord { origin, seq, stamp, actor: None, fact: kind }).into()
     }
 }

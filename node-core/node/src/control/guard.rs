@@ -52,12 +52,12 @@ pub(super) async fn get(control: &Control, _: GetGuard) -> ApiResult<GuardView> 
     Ok(control.node.parts.rpc.guard().view())
 }
 
-pub(super) async fn reset(control: &Control, asked: ResetGuard) -> ApiResult<GuardReset> {
-    Ok(GuardReset { closed: control.node.parts.rpc.reset_breakers(asked.name.as_ref()) })
+pub(super) async fn reset(control: &Control, request: ResetGuard) -> ApiResult<GuardReset> {
+    Ok(GuardReset { closed: control.node.parts.rpc.reset_breakers(request.name.as_ref()) })
 }
 
-pub(super) async fn reset_rate(control: &Control, asked: ResetRate) -> ApiResult<()> {
-    let ResetRate { operation, actor } = asked;
+pub(super) async fn reset_rate(control: &Control, request: ResetRate) -> ApiResult<()> {
+    let ResetRate { operation, actor } = request;
     if !control.node.parts.rpc.guard().has_rate(&operation) {
         return Err(ErrorCode::bad_value("operation", operation).into());
     }

@@ -150,14 +150,14 @@ impl HttpEndpoint {
             port => vec![port],
         };
         let open = |address| Self::open(control.clone(), address, token);
-        let door = first_available(address, &ports, open).await?;
+        let endpoint = first_available(address, &ports, open).await?;
         let write = |source| HttpEndpointError::Write { source };
-        let now = PersistedEndpoint::new(door.address.port(), token);
+        let now = PersistedEndpoint::new(endpoint.address.port(), token);
         let written = if kept.as_ref() == Some(&now) { Ok(()) } else { now.write(data) };
-        match written.and_then(|()| door.endpoint().post(data)) {
-            Ok(posted) => Ok((door, posted)),
+        match written.and_then(|()| endpoint.endpoint().post(data)) {
+            Ok(posted) => Ok((endpoint, posted)),
             Err(source) => {
-                door.close().await;
+                endpoint.close().await;
                 Err(write(source))
             }
         }

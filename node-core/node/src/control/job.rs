@@ -86,14 +86,14 @@ pub enum JobReply {
 }
 
 /// Default and maximum number of listed jobs.
-const LISTED: (u32, u32) = (100, 1_000);
+const LIST_LIMITS: (u32, u32) = (100, 1_000);
 /// Pieces of output on their way to a reader.
 pub(super) const FRAMES: usize = 16;
 
 pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksSubmitted> {
     let RunJobs { jobs, name, attempts, parent } = request;
-    let workload = &control.caller.workload;
-    let level = workload.job_level(parent)?;
+    let task_client = &control.caller.task_client;
+    let level = task_client.job_level(parent)?;
     let task = |spec: JobSpec| -> ApiResult<NewTask> {
         if spec.command.first().is_none_or(String::is_empty) {
             return Err(ErrorCode::bad_value("command", "").into());
@@ -105,7 +105,7 @@ pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksS
     };
     let jobs: Vec<NewTask> = jobs.into_iter().map(task).collect::<Result<_, _>>()?;
     let mut known = match &name {
-        Some(name) => workload.successful_jobs(name, &jobs)?,
+        Some(name) => task_client.successful_jobs(name, &jobs)?,
         None => vec![None; jobs.len()],
     };
     let successful = known.iter().flatten().copied().collect();
@@ -116,16 +116,16 @@ pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksS
     let unknown = jobs.into_iter().zip(&known).filter(|(_, known)| known.is_none());
     let unknown: Vec<NewTask> = unknown.map(|(job, _)| job).collect();
     let are_known = unknown.is_empty() && !known.is_empty();
-    let new = if are_known { Vec::new() } else { workload.submit(unknown).await? };
+    let new = if are_known { Vec::new() } else { task_client.submit(unknown).await? };
     let mut new = new.into_iter();
     let tasks = known.into_iter().filter_map(|known| known.or_else(|| new.next())).collect();
     Ok(TasksSubmitted { tasks })
 }
 
 pub(super) async fn list(control: &Control, request: ListJobs) -> ApiResult<Vec<JobView>> {
-    let limit = up_to("limit", request.limit.unwrap_or(LISTED.0), LISTED.1)?;
+    let limit = up_to("limit", request.limit.unwrap_or(LIST_LIMITS.0), LIST_LIMITS.1)?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    let mut jobs = control.caller.workload.jobs(request.before, limit)?;
+    let mut jobs = control.caller.task_client.jobs(request.before, limit)?;
     for result in jobs.iter_mut().filter_map(|job| job.result.as_mut()) {
         (result.stdout, result.stderr) = Default::default();
     }
@@ -134,13 +134,13 @@ pub(super) async fn list(control: &Control, request: ListJobs) -> ApiResult<Vec<
 
 /// Returns a job; one that waits for a computer with the reason.
 pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView> {
-    let mut view = control.caller.workload.job(request.job).await?;
+    let mut view = control.caller.task_client.job(request.job).await?;
     if view.state == TaskPhase::Queued
         && view.reason.is_none()
         && let Ok(NewTask { queue, .. }) = NewTask::job(&view.spec, view.by)
     {
-        let able = control.caller.messages().task_candidates(vec![queue]).await?;
-        let is_busy = able.values().any(|able| !able.is_empty());
+        let candidates = control.caller.messages().task_candidates(vec![queue]).await?;
+        let is_busy = candidates.values().any(|candidates| !candidates.is_empty());
         let reason = if is_busy {
             "all computers that may run it are busy"
         } else {

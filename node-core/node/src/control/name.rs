@@ -189,9 +189,9 @@ async fn lookup_linearizable(control: &Control, name: Name) -> ApiResult<Option<
         let value = "true, where consensus does not keep the names";
         return Err(ErrorCode::bad_value("linearizable", value).into());
     }
-    let agreed = &control.caller.primitives.consensus;
-    let lease = |agreed: &ClusterState| agreed.name_leases().get(&name).cloned();
-    let (held, index) = agreed.read_all(Freshness::Linearizable, lease).await?;
+    let consensus = &control.caller.primitives.consensus;
+    let lease = |state: &ClusterState| state.name_leases().get(&name).cloned();
+    let (held, index) = consensus.read_all(Freshness::Linearizable, lease).await?;
     Ok(held.map(|NameLease { node, token, .. }| NameHolder {
         node,
         epoch: Epoch(0),
@@ -225,8 +225,8 @@ pub(super) async fn deregister_matching(
         return Err(ErrorCode::bad_value("terms", "none").into());
     }
     let query = NameQuery::all(request.terms);
-    let wish = NameCommand::DeregisterMatching { query };
-    let answer = control.command(Command::Name(wish)).await?;
+    let command = NameCommand::DeregisterMatching { query };
+    let answer = control.command(Command::Name(command)).await?;
     let CommandOutcome::Name(NameOutcome::Count(count)) = answer else {
         return Err(unexpected(&answer));
     };
@@ -235,8 +235,8 @@ pub(super) async fn deregister_matching(
 
 pub(super) async fn set(control: &Control, request: SetName) -> ApiResult<Revision> {
     let SetName { name, expected, metadata } = request;
-    let wish = NameCommand::SetMetadata { name, expected, metadata };
-    let answer = control.command(Command::Name(wish)).await?;
+    let command = NameCommand::SetMetadata { name, expected, metadata };
+    let answer = control.command(Command::Name(command)).await?;
     let CommandOutcome::Name(NameOutcome::Revision(revision)) = answer else {
         return Err(unexpected(&answer));
     };

@@ -237,8 +237,8 @@ mod tests {
     fn invite_gives_a_link_that_another_machine_can_use() {
         let addresses = ["10.0.0.1", "127.0.0.1"].map(|ip| format!("/ip4/{ip}/tcp/26839"));
 
-        let told = without_loopback(addresses.into());
+        let reported = without_loopback(addresses.into());
 
-        assert_eq!(told, ["/ip4/10.0.0.1/tcp/26839"], "none of loopback");
+        assert_eq!(reported, ["/ip4/10.0.0.1/tcp/26839"], "none of loopback");
     }
 }

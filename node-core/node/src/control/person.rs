@@ -72,10 +72,10 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<QuestionView> {
     let key = key(request.key.clone())?;
-    let act = QuestionCommand::Ask(Box::new(plan(caller, request).await?));
+    let command = QuestionCommand::Ask(Box::new(plan(caller, request).await?));
     let primitives = &caller.primitives.consensus;
     let group = primitives.open_group().await?;
-    let done = group.propose(act, key, PROPOSE_TIMEOUT).await?;
+    let done = group.propose(command, key, PROPOSE_TIMEOUT).await?;
     let ApplyResponse::Questions(QuestionResponse::Asked { question }) = done else {
         return Err(ProposeError::Unknown.into());
     };
@@ -85,8 +85,8 @@ pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<Questi
 pub(super) async fn answer(control: &Control, request: AnswerQuestion) -> ApiResult<()> {
     let AnswerQuestion { question, answer } = request;
     let group = control.node.primitives().open_group().await?;
-    let find = |agreed: &ClusterState| {
-        agreed.questions().get(question).map(|question| question.plan.clone())
+    let find = |state: &ClusterState| {
+        state.questions().get(question).map(|question| question.plan.clone())
     };
     let (plan, _) = group.read_linearizable(PROPOSE_TIMEOUT, find).await?;
     let plan = plan.ok_or_else(|| unknown(question))?;
@@ -97,8 +97,8 @@ pub(super) async fn answer(control: &Control, request: AnswerQuestion) -> ApiRes
         let fits = Check::new(&schema).and_then(|check| check.fits(&answer));
         fits.map_err(|reason| ErrorCode::BadArguments { reason })?;
     }
-    let act = QuestionCommand::Answer { question, role: plan.role, answer };
-    group.propose(act, None, PROPOSE_TIMEOUT).await?;
+    let command = QuestionCommand::Answer { question, role: plan.role, answer };
+    group.propose(command, None, PROPOSE_TIMEOUT).await?;
     // The answer is committed, even if this node does not apply it in time.
     drop(group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await);
     Ok(())
@@ -109,8 +109,8 @@ pub(super) async fn questions(
     request: ListQuestions,
 ) -> ApiResult<Vec<QuestionView>> {
     let group = control.node.primitives().open_group().await?;
-    let views = |agreed: &ClusterState| {
-        let questions = agreed.questions();
+    let views = |state: &ClusterState| {
+        let questions = state.questions();
         let questions = questions.iter_open().chain(questions.iter_ended());
         let is_wanted =
             |asked: &&PersonQuestion| request.question.is_none_or(|wanted| asked.id == wanted);
@@ -132,8 +132,8 @@ async fn wait_for_end(
             return Err(ErrorCode::NoAnswer.into());
         }
         let mut changes = group.follow(StatePart::Questions);
-        let find = |agreed: &ClusterState| {
-            let questions = agreed.questions();
+        let find = |state: &ClusterState| {
+            let questions = state.questions();
             (questions.get(id).map(QuestionView::from), questions.was_asked(id))
         };
         match group.read_local(find).0 {

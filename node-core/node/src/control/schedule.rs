@@ -118,8 +118,8 @@ pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<Sc
 pub(super) async fn list(control: &Control, _: ListSchedules) -> ApiResult<Vec<ScheduleView>> {
     let group = control.node.primitives().open_group().await?;
     let now = clock::wall();
-    let views = |agreed: &ClusterState| {
-        agreed.schedules().iter().map(|(name, schedule)| view(name, schedule, now)).collect()
+    let views = |state: &ClusterState| {
+        state.schedules().iter().map(|(name, schedule)| view(name, schedule, now)).collect()
     };
     Ok(group.read_tasks(views))
 }
@@ -137,9 +137,10 @@ pub(super) async fn run(control: &Control, request: RunSchedule) -> ApiResult<Sc
 }
 
 /// Proposes a change, and waits until this node has applied it.
-async fn propose(control: &Control, act: ScheduleCommand) -> ApiResult<ScheduleResponse> {
+async fn propose(control: &Control, command: ScheduleCommand) -> ApiResult<ScheduleResponse> {
     let group = control.node.primitives().open_group().await?;
-    let ApplyResponse::Schedules(done) = group.propose(act, None, PROPOSE_TIMEOUT).await? else {
+    let ApplyResponse::Schedules(done) = group.propose(command, None, PROPOSE_TIMEOUT).await?
+    else {
         return Err(ProposeError::Unknown.into());
     };
     // The change is committed, even if this node does not apply it in time.

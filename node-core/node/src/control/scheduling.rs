@@ -106,12 +106,12 @@ pub(super) async fn start(control: &Control, request: StartRebalance) -> ApiResu
 }
 
 pub(super) async fn steer(control: &Control, request: SteerRebalance) -> ApiResult<()> {
-    let wish = match request.step {
+    let command = match request.step {
         RebalanceStep::Pause => Rebalance::Pause,
         RebalanceStep::Resume => Rebalance::Resume,
         RebalanceStep::Abort => Rebalance::Abort,
     };
-    control.done(Command::Rebalance(wish)).await
+    control.done(Command::Rebalance(command)).await
 }
 
 pub(super) async fn status(control: &Control, _: GetRebalance) -> ApiResult<Option<PlanView>> {

@@ -16,7 +16,7 @@ use super::{
     caller::Caller,
     core::{key, unexpected, wait_time},
 };
-use crate::handle::Convener;
+use crate::handle::SessionClient;
 
 /// Starts a session with either `participants` or `capabilities`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -136,7 +136,7 @@ const LONGEST_WAIT: Duration = Duration::from_hours(1);
 pub(super) async fn start(caller: &Caller, request: StartSession) -> ApiResult<SessionStarted> {
     let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(0), LONGEST_WAIT)?;
     let key = key(request.key.clone())?;
-    let sessions = &caller.convener;
+    let sessions = &caller.session_client;
     let requester = caller.name(request.session.clone())?;
     let plan = SessionPlan { requester, ..plan(sessions, request).await? };
     let done = sessions.propose(SessionCommand::Start(Box::new(plan)), key).await?;
@@ -147,21 +147,21 @@ pub(super) async fn start(caller: &Caller, request: StartSession) -> ApiResult<S
 
 pub(super) async fn get(caller: &Caller, request: GetSession) -> ApiResult<SessionView> {
     let session = request.session;
-    found(session, caller.convener.session(session, Duration::ZERO).await?)
+    found(session, caller.session_client.session(session, Duration::ZERO).await?)
 }
 
 pub(super) async fn wait_for(caller: &Caller, request: WaitForSession) -> ApiResult<SessionView> {
     let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(60_000), LONGEST_WAIT)?;
-    found(request.session, caller.convener.session(request.session, wait).await?)
+    found(request.session, caller.session_client.session(request.session, wait).await?)
 }
 
 pub(super) async fn list(control: &Control, _: ListSessions) -> ApiResult<Vec<SessionRow>> {
-    Ok(control.caller.convener.sessions()?)
+    Ok(control.caller.session_client.sessions()?)
 }
 
 pub(super) async fn cancel(control: &Control, request: CancelSession) -> ApiResult<()> {
     let CancelSession { session, reason } = request;
-    control.caller.convener.propose(SessionCommand::Cancel { session, reason }, None).await?;
+    control.caller.session_client.propose(SessionCommand::Cancel { session, reason }, None).await?;
     Ok(())
 }
 
@@ -170,18 +170,18 @@ pub(super) async fn answer(caller: &Caller, request: AnswerInSession) -> ApiResu
     let reason = || "an agent speaks: say which".to_owned();
     let agent = caller.name(agent)?;
     let agent = agent.ok_or_else(|| ErrorCode::BadArguments { reason: reason() })?;
-    let seat = caller.convener.local_instance(&agent);
-    let epoch = seat.ok_or_else(|| ErrorCode::NotRunningHere { name: agent.clone() })?.epoch;
-    let act = SessionCommand::Say { session, round, agent, epoch, word: word.to_string() };
-    caller.convener.propose(act, None).await?;
+    let instance = caller.session_client.local_instance(&agent);
+    let epoch = instance.ok_or_else(|| ErrorCode::NotRunningHere { name: agent.clone() })?.epoch;
+    let command = SessionCommand::Answer { session, round, agent, epoch, word: word.to_string() };
+    caller.session_client.propose(command, None).await?;
     Ok(())
 }
 
 pub(super) async fn assess(control: &Control, request: AssessParticipant) -> ApiResult<()> {
     let AssessParticipant { session, agent, accuracy, efficiency } = request;
     let feedback = SessionFeedback { accuracy, efficiency };
-    let act = SessionCommand::Assess { session, agent, feedback };
-    control.caller.convener.propose(act, None).await?;
+    let command = SessionCommand::Assess { session, agent, feedback };
+    control.caller.session_client.propose(command, None).await?;
     Ok(())
 }
 
@@ -189,14 +189,14 @@ pub(super) async fn records(
     control: &Control,
     _: ListParticipantRecords,
 ) -> ApiResult<Vec<ParticipantRecordView>> {
-    Ok(control.caller.convener.participant_records()?)
+    Ok(control.caller.session_client.participant_records()?)
 }
 
 pub(super) async fn protocols(_: &Control, _: ListProtocols) -> ApiResult<Vec<ProtocolView>> {
     Ok(PROTOCOLS.iter().map(ProtocolView::from).collect())
 }
 
-async fn plan(sessions: &Convener, request: StartSession) -> ApiResult<SessionPlan> {
+async fn plan(sessions: &SessionClient, request: StartSession) -> ApiResult<SessionPlan> {
     let names = match (request.participants, request.capabilities) {
         (Some(names), None) => names,
         (None, Some(all)) => sessions.messages().capable(all).await?,
@@ -224,9 +224,9 @@ async fn plan(sessions: &Convener, request: StartSession) -> ApiResult<SessionPl
             options.extend(stated);
         }
     }
-    let seats: Vec<_> = names.iter().map(|name| sessions.agent_instance(name)).collect();
+    let instances: Vec<_> = names.iter().map(|name| sessions.agent_instance(name)).collect();
     let mut plan = SessionPlan::new(&request.protocol, Vec::new());
-    plan.participants = names.into_iter().zip(seats).collect();
+    plan.participants = names.into_iter().zip(instances).collect();
     plan.subject = request.subject;
     plan.options = options;
     plan.spares = request.spares;

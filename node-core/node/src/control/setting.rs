@@ -103,48 +103,54 @@ pub(super) async fn list(control: &Control, _: ListSettings) -> ApiResult<Settin
     Ok(control.node.settings().view())
 }
 
-pub(super) async fn change(control: &Control, asked: ChangeSettings) -> ApiResult<SettingsChanged> {
-    let ChangeSettings { changes, expected, queue, key } = asked;
-    let act = SettingsCommand::Change { changes, expected };
+pub(super) async fn change(
+    control: &Control,
+    request: ChangeSettings,
+) -> ApiResult<SettingsChanged> {
+    let ChangeSettings { changes, expected, queue, key } = request;
+    let command = SettingsCommand::Change { changes, expected };
     let key = core::key(key)?;
-    Ok(control.node.change_settings(SettingRequest { act, key, queue }).await?)
+    Ok(control.node.change_settings(SettingRequest { command, key, queue }).await?)
 }
 
-pub(super) async fn override_settings(control: &Control, asked: OverrideSettings) -> ApiResult<()> {
-    let changes = asked.changes.into_iter().map(|change| (change.key, change.value)).collect();
+pub(super) async fn override_settings(
+    control: &Control,
+    request: OverrideSettings,
+) -> ApiResult<()> {
+    let changes = request.changes.into_iter().map(|change| (change.key, change.value)).collect();
     Ok(control.node.settings().set_local_settings(changes)?)
 }
 
 pub(super) async fn roll_back(
     control: &Control,
-    asked: RollBackSettings,
+    request: RollBackSettings,
 ) -> ApiResult<SettingsChanged> {
-    let RollBackSettings { to, expected, queue } = asked;
-    let act = SettingsCommand::RollBack { to, expected };
-    Ok(control.node.change_settings(SettingRequest { act, key: None, queue }).await?)
+    let RollBackSettings { to, expected, queue } = request;
+    let command = SettingsCommand::RollBack { to, expected };
+    Ok(control.node.change_settings(SettingRequest { command, key: None, queue }).await?)
 }
 
-pub(super) async fn reset(control: &Control, asked: ResetSettings) -> ApiResult<SettingsChanged> {
-    let ResetSettings { expected, queue } = asked;
-    let act = SettingsCommand::Reset { expected };
-    Ok(control.node.change_settings(SettingRequest { act, key: None, queue }).await?)
+pub(super) async fn reset(control: &Control, request: ResetSettings) -> ApiResult<SettingsChanged> {
+    let ResetSettings { expected, queue } = request;
+    let command = SettingsCommand::Reset { expected };
+    Ok(control.node.change_settings(SettingRequest { command, key: None, queue }).await?)
 }
 
 pub(super) async fn versions(
     control: &Control,
-    asked: ListSettingVersions,
+    request: ListSettingVersions,
 ) -> ApiResult<Vec<SettingsVersionView>> {
-    Ok(control.node.settings().versions(asked.after.unwrap_or(0)))
+    Ok(control.node.settings().versions(request.after.unwrap_or(0)))
 }
 
-pub(super) async fn diff(control: &Control, asked: DiffSettings) -> ApiResult<Vec<SettingEdit>> {
-    Ok(control.node.settings().diff(asked.from, asked.to)?)
+pub(super) async fn diff(control: &Control, request: DiffSettings) -> ApiResult<Vec<SettingEdit>> {
+    Ok(control.node.settings().diff(request.from, request.to)?)
 }
 
-pub(super) async fn withdraw(control: &Control, asked: WithdrawSetting) -> ApiResult<()> {
-    let withdrawn = control.node.settings().withdraw(&asked.id).await;
+pub(super) async fn withdraw(control: &Control, request: WithdrawSetting) -> ApiResult<()> {
+    let withdrawn = control.node.settings().withdraw(&request.id).await;
     if withdrawn.map_err(LocalSettingsError::from)? {
         return Ok(());
     }
-    Err(ErrorCode::bad_value("id", asked.id).into())
+    Err(ErrorCode::bad_value("id", request.id).into())
 }

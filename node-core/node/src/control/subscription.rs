@@ -86,8 +86,8 @@ impl Subscription {
 
     pub(super) fn new(node: NodeHandle, id: u64, topic: Topic) -> Self {
         let frames = FrameWriter::new(id, &topic);
-        let sight = DeferredChanges::new();
-        let viewport = sight.viewport();
+        let deferred = DeferredChanges::new();
+        let viewport = deferred.viewport();
         let feed = match topic {
             Topic::Logs { name } => TopicFeed::Log(LogFeed::new(frames, name)),
             Topic::Names { prefix } => TopicFeed::Names(NameFeed {
@@ -106,7 +106,7 @@ impl Subscription {
             | Topic::Pairing
             | Topic::Traffic
             | Topic::Alerts
-            | Topic::Events) => TopicFeed::Table(TableFeed::new(id, table, node.views(), sight)),
+            | Topic::Events) => TopicFeed::Table(TableFeed::new(id, table, node.views(), deferred)),
         };
         Self { node, viewport, feed }
     }

@@ -136,7 +136,7 @@ pub struct TasksCancelled {
 /// Longest wait for tasks.
 const MAX_WAIT: Duration = Duration::from_mins(10);
 /// Default and maximum number of listed tasks.
-const LISTED: (u32, u32) = (100, 1_000);
+const LIST_LIMITS: (u32, u32) = (100, 1_000);
 
 /// Submits tasks; the caller pays.
 pub(super) async fn submit(caller: &Caller, request: SubmitTasks) -> ApiResult<TasksSubmitted> {
@@ -144,36 +144,36 @@ pub(super) async fn submit(caller: &Caller, request: SubmitTasks) -> ApiResult<T
     let session = caller.name(session)?;
     let trace = traceparent.or(caller.trace);
     // Set after the key, whose repetition may belong to another trace.
-    let task = |wish: NewTaskRequest| -> ApiResult<NewTask> {
-        Ok(NewTask { trace, ..wish.task(session.clone(), caller)? })
+    let task = |request: NewTaskRequest| -> ApiResult<NewTask> {
+        Ok(NewTask { trace, ..request.task(session.clone(), caller)? })
     };
     let tasks: ApiResult<Vec<NewTask>> = tasks.into_iter().map(task).collect();
-    Ok(TasksSubmitted { tasks: caller.workload.submit(tasks?).await? })
+    Ok(TasksSubmitted { tasks: caller.task_client.submit(tasks?).await? })
 }
 
 pub(super) async fn get(caller: &Caller, request: GetTask) -> ApiResult<TaskView> {
-    Ok(caller.workload.task(request.task).await?)
+    Ok(caller.task_client.task(request.task).await?)
 }
 
 pub(super) async fn list(control: &Control, request: ListTasks) -> ApiResult<TaskPage> {
     let ListTasks { queue, state, before, limit } = request;
-    let limit = up_to("limit", limit.unwrap_or(LISTED.0), LISTED.1)?;
+    let limit = up_to("limit", limit.unwrap_or(LIST_LIMITS.0), LIST_LIMITS.1)?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    Ok(control.caller.workload.list(&TaskFilter { queue, state, before, limit })?)
+    Ok(control.caller.task_client.list(&TaskFilter { queue, state, before, limit })?)
 }
 
 pub(super) async fn wait(caller: &Caller, request: WaitForTasks) -> ApiResult<TasksWaited> {
     let WaitForTasks { tasks, wait_ms } = request;
     let wait = wait_time("wait_ms", wait_ms, MAX_WAIT)?;
-    Ok(caller.workload.wait(check_task_count(tasks)?, wait).await?)
+    Ok(caller.task_client.wait(check_task_count(tasks)?, wait).await?)
 }
 
 /// Cancels tasks; an agent cancels only tasks that it submitted.
 pub(super) async fn cancel(caller: &Caller, request: CancelTasks) -> ApiResult<TasksCancelled> {
     let tasks = check_task_count(request.tasks)?;
     let tasks = match caller.agent() {
-        Some(agent) => caller.workload.cancel_own(&agent.name, tasks).await?,
-        None => caller.workload.cancel(tasks).await?,
+        Some(agent) => caller.task_client.cancel_own(&agent.name, tasks).await?,
+        None => caller.task_client.cancel(tasks).await?,
     };
     Ok(TasksCancelled { tasks })
 }

@@ -39,7 +39,7 @@ pub struct TraceView {
 }
 
 /// Maximum number of listed traces.
-const LISTED: usize = 100;
+const MAX_LISTED: usize = 100;
 
 pub(super) async fn list(control: &Control, _: ListTraces) -> ApiResult<TraceList> {
     let (parts, silent) = collect(control, &TracesQuery).await?;
@@ -53,7 +53,7 @@ pub(super) async fn list(control: &Control, _: ListTraces) -> ApiResult<TraceLis
     }
     let mut traces: Vec<TraceSummary> = found.into_values().collect();
     traces.sort_by_key(|trace| Reverse(trace.start_us));
-    traces.truncate(LISTED);
+    traces.truncate(MAX_LISTED);
     Ok(TraceList { traces, silent })
 }
 

@@ -92,10 +92,10 @@ impl DeferredChanges {
         }
         let part = self.start_turn();
         let seen = self.rows.borrow_and_update();
-        let told = |id: &str| {
+        let reported = |id: &str| {
             seen.as_ref().is_none_or(|seen| seen.contains(id)) || part == Some(group_of(id))
         };
-        let (now, late) = mem::take(&mut self.fields).into_iter().partition(|(id, _)| told(id));
+        let (now, late) = mem::take(&mut self.fields).into_iter().partition(|(id, _)| reported(id));
         self.fields = late;
         rows.extend(BTreeMap::into_values(now).map(Value::Object));
         RowChanges { rows, numbers: Vec::new(), removed, is_snapshot: whole }

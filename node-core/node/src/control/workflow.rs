@@ -107,7 +107,7 @@ const MAX_WAIT: Duration = Duration::from_mins(10);
 pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<()> {
     let StartWorkflow { name, steps, key: stated, parent } = request;
     let key = key(stated)?;
-    let level = caller.workload.job_level(parent)?;
+    let level = caller.task_client.job_level(parent)?;
     let names: BTreeSet<String> = steps.keys().cloned().collect();
     let plan = |(step, value): (String, Value)| match step_plan(caller, level, &names, value) {
         Ok(plan) => Ok((step, plan)),
@@ -115,7 +115,7 @@ pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<
     };
     let steps = steps.into_iter().map(plan).collect::<Result<_, WorkflowError>>()?;
     let start = WorkflowCommand::Start { name, plan: Box::new(WorkflowPlan { steps }) };
-    match caller.workload.change_workflow(start, key).await {
+    match caller.task_client.change_workflow(start, key).await {
         // The role for workflows without commands was checked before.
         Err(ProposeError::Forbidden) => {
             Err(ErrorCode::Forbidden { required_role: Role::Operator }.into())
@@ -127,16 +127,16 @@ pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<
 pub(super) async fn get(caller: &Caller, request: GetWorkflow) -> ApiResult<WorkflowView> {
     let GetWorkflow { name, wait_ms } = request;
     let wait = wait_time("wait_ms", wait_ms.unwrap_or_default(), MAX_WAIT)?;
-    let view = caller.workload.workflow(&name, wait).await?;
+    let view = caller.task_client.workflow(&name, wait).await?;
     view.ok_or_else(|| WorkflowError::Unknown { name }.into())
 }
 
 pub(super) async fn list(control: &Control, _: ListWorkflows) -> ApiResult<Vec<WorkflowRow>> {
-    Ok(control.caller.workload.workflows()?)
+    Ok(control.caller.task_client.workflows()?)
 }
 
 pub(super) async fn cancel(control: &Control, request: CancelWorkflow) -> ApiResult<()> {
-    Ok(control.caller.workload.cancel_workflow(request.name).await?)
+    Ok(control.caller.task_client.cancel_workflow(request.name).await?)
 }
 
 /// Returns the plan of a step; the error is the reason why the step is invalid.

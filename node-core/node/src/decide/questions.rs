@@ -40,8 +40,8 @@ async fn end_due(stewardship: &Stewardship) -> Duration {
         return CHECK_INTERVAL;
     }
     let clock = stewardship.clock();
-    let open = stewardship.read_local(|agreed| -> Vec<(u64, u64)> {
-        let open = agreed.questions().iter_open();
+    let open = stewardship.read_local(|state| -> Vec<(u64, u64)> {
+        let open = state.questions().iter_open();
         open.map(|question| (question.id, question.deadline)).collect()
     });
     let mut pause = CHECK_INTERVAL;

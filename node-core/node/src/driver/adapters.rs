@@ -83,12 +83,12 @@ impl RaftTransport for FabricTransport {
 impl TokenSource for ConsensusHandle {
     fn request_tokens(
         &self,
-        portion: QuotaRequest,
+        request: QuotaRequest,
         timeout: Duration,
     ) -> BoxFuture<'_, Option<TokenGrant>> {
         Box::pin(async move {
-            match self.group()?.propose(portion, None, timeout).await {
-                Ok(ApplyResponse::Drawn(drawn)) => Some(drawn),
+            match self.group()?.propose(request, None, timeout).await {
+                Ok(ApplyResponse::Quota(grant)) => Some(grant),
                 // The Raft group is reachable, but tracks too many rate limits.
                 Err(ProposeError::Refused(ApplyError::Quota(_))) => {
                     Some(TokenGrant { count: 0, next: timeout })
@@ -101,7 +101,7 @@ impl TokenSource for ConsensusHandle {
     fn quota_state(&self, key: &str, quota: &Quota) -> Option<QuotaState> {
         let group = self.group()?;
         let clock = group.raft_clock();
-        let look = |agreed: &ClusterState| agreed.quotas().state(key, quota, clock);
+        let look = |state: &ClusterState| state.quotas().state(key, quota, clock);
         Some(group.read_local(look).0)
     }
 }

@@ -61,8 +61,8 @@ impl Driver {
             Effect::DropEvents(expiry) => self.parts.store.drop_events(expiry).await,
             Effect::Forgotten { last } => self.parts.store.report_missing_events(last).await,
             Effect::StartAgent { spec, epoch, token } => self.start_agent(spec, epoch, token),
-            Effect::Agree { ticket, act } => {
-                self.lease_tasks.propose_name_lease(ticket, act, &self.results);
+            Effect::ProposeNameLease { ticket, command } => {
+                self.lease_tasks.propose_name_lease(ticket, command, &self.results);
             }
             Effect::Claim { lock, claim, lease } => {
                 let claim = LeaseClaim { lock, claim, lease };
@@ -111,7 +111,7 @@ impl Driver {
     async fn archive(&self, state: ExportedState) {
         let group = self.parts.consensus.group();
         let group = group.filter(|group| group.cluster() == state.cluster);
-        let group = group.map(|group| group.read_local(|agreed| ArchivedGroup::from(agreed)).0);
+        let group = group.map(|group| group.read_local(|state| ArchivedGroup::from(state)).0);
         if state.is_empty() && group.as_ref().is_none_or(ArchivedGroup::is_empty) {
             return;
         }

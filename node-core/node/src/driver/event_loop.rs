@@ -145,14 +145,14 @@ impl Driver {
     /// cause.
     pub(super) async fn run(
         &mut self,
-        mut inlets: DriverInputs,
-        wishes: Vec<Command>,
+        mut inputs: DriverInputs,
+        commands: Vec<Command>,
     ) -> StopCause {
         let mut sample_at = Instant::now();
         let mut seek_at = Instant::now();
         self.drain().await;
         self.report_networks().await;
-        for command in wishes {
+        for command in commands {
             let ticket = self.ticket();
             let actor = self.node.id();
             self.profile_commands.insert(ticket);
@@ -160,7 +160,7 @@ impl Driver {
         }
         loop {
             let due = self.due(sample_at, seek_at);
-            let mut arrivals = vec![inlets.next(due).await];
+            let mut arrivals = vec![inputs.next(due).await];
             let mut rounds = 0;
             while !arrivals.is_empty() {
                 for arrival in arrivals {
@@ -170,7 +170,7 @@ impl Driver {
                 }
                 self.on_timeout().await;
                 rounds += 1;
-                arrivals = if rounds < Self::BATCH { inlets.waiting() } else { Vec::new() };
+                arrivals = if rounds < Self::BATCH { inputs.waiting() } else { Vec::new() };
             }
             let now = Instant::now();
             if sample_at <= now {
@@ -272,7 +272,7 @@ impl Driver {
             DriverInput::Store(StoreEvent::Failed { ticket, reason }) => {
                 self.handle(Input::AppendFailed { ticket, reason }).await;
             }
-            DriverInput::Store(StoreEvent::Mended) => self.handle(Input::StoreMended).await,
+            DriverInput::Store(StoreEvent::Mended) => self.handle(Input::StoreRecovered).await,
             DriverInput::Store(StoreEvent::Overrun) => return Some(StopCause::Disk),
             DriverInput::Store(StoreEvent::Dropped { firsts, more }) => {
                 self.handle(Input::EventsDropped { firsts, more }).await;
@@ -283,7 +283,7 @@ impl Driver {
                 self.handle(adapters::to_input(event)).await;
             }
             DriverInput::Request(request) => return self.requested(request).await,
-            DriverInput::Seek(seek) => self.on_route_request(seek),
+            DriverInput::Route(request) => self.on_route_request(request),
             DriverInput::Found(input) => self.handle(input).await,
             DriverInput::Time => {}
             DriverInput::Ended(InputSource::Handles) => {
@@ -297,7 +297,7 @@ impl Driver {
     pub(super) async fn handle(&mut self, input: Input) {
         #[expect(clippy::wildcard_enum_match_arm, reason = "all others may change what users see")]
         let change = match &input {
-            Input::Message { message: Message::Detect(_), .. }
+            Input::Message { message: Message::Detector(_), .. }
             | Input::Sampled(_)
             | Input::Data { .. }
             | Input::Uplink(_)
@@ -351,7 +351,7 @@ impl Driver {
                 self.replies.insert(ticket, reply);
                 self.handle(Input::Command { ticket, actor, command }).await;
             }
-            DriverRequest::Look(look) => {
+            DriverRequest::Read(look) => {
                 // After a suspension, the node may not have processed the expiry of its lease on
                 // names.
                 self.on_timeout().await;
@@ -442,15 +442,15 @@ impl Driver {
         node == self.node.id() || self.connected.contains(&node)
     }
 
-    fn on_route_request(&mut self, seek: RouteRequest) {
-        if let Some(route) = self.parts.rpc.routes().get(&seek.name)
-            && is_useful(route, seek.after, self.is_reachable(route.node))
+    fn on_route_request(&mut self, request: RouteRequest) {
+        if let Some(route) = self.parts.rpc.routes().get(&request.name)
+            && is_useful(route, request.after, self.is_reachable(route.node))
         {
-            seek.answer(Ok(route));
-        } else if let Some(why) = self.unroutable_reason(&seek.name) {
-            seek.answer(Err(why));
+            request.answer(Ok(route));
+        } else if let Some(reason) = self.unroutable_reason(&request.name) {
+            request.answer(Err(reason));
         } else {
-            self.route_requests.push(seek);
+            self.route_requests.push(request);
         }
     }
 
@@ -458,8 +458,8 @@ impl Driver {
     fn fail_unroutable_requests(&mut self) {
         self.route_requests.prune();
         for name in self.route_requests.names() {
-            if let Some(why) = self.unroutable_reason(&name) {
-                self.route_requests.fail(&name, why);
+            if let Some(reason) = self.unroutable_reason(&name) {
+                self.route_requests.fail(&name, reason);
             }
         }
     }

@@ -33,7 +33,7 @@ pub(super) enum DriverInput {
     Store(StoreEvent),
     Host(HostEvent),
     Request(DriverRequest),
-    Seek(RouteRequest),
+    Route(RouteRequest),
     Found(Input),
     /// A timer has fired.
     Time,
@@ -76,7 +76,7 @@ impl DriverInputs {
             request = next_of(requests) => {
                 request.map_or_else(|| self.no_handles(), DriverInput::Request)
             }
-            Some(seek) = self.route_requests.recv() => DriverInput::Seek(seek),
+            Some(seek) = self.route_requests.recv() => DriverInput::Route(seek),
             Some(input) = self.results.recv() => DriverInput::Found(input),
             () = sleep_until(due) => DriverInput::Time,
         }
@@ -93,7 +93,7 @@ impl DriverInputs {
             try_next(&mut self.store, DriverInput::Store, Some(InputSource::Store)),
             try_next(&mut self.host, DriverInput::Host, Some(InputSource::Host)),
             self.requests.as_mut().and_then(|queue| try_next(queue, DriverInput::Request, None)),
-            try_next(&mut self.route_requests, DriverInput::Seek, None),
+            try_next(&mut self.route_requests, DriverInput::Route, None),
             try_next(&mut self.results, DriverInput::Found, None),
             try_next(&mut self.net, DriverInput::Net, Some(InputSource::Net)),
         ]

@@ -113,15 +113,15 @@ impl LeaseTasks {
     pub(super) fn propose_name_lease(
         &self,
         ticket: Ticket,
-        act: name_leases::NameLeaseCommand,
+        command: name_leases::NameLeaseCommand,
         inputs: &mpsc::Sender<Input>,
     ) {
         let consensus = self.consensus.clone();
         let inputs = inputs.clone();
         self.tasks.spawn(async move {
-            let result = propose_name_command(&consensus, act).await;
+            let result = propose_name_command(&consensus, command).await;
             // A closed queue means that the node has stopped.
-            drop(inputs.send(Input::NamesAgreed { ticket, result }).await);
+            drop(inputs.send(Input::NameLeaseResponse { ticket, result }).await);
         });
     }
 }
@@ -170,7 +170,7 @@ impl LeaseTask {
         let me = self.host.node();
         let session = session(claim)?;
         let names = lock.kind == LockKind::Names;
-        let act = CoordinationCommand::Acquire {
+        let command = CoordinationCommand::Acquire {
             lock,
             holder: LeaseHolder::session(me, session),
             permits: 1,
@@ -179,7 +179,7 @@ impl LeaseTask {
         };
         let deadline = Instant::now() + Self::ASK_TIMEOUT;
         loop {
-            match self.propose(act.clone()).await {
+            match self.propose(command.clone()).await {
                 Ok(token) => return Some(token),
                 // An earlier claim of this node, from this run or a previous one, is about to end.
                 Err(ProposeError::Refused(ApplyError::Coordination(CoordinationError::Held {
@@ -208,14 +208,14 @@ impl LeaseTask {
     }
 
     /// Proposes a grant or renewal, and reports the new lease to the node.
-    async fn propose(&mut self, act: CoordinationCommand) -> Result<u64, ProposeError> {
+    async fn propose(&mut self, command: CoordinationCommand) -> Result<u64, ProposeError> {
         let lease = self.claim.lease;
         // Read before the proposal: the Raft group counts the lease from no earlier moment.
         let asked = Instant::now();
         let at = self.clock.now().at;
         let up = clock::uptime();
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
-        let granted = group.propose(act, None, Self::TRY_TIMEOUT).await?;
+        let granted = group.propose(command, None, Self::TRY_TIMEOUT).await?;
         let ApplyResponse::Coordination(CoordinationResponse::Held { token }) = granted else {
             return Err(ProposeError::Unknown);
         };
@@ -265,7 +265,7 @@ fn session(claim: Epoch) -> Option<Name> {
 /// Proposes a change of name holders under one proposal id, so that retries apply it only once.
 async fn propose_name_command(
     consensus: &ConsensusHandle,
-    act: name_leases::NameLeaseCommand,
+    command: name_leases::NameLeaseCommand,
 ) -> Result<name_leases::NameLeaseResponse, NameCommandError> {
     let deadline = Instant::now() + PROPOSE_TIMEOUT;
     let mut number = None;
@@ -273,7 +273,7 @@ async fn propose_name_command(
         let group = consensus.open_group().await.or(Err(NameCommandError::NoLeader))?;
         let number = number.get_or_insert_with(|| group.number());
         let left = deadline.saturating_duration_since(Instant::now());
-        let proposed = group.propose_as(number, None, act.clone().into(), None, left).await;
+        let proposed = group.propose_as(number, None, command.clone().into(), None, left).await;
         let undone = match proposed {
             Ok(ApplyResponse::Names(done)) => return Ok(done),
             Err(ProposeError::Refused(ApplyError::Names(refused))) => {

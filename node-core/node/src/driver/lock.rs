@@ -13,7 +13,7 @@ use std::{
 const FILE: &str = "lock";
 /// Attempts to take a lock that is held, and the pause between two attempts: [`Holder::find`] holds
 /// the lock briefly.
-const TRIES: usize = 5;
+const LOCK_ATTEMPTS: usize = 5;
 const PAUSE: Duration = Duration::from_millis(20);
 /// Maximum length of the file, in bytes: a process id and a machine name of at most 253 bytes.
 const MAX_LEN: u64 = 512;
@@ -47,7 +47,7 @@ impl Lock {
         let mut options = OpenOptions::new();
         let options = options.read(true).write(true).create(true).truncate(false);
         let mut file = options.open(data.join(FILE)).map_err(LockFailure::Io)?;
-        for left in (0..TRIES).rev() {
+        for left in (0..LOCK_ATTEMPTS).rev() {
             match file.try_lock() {
                 Ok(()) => break,
                 Err(TryLockError::WouldBlock) if left > 0 => thread::sleep(PAUSE),

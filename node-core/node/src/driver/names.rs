@@ -52,13 +52,13 @@ impl NameLeaseFollower {
     async fn follow_group(&self, group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
         let Some(group) = group else { return std::future::pending().await };
         let mut changes = group.follow(StatePart::Names);
-        let mut told = None;
+        let mut applied = None;
         let mut ended = None;
         loop {
             changes.mark_unchanged();
-            let (news, _) = group.read_local(|agreed| changes_since(agreed.name_leases(), told));
+            let (news, _) = group.read_local(|state| changes_since(state.name_leases(), applied));
             if let Some((index, whole, names)) = news {
-                told = Some(index);
+                applied = Some(index);
                 if inputs.send(Input::NamesHeld { index, whole, names }).await.is_err() {
                     return;
                 }
@@ -75,8 +75,11 @@ impl NameLeaseFollower {
     /// need not wait for its expiry.
     fn end_previous_lease(&self, group: &Arc<RaftGroup>, ended: &mut Option<u64>) {
         let lock = LockKey::names(self.me);
-        let (hold, _) = group.read_local(|agreed| {
-            agreed.coordination().lock_state(&lock).and_then(|seats| seats.leases.first().cloned())
+        let (hold, _) = group.read_local(|state| {
+            state
+                .coordination()
+                .lock_state(&lock)
+                .and_then(|lock_state| lock_state.leases.first().cloned())
         });
         let Some(hold) = hold.filter(|hold| !self.lease_tasks.holds_claim(&hold.holder)) else {
             return;
@@ -89,8 +92,8 @@ impl NameLeaseFollower {
         self.tasks.spawn(async move {
             let deadline = Instant::now() + Self::END_TIMEOUT;
             while Instant::now() < deadline {
-                let act = CoordinationCommand::Release { lock: lock.clone(), token };
-                match group.propose(act, None, Self::TRY_TIMEOUT).await {
+                let command = CoordinationCommand::Release { lock: lock.clone(), token };
+                match group.propose(command, None, Self::TRY_TIMEOUT).await {
                     Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden) => return,
                     Err(error) => {
                         tracing::debug!(%error, "the end of an earlier lease was not said");
@@ -102,16 +105,16 @@ impl NameLeaseFollower {
     }
 }
 
-/// Returns the changes since log index `told`; a full snapshot without an index, or after too many
+/// Returns the changes since log index `applied`; a full snapshot without an index, or after too many
 /// changes.
-fn changes_since(holdings: &NameLeases, told: Option<u64>) -> Option<NameLeaseNews> {
-    let index = holdings.changed();
-    let current = |name: &Name| (name.clone(), holdings.get(name).cloned());
-    match told.and_then(|told| holdings.changed_after(told)) {
-        Some(_) if told == Some(index) => None,
+fn changes_since(name_leases: &NameLeases, applied: Option<u64>) -> Option<NameLeaseNews> {
+    let index = name_leases.changed();
+    let current = |name: &Name| (name.clone(), name_leases.get(name).cloned());
+    match applied.and_then(|applied| name_leases.changed_after(applied)) {
+        Some(_) if applied == Some(index) => None,
         Some(names) => Some((index, false, names.map(current).collect())),
         None => {
-            let all = holdings.iter().map(|(name, held)| (name.clone(), Some(held.clone())));
+            let all = name_leases.iter().map(|(name, held)| (name.clone(), Some(held.clone())));
             Some((index, true, all.collect()))
         }
     }

@@ -53,8 +53,8 @@ impl ShellProblems {
             found.extend(self.leader.problem(Instant::now(), &group.view()));
             let is_alone = group.has_overlay() && group.voters().is_lost();
             found.extend(self.survivor.problem(Instant::now(), is_alone.then(|| group.cluster())));
-            let of_schedules = |agreed: &ClusterState| {
-                let all = agreed.schedules().iter();
+            let of_schedules = |state: &ClusterState| {
+                let all = state.schedules().iter();
                 found.extend(all.filter_map(|(name, it)| schedules::problem(name, &it.runs)));
             };
             group.read_tasks(of_schedules);

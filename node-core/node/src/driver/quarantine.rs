@@ -46,7 +46,7 @@ pub async fn quarantine_database(
 
 /// Data of one identity in the data folder. Settings, the lock and the control file belong to the
 /// folder itself.
-const KEPT: [&str; 14] = [
+const IDENTITY_FILES: [&str; 14] = [
     "covey.db",
     "covey.db-wal",
     "covey.db-shm",
@@ -77,7 +77,7 @@ pub fn discard_identity(folder: &Path) -> io::Result<()> {
 ///
 /// The caller holds the lock of the folder.
 pub(super) fn archive_lost_identity(options: &StartOptions) -> io::Result<()> {
-    let left = || KEPT.iter().filter(|name| options.path(name).exists());
+    let left = || IDENTITY_FILES.iter().filter(|name| options.path(name).exists());
     if options.path(IDENTITY).exists() || left().next().is_none() {
         return Ok(());
     }

@@ -28,36 +28,36 @@ impl RouteRequests {
     }
 
     /// Queues a request until a route is found.
-    pub(super) fn push(&mut self, seek: RouteRequest) {
+    pub(super) fn push(&mut self, request: RouteRequest) {
         if self.len >= Self::CAPACITY {
             self.prune();
         }
         if self.len >= Self::CAPACITY {
-            return seek.answer(Err(RouteError::Busy));
+            return request.answer(Err(RouteError::Busy));
         }
         self.len += 1;
-        self.waiting.entry(seek.name.clone()).or_default().push(seek);
+        self.waiting.entry(request.name.clone()).or_default().push(request);
     }
 
     /// Answers the requests for `name` that the new `route` satisfies.
     pub(super) fn routed(&mut self, name: &Name, route: Route, reachable: bool) {
         let Some(requests) = self.waiting.remove(name) else { return };
         self.len -= requests.len();
-        for seek in requests {
-            if is_useful(route, seek.after, reachable) {
-                seek.answer(Ok(route));
+        for request in requests {
+            if is_useful(route, request.after, reachable) {
+                request.answer(Ok(route));
             } else {
-                self.push(seek);
+                self.push(request);
             }
         }
     }
 
     /// Rejects all requests for `name`, which will have no route.
-    pub(super) fn fail(&mut self, name: &Name, why: RouteError) {
+    pub(super) fn fail(&mut self, name: &Name, reason: RouteError) {
         let requests = self.waiting.remove(name).unwrap_or_default();
         self.len -= requests.len();
-        for seek in requests {
-            seek.answer(Err(why));
+        for request in requests {
+            request.answer(Err(reason));
         }
     }
 
@@ -66,14 +66,14 @@ impl RouteRequests {
         for requests in self.waiting.values_mut() {
             let before = requests.len();
             let (again, keep) = std::mem::take(requests).into_iter().partition(
-                |seek| matches!(seek.after, PreviousAttempt::NotConnected(r) if r.node == peer),
+                |request| matches!(request.after, PreviousAttempt::NotConnected(r) if r.node == peer),
             );
             *requests = keep;
             self.len -= before - requests.len();
             let again: Vec<RouteRequest> = again;
-            for seek in again {
-                if let PreviousAttempt::NotConnected(route) = seek.after {
-                    seek.answer(Ok(route));
+            for request in again {
+                if let PreviousAttempt::NotConnected(route) = request.after {
+                    request.answer(Ok(route));
                 }
             }
         }
@@ -83,7 +83,7 @@ impl RouteRequests {
     /// Removes requests of callers that gave up.
     pub(super) fn prune(&mut self) {
         for requests in self.waiting.values_mut() {
-            requests.retain(|seek| !seek.reply.is_closed());
+            requests.retain(|request| !request.reply.is_closed());
         }
         self.waiting.retain(|_, requests| !requests.is_empty());
         self.len = self.waiting.values().map(Vec::len).sum();

@@ -113,8 +113,8 @@ impl ViewPublisher {
     /// Returns the open questions that the user of this node may answer.
     fn open_questions(&self, status: &StatusView) -> Vec<OpenQuestionView> {
         let Some(group) = self.consensus.group() else { return Vec::new() };
-        let questions = |agreed: &ClusterState| {
-            let open = agreed.questions().iter_open();
+        let questions = |state: &ClusterState| {
+            let open = state.questions().iter_open();
             let own = open.filter(|question| question.plan.is_for(status.node, status.role));
             own.map(OpenQuestionView::from).collect()
         };

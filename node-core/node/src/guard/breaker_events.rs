@@ -13,7 +13,7 @@ pub(crate) fn start(base: &Base, guard: Guard) {
 /// Runs until the node stops.
 async fn publish_changes(base: Base, guard: Guard) {
     loop {
-        let command = Command::NoteGuard { facts: guard.pending_events().await };
+        let command = Command::NoteGuard { events: guard.pending_events().await };
         let request = |reply| DriverRequest::Command { actor: base.id, command, reply };
         // If the disk rejects writes, the node keeps the events until it recovers.
         if base.requests.request(request).await.is_err() {

@@ -70,7 +70,7 @@ pub(crate) trait TokenSource: Send + Sync {
     /// Requests a token grant; `None` without a majority.
     fn request_tokens(
         &self,
-        portion: QuotaRequest,
+        request: QuotaRequest,
         timeout: Duration,
     ) -> BoxFuture<'_, Option<TokenGrant>>;
 
@@ -102,7 +102,7 @@ impl From<&Values> for Rules {
 
 impl Guard {
     /// Maximum number of listed entries of each kind.
-    pub(super) const LISTED: usize = 1_000;
+    pub(super) const MAX_LISTED: usize = 1_000;
 
     pub(crate) fn new(me: NodeId, rules: Rules, draws: Arc<dyn TokenSource>) -> Self {
         Self(Arc::new(GuardInner {
@@ -161,10 +161,10 @@ impl Guard {
                 permit.tokens = taken;
                 Ok((permit, turn))
             }
-            Err(refused) => {
+            Err(error) => {
                 self.return_tokens(&taken);
-                tracing::debug!(agent = %name, %refused, "call refused by a guard");
-                Err(refused)
+                tracing::debug!(agent = %name, %error, "call refused by a guard");
+                Err(error)
             }
         }
     }
@@ -188,8 +188,8 @@ impl Guard {
                 broken(name, opened, now)
             })?;
             let wait = || {
-                let (sender, told) = oneshot::channel();
-                waits = Some(told);
+                let (sender, reply) = oneshot::channel();
+                waits = Some(reply);
                 sender
             };
             match gate.bulkhead.enter(&rule, wait) {
@@ -286,7 +286,7 @@ impl Guard {
         GuardView {
             concurrency: rules.bulkhead.concurrency,
             queue: rules.bulkhead.queue,
-            gates: gates.take(Self::LISTED).collect(),
+            gates: gates.take(Self::MAX_LISTED).collect(),
             rates: self.rates(now, &rules.rates),
         }
     }

@@ -14,7 +14,7 @@ use super::{Guard, machine::millis};
 pub(super) struct TakenTokens(Vec<(RateRule, Option<Name>)>);
 
 /// Actor of requests without one.
-const NOBODY: &str = "operator";
+const ANONYMOUS_ACTOR: &str = "operator";
 
 impl Guard {
     /// Applies all rate limits for `operation` by `actor`.
@@ -42,7 +42,7 @@ impl Guard {
         deadline: tokio::time::Instant,
     ) -> Result<TakenTokens, GuardError> {
         let rules = self.0.rules.load_full();
-        let actor = actor.cloned().or_else(|| Name::new(NOBODY).ok());
+        let actor = actor.cloned().or_else(|| Name::new(ANONYMOUS_ACTOR).ok());
         let mut taken = TakenTokens::default();
         for rule in rules.rates.of(operation) {
             let counted = actor.clone().filter(|_| rule.share == RateSharing::Each);
@@ -51,7 +51,8 @@ impl Guard {
                 Err(RateLimited { retry, shortage }) => {
                     self.return_tokens(&taken);
                     let operation = rule.operation.clone();
-                    let actor = actor.map_or_else(|| NOBODY.to_owned(), |actor| actor.to_string());
+                    let actor =
+                        actor.map_or_else(|| ANONYMOUS_ACTOR.to_owned(), |actor| actor.to_string());
                     let retry_ms = millis(retry);
                     let refused = GuardError::Rate { actor, operation, retry_ms, shortage };
                     tracing::debug!(%refused, "refused by a rate");
@@ -69,9 +70,9 @@ impl Guard {
         deadline: tokio::time::Instant,
     ) -> Result<(), RateLimited> {
         loop {
-            let mut drawn = std::pin::pin!(self.0.quota_answered.notified());
+            let mut answered = std::pin::pin!(self.0.quota_answered.notified());
             // Registers before the check, so that no completed request is missed.
-            drawn.as_mut().enable();
+            answered.as_mut().enable();
             let now = self.now();
             let take = self.limiter().take(now, rule, actor, self.parties());
             match take {
@@ -80,7 +81,7 @@ impl Guard {
                 TokenDecision::Draw(draw) => self.request_tokens(now, rule, actor, draw),
                 TokenDecision::Wait => {}
             }
-            if timeout_at(deadline, drawn).await.is_err() {
+            if timeout_at(deadline, answered).await.is_err() {
                 let shortage = Shortage::Majority;
                 return Err(RateLimited { retry: Limiter::TOKEN_GRANT_TTL, shortage });
             }
@@ -102,9 +103,9 @@ impl Guard {
         self.0.tasks.spawn(async move {
             let key = rate_key(&rule.operation, actor.as_ref());
             let quota = rule.quota;
-            let portion = QuotaRequest { key, quota, want: draw.want, clock: 0 };
-            let drawn = guard.0.tokens.request_tokens(portion, Limiter::TOKEN_GRANT_TTL).await;
-            guard.limiter().on_grant(guard.now(), since, &rule, actor.as_ref(), drawn);
+            let request = QuotaRequest { key, quota, want: draw.want, clock: 0 };
+            let grant = guard.0.tokens.request_tokens(request, Limiter::TOKEN_GRANT_TTL).await;
+            guard.limiter().on_grant(guard.now(), since, &rule, actor.as_ref(), grant);
             guard.0.quota_answered.notify_waiters();
         });
     }
@@ -153,7 +154,7 @@ impl Guard {
                 views.push(self.rate(rule, None, None));
             }
         }
-        views.truncate(Self::LISTED);
+        views.truncate(Self::MAX_LISTED);
         views
     }
 

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{Guard, Outcome, Permit, Rules, TokenSource};
 
-const WELL: Outcome = Outcome { result: guard::CallResult::Well, ran: true };
+const WELL: Outcome = Outcome { result: guard::CallResult::Succeeded, ran: true };
 const FAILED: Outcome = Outcome { result: guard::CallResult::Failed, ran: true };
 const UNSENT: Outcome = Outcome { result: guard::CallResult::Nothing, ran: false };
 

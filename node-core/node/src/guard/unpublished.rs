@@ -24,10 +24,10 @@ impl UnpublishedChanges {
     /// are dropped.
     const CAPACITY: usize = 1_000;
 
-    fn note(&self, name: &Name, turn: BreakerTransition) {
+    fn note(&self, name: &Name, change: BreakerTransition) {
         let mut turns = self.turns.lock();
         if turns.len() < Self::CAPACITY {
-            turns.push_back((name.clone(), turn));
+            turns.push_back((name.clone(), change));
             self.added.notify_one();
         }
     }
@@ -39,8 +39,8 @@ impl UnpublishedChanges {
 
 impl Guard {
     /// Queues an event for a state change caused by calls of this node.
-    pub(crate) fn queue_breaker_event(&self, name: &Name, turn: BreakerChange) {
-        let turn = match turn {
+    pub(crate) fn queue_breaker_event(&self, name: &Name, change: BreakerChange) {
+        let turn = match change {
             BreakerChange::Opened { .. } => BreakerTransition::Opened,
             BreakerChange::Probing { .. } => BreakerTransition::HalfOpen,
             BreakerChange::Closed => BreakerTransition::Closed,
@@ -58,10 +58,10 @@ impl Guard {
         loop {
             let turns = self.0.unpublished.take();
             if !turns.is_empty() {
-                let fact = |(name, to): (Name, BreakerTransition)| {
+                let kind = |(name, to): (Name, BreakerTransition)| {
                     (name.clone(), EventKind::BreakerChanged { name, to })
                 };
-                return turns.into_iter().map(fact).collect();
+                return turns.into_iter().map(kind).collect();
             }
             self.0.unpublished.added.notified().await;
         }

@@ -18,7 +18,7 @@ impl NodeHandle {
     pub async fn join_plan(&self) -> Result<JoinPlan, AskError> {
         let state = self.read(Node::exported_state).await?;
         let group = self.parts.consensus.group();
-        let group = group.map(|group| group.read_local(|agreed| ArchivedGroup::from(agreed)).0);
+        let group = group.map(|group| group.read_local(|state| ArchivedGroup::from(state)).0);
         Ok(JoinPlan::new(&state, &group.unwrap_or_default()))
     }
 }

@@ -85,9 +85,9 @@ impl ScopedPrimitives {
     pub async fn crdt_variable(
         &self,
         variable: Name,
-        reach: CrdtScope,
+        scope: CrdtScope,
     ) -> Result<Option<VariableView>, AskError> {
-        self.requests.read(move |node| node.crdt_variable(&variable, reach)).await
+        self.requests.read(move |node| node.crdt_variable(&variable, scope)).await
     }
 
     /// Returns the scopes in which this node knows a name: one, unless two sides of a partition
@@ -101,10 +101,10 @@ impl ScopedPrimitives {
         named: Named,
         name: Name,
     ) -> Result<Vec<ReplicationScope>, AskError> {
-        let agreed =
+        let is_coordinated =
             self.consensus.group().is_ok_and(|group| is_in_consensus(&group, named, &name));
         let mut scopes = self.requests.read(move |node| scopes(node, named, &name)).await?;
-        if agreed {
+        if is_coordinated {
             scopes.push(ReplicationScope::Cluster);
         }
         Ok(scopes)
@@ -116,10 +116,10 @@ impl ScopedPrimitives {
     ///
     /// [`AskError::Stopped`].
     pub async fn whole_view(&self) -> Result<CoordinationView, AskError> {
-        const MOST: usize = Primitives::LISTED;
+        const MAX_LISTED: usize = Primitives::MAX_LISTED;
         let look = |node: &Node| {
-            let counters: Vec<_> = node.crdt_counters().take(MOST).collect();
-            let variables = |reach| node.crdt_variables(reach, MOST);
+            let counters: Vec<_> = node.crdt_counters().take(MAX_LISTED).collect();
+            let variables = |reach| node.crdt_variables(reach, MAX_LISTED);
             (counters, [variables(CrdtScope::Global), variables(CrdtScope::Local)].concat())
         };
         let (counters, variables) = self.requests.read(look).await?;
@@ -128,15 +128,15 @@ impl ScopedPrimitives {
         view.variables.extend(variables.iter().map(VariableRow::of));
         view.counters.sort_by(|one, other| one.name.cmp(&other.name));
         view.variables.sort_by(|one, other| one.name.cmp(&other.name));
-        view.counters.truncate(MOST);
-        view.variables.truncate(MOST);
+        view.counters.truncate(MAX_LISTED);
+        view.variables.truncate(MAX_LISTED);
         Ok(view)
     }
 }
 
 fn is_in_consensus(group: &Arc<RaftGroup>, named: Named, name: &Name) -> bool {
-    let (there, _) = group.read_local(|agreed| {
-        let state = agreed.coordination();
+    let (there, _) = group.read_local(|state| {
+        let state = state.coordination();
         match named {
             Named::Counter => state.counter(name).version > 0,
             Named::Variable => state.variable(name).is_some(),

@@ -17,17 +17,17 @@ impl NodeHandle {
     /// # Errors
     ///
     /// See [`ProposeError`].
-    pub async fn reset_rate(&self, wish: RateReset) -> Result<(), ProposeError> {
-        let RateReset { operation, actor } = wish.clone();
+    pub async fn reset_rate(&self, reset: RateReset) -> Result<(), ProposeError> {
+        let RateReset { operation, actor } = reset.clone();
         let group = self.primitives().open_group().await?;
-        let granted = group.propose(wish, None, PROPOSE_TIMEOUT).await?;
+        let granted = group.propose(reset, None, PROPOSE_TIMEOUT).await?;
         let ApplyResponse::RateReset(number) = granted else { return Err(ProposeError::Unknown) };
         let followed = self.parts.rpc.guard().has_reset(number);
         // The reset is committed and will be applied here, even after the timeout.
         drop(timeout(PROPOSE_TIMEOUT, followed).await);
-        let facts = vec![EventKind::RateReset { operation, actor }];
+        let events = vec![EventKind::RateReset { operation, actor }];
         // The reset stands even if its event cannot be recorded.
-        drop(self.command(self.id, Command::NoteSettings { facts }).await);
+        drop(self.command(self.id, Command::NoteSettings { events }).await);
         Ok(())
     }
 }

@@ -10,9 +10,9 @@ use covey_state::{
 use covey_types::Name;
 use tokio::sync::watch;
 
-use super::Workload;
+use super::TaskClient;
 
-impl Workload {
+impl TaskClient {
     /// Returns at most `limit` jobs with numbers below `before` from the local state, newest first.
     ///
     /// # Errors

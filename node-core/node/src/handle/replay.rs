@@ -107,10 +107,10 @@ impl Replayed {
         kind: ArchivedKind,
         name: &Name,
         archived: Option<&str>,
-        fate: ReplayOutcome,
+        outcome: ReplayOutcome,
     ) {
         let item = || ReplayedItem { kind, name: name.clone() };
-        match fate {
+        match outcome {
             ReplayOutcome::Made => self.restored.push(item()),
             ReplayOutcome::There => self.existing.push(item()),
             ReplayOutcome::Conflict { there, reason } => self.conflicts.push(ReplayConflict {
@@ -142,16 +142,26 @@ impl NodeHandle {
         let replay = Replay { primitives: self.scoped_primitives(), archive: archive.left };
         let counters = group.counters.iter().chain(&archive.state.counters);
         for (number, counter) in counters.enumerate() {
-            let fate = replay.counter(number, counter).await?;
-            replayed.note(ArchivedKind::Counter, &counter.name, Some(&counter.value), fate);
+            let outcome = replay.counter(number, counter).await?;
+            replayed.note(ArchivedKind::Counter, &counter.name, Some(&counter.value), outcome);
         }
         for variable in group.variables.iter().chain(&archive.state.variables) {
-            let fate = replay.variable(variable).await?;
-            replayed.note(ArchivedKind::Variable, &variable.name, variable.value.as_deref(), fate);
+            let outcome = replay.variable(variable).await?;
+            replayed.note(
+                ArchivedKind::Variable,
+                &variable.name,
+                variable.value.as_deref(),
+                outcome,
+            );
         }
         for decision in &group.decisions {
-            let fate = replay.decision(decision).await?;
-            replayed.note(ArchivedKind::Decision, &decision.question, Some(&decision.value), fate);
+            let outcome = replay.decision(decision).await?;
+            replayed.note(
+                ArchivedKind::Decision,
+                &decision.question,
+                Some(&decision.value),
+                outcome,
+            );
         }
         Ok(replayed)
     }
@@ -166,7 +176,7 @@ impl NodeHandle {
             target == SettingTarget::Cluster || target == SettingTarget::Node(self.id())
         };
         let group = self.primitives().open_group().await?;
-        let look = |agreed: &ClusterState| agreed.settings().clone();
+        let look = |state: &ClusterState| state.settings().clone();
         let (there, _) = group.read_linearizable(PROPOSE_TIMEOUT, look).await?;
         let mut wanted = Vec::new();
         for change in archived.iter().filter(|change| mine(change.target)) {
@@ -184,13 +194,15 @@ impl NodeHandle {
             }
         }
         let mut expected = there.version();
-        for changes in wanted.chunks(Settings::CHANGES) {
-            let act = settings::SettingsCommand::Change {
+        for changes in wanted.chunks(Settings::MAX_CHANGES) {
+            let command = settings::SettingsCommand::Change {
                 changes: changes.to_vec(),
                 expected: Some(expected),
             };
-            let wish = SettingRequest { act, key: None, queue: false };
-            if let SettingsChanged::Committed { version, .. } = self.change_settings(wish).await? {
+            let request = SettingRequest { command, key: None, queue: false };
+            if let SettingsChanged::Committed { version, .. } =
+                self.change_settings(request).await?
+            {
                 expected = version;
             }
             for change in changes {
@@ -223,8 +235,8 @@ impl Replay {
             let reason = "it is greater than one change can make it".to_owned();
             return Ok(ReplayOutcome::Conflict { there: None, reason });
         };
-        if let Some(fate) = self.find_scope_conflict(Named::Counter, name, *scope).await? {
-            return Ok(fate);
+        if let Some(outcome) = self.find_scope_conflict(Named::Counter, name, *scope).await? {
+            return Ok(outcome);
         }
         if *scope == ReplicationScope::Global {
             if let Some(there) = self.primitives.crdt_counter(name.clone()).await? {
@@ -258,8 +270,8 @@ impl Replay {
             let reason = "several writes stood beside each other".to_owned();
             return Ok(ReplayOutcome::Conflict { there: None, reason });
         };
-        if let Some(fate) = self.find_scope_conflict(Named::Variable, name, *scope).await? {
-            return Ok(fate);
+        if let Some(outcome) = self.find_scope_conflict(Named::Variable, name, *scope).await? {
+            return Ok(outcome);
         }
         if *scope == ReplicationScope::Global {
             let strategy = strategy.unwrap_or_default();
@@ -267,12 +279,12 @@ impl Replay {
         }
         let variable = name.clone();
         let text = value.clone();
-        let act = if *terms == VariableTerms::default() {
+        let command = if *terms == VariableTerms::default() {
             CoordinationCommand::Write { variable, value: text, expected: Some(0) }
         } else {
             CoordinationCommand::Register { variable, value: text, terms: terms.clone() }
         };
-        match self.primitives.consensus.propose(act, None).await {
+        match self.primitives.consensus.propose(command, None).await {
             Ok(_) => Ok(ReplayOutcome::Made),
             Err(ProposeError::Refused(ApplyError::Coordination(
                 CoordinationError::VersionConflict { .. },
@@ -296,15 +308,16 @@ impl Replay {
         if let Some(there) = self.primitives.crdt_variable(variable.clone(), reach).await? {
             return Ok(ReplayOutcome::compare(&value, there.value));
         }
-        let act = VariableCommand::Register { value, merge };
-        self.primitives.change(CrdtCommand::Variable { variable, reach, act }).await?;
+        let command = VariableCommand::Register { value, merge };
+        self.primitives.change(CrdtCommand::Variable { variable, reach, command }).await?;
         Ok(ReplayOutcome::Made)
     }
 
     async fn decision(&self, decision: &DecisionView) -> Result<ReplayOutcome, ReplayError> {
         let DecisionView { question, value, .. } = decision;
-        let act = CoordinationCommand::Decide { question: question.clone(), value: value.clone() };
-        match self.primitives.consensus.propose(act, None).await {
+        let command =
+            CoordinationCommand::Decide { question: question.clone(), value: value.clone() };
+        match self.primitives.consensus.propose(command, None).await {
             Ok(CoordinationResponse::Decided { first: true, .. }) => Ok(ReplayOutcome::Made),
             Ok(_) => {
                 let (there, _) =

@@ -19,7 +19,7 @@ use crate::{base::requests::AskError, work::messages::Messages};
 
 /// Starts and reads sessions through this node; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
-pub struct Convener {
+pub struct SessionClient {
     consensus: ConsensusHandle,
     messages: Messages,
 }
@@ -33,12 +33,12 @@ const PRICE_FIELD: &str = "credits_per_1000_tokens";
 impl NodeHandle {
     /// Returns the interface for sessions.
     #[must_use]
-    pub fn convener(&self) -> Convener {
-        Convener { consensus: self.parts.consensus.clone(), messages: self.messages() }
+    pub fn session_client(&self) -> SessionClient {
+        SessionClient { consensus: self.parts.consensus.clone(), messages: self.messages() }
     }
 }
 
-impl Convener {
+impl SessionClient {
     /// Timeout for this node to apply the start of a session that another node proposed.
     const FOLLOW_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -54,10 +54,11 @@ impl Convener {
     /// See [`ProposeError`].
     pub async fn propose(
         &self,
-        act: SessionCommand,
+        command: SessionCommand,
         key: Option<IdempotencyKey>,
     ) -> Result<SessionResponse, ProposeError> {
-        let granted = self.consensus.open_group().await?.propose(act, key, PROPOSE_TIMEOUT).await?;
+        let granted =
+            self.consensus.open_group().await?.propose(command, key, PROPOSE_TIMEOUT).await?;
         if let ApplyResponse::Sessions(done) = granted {
             Ok(done)
         } else {
@@ -86,7 +87,7 @@ impl Convener {
         loop {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
-            let (over, at) = group.read_local(|agreed| is_over(agreed.sessions()));
+            let (over, at) = group.read_local(|state| is_over(state.sessions()));
             let wait = match over {
                 Some(true) => Duration::ZERO,
                 Some(false) => wait,
@@ -99,9 +100,9 @@ impl Convener {
             {
                 let clock = group.raft_clock();
                 let view = |session: &Session| session.view(clock);
-                return Ok(group.read_local(|agreed| agreed.sessions().get(id).map(view)).0);
+                return Ok(group.read_local(|state| state.sessions().get(id).map(view)).0);
             }
-            if group.read_local(|agreed| is_over(agreed.sessions())).0 == Some(true) {
+            if group.read_local(|state| is_over(state.sessions())).0 == Some(true) {
                 continue;
             }
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
@@ -120,7 +121,7 @@ impl Convener {
             let all = sessions.iter_running().chain(sessions.iter_over());
             all.map(|session| session.row(clock)).collect()
         };
-        Ok(group.read_local(|agreed| rows(agreed.sessions())).0)
+        Ok(group.read_local(|state| rows(state.sessions())).0)
     }
 
     /// Lists the records of all participants, by name.
@@ -129,7 +130,7 @@ impl Convener {
     ///
     /// [`ProposeError::NoLeader`] if this node has no Raft group.
     pub fn participant_records(&self) -> Result<Vec<ParticipantRecordView>, ProposeError> {
-        Ok(self.group()?.read_local(|agreed| agreed.sessions().history().views()).0)
+        Ok(self.group()?.read_local(|state| state.sessions().history().views()).0)
     }
 
     /// Returns the instance of an agent that this node has a route to.
@@ -142,7 +143,7 @@ impl Convener {
     /// Returns the instance of an agent on this node.
     #[must_use]
     pub fn local_instance(&self, agent: &Name) -> Option<AgentInstance> {
-        self.agent_instance(agent).filter(|seat| seat.node == self.messages.me)
+        self.agent_instance(agent).filter(|instance| instance.node == self.messages.me)
     }
 
     /// Returns the first of `names` that belongs to no agent.

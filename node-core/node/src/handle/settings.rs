@@ -17,7 +17,7 @@ use crate::settings::{LocalSettingsError, NodeSettings, PendingView};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SettingRequest {
     /// Change to propose.
-    pub act: SettingsCommand,
+    pub command: SettingsCommand,
     /// Idempotency key: a repeated request returns the first response.
     pub key: Option<IdempotencyKey>,
     /// Queues the change at this node if no majority is reachable.
@@ -65,18 +65,20 @@ impl NodeHandle {
     /// See [`ChangeError`].
     pub async fn change_settings(
         &self,
-        wish: SettingRequest,
+        request: SettingRequest,
     ) -> Result<SettingsChanged, ChangeError> {
-        let SettingRequest { act, key, queue } = wish;
-        if let SettingsCommand::Change { changes, .. } = &act {
+        let SettingRequest { command, key, queue } = request;
+        if let SettingsCommand::Change { changes, .. } = &command {
             Settings::check(changes)?;
         }
         // A change that may be queued does not overtake queued changes.
         if queue && !self.settings.view().pending.is_empty() {
-            return Ok(SettingsChanged::Queued { pending: self.settings.queue(act, key).await? });
+            return Ok(SettingsChanged::Queued {
+                pending: self.settings.queue(command, key).await?,
+            });
         }
         let proposed = match self.primitives().open_group().await {
-            Ok(group) => group.propose(act.clone(), key.clone(), PROPOSE_TIMEOUT).await,
+            Ok(group) => group.propose(command.clone(), key.clone(), PROPOSE_TIMEOUT).await,
             Err(error) => Err(error),
         };
         let done = match proposed {
@@ -84,7 +86,7 @@ impl NodeHandle {
             Ok(_) => return Err(ProposeError::Unknown.into()),
             Err(ProposeError::NoQuorum { .. } | ProposeError::NoLeader) if queue => {
                 return Ok(SettingsChanged::Queued {
-                    pending: self.settings.queue(act, key).await?,
+                    pending: self.settings.queue(command, key).await?,
                 });
             }
             Err(error) => return Err(error.into()),

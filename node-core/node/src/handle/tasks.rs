@@ -18,7 +18,7 @@ use crate::{settings::NodeSettings, work::messages::Messages};
 
 /// Submits and reads tasks through this node; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
-pub struct Workload {
+pub struct TaskClient {
     pub(super) consensus: ConsensusHandle,
     messages: Messages,
     settings: NodeSettings,
@@ -31,8 +31,8 @@ pub(super) const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 impl NodeHandle {
     /// Returns the interface for tasks.
     #[must_use]
-    pub fn workload(&self) -> Workload {
-        Workload {
+    pub fn task_client(&self) -> TaskClient {
+        TaskClient {
             consensus: self.parts.consensus.clone(),
             messages: self.messages.clone(),
             settings: self.settings.clone(),
@@ -40,7 +40,7 @@ impl NodeHandle {
     }
 }
 
-impl Workload {
+impl TaskClient {
     /// Submits all tasks or none, and returns their numbers. On return the tasks are on the disks
     /// of a majority, and this node lists them.
     ///
@@ -137,8 +137,8 @@ impl Workload {
         loop {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
-            let over = |agreed: &ClusterState| {
-                let there = |id: &u64| agreed.tasks().get(*id);
+            let over = |state: &ClusterState| {
+                let there = |id: &u64| state.tasks().get(*id);
                 ids.iter().all(|id| there(id).is_none_or(|task| task.is_over()))
             };
             let over = group.read_tasks(over);
@@ -156,8 +156,8 @@ impl Workload {
     /// See [`ProposeError`]; if the node has stopped, the result lists no candidates.
     pub async fn balance(&self) -> Result<BalancerView, ProposeError> {
         let queues = self.read_tasks(|tasks, _| tasks.queues())?;
-        let able = self.messages.task_candidates(queues).await.unwrap_or_default();
-        self.read_tasks(|tasks, clock| tasks.balance(clock, &able, self.limits()))
+        let candidates = self.messages.task_candidates(queues).await.unwrap_or_default();
+        self.read_tasks(|tasks, clock| tasks.balance(clock, &candidates, self.limits()))
     }
 
     /// Simulates the distribution of a burst of tasks by each strategy.
@@ -171,13 +171,14 @@ impl Workload {
         strategies: Vec<Option<StrategyKind>>,
         burst: u32,
     ) -> Result<Vec<PreviewView>, ProposeError> {
-        let able = self.messages.task_candidates(vec![queue.clone()]).await.unwrap_or_default();
-        let able = able.get(&queue).cloned().unwrap_or_default();
+        let candidates =
+            self.messages.task_candidates(vec![queue.clone()]).await.unwrap_or_default();
+        let candidates = candidates.get(&queue).cloned().unwrap_or_default();
         let limits = self.limits().of(&queue);
         self.read_tasks(|tasks, clock| {
             let by = |kind: Option<StrategyKind>| {
                 let kind = kind.unwrap_or_else(|| tasks.strategy(&queue));
-                tasks.preview(clock, &able, kind, limits, burst)
+                tasks.preview(clock, &candidates, kind, limits, burst)
             };
             strategies.into_iter().map(by).collect()
         })
@@ -187,9 +188,9 @@ impl Workload {
         LoadLimits::from(&*self.settings.values())
     }
 
-    async fn propose(&self, act: TaskCommand) -> Result<TaskResponse, ProposeError> {
+    async fn propose(&self, command: TaskCommand) -> Result<TaskResponse, ProposeError> {
         let group = self.consensus.open_group().await?;
-        let granted = group.propose(act, None, PROPOSE_TIMEOUT).await?;
+        let granted = group.propose(command, None, PROPOSE_TIMEOUT).await?;
         // Any other response belongs to a different proposal; impossible without a shared key.
         if let ApplyResponse::Tasks(done) = granted { Ok(done) } else { Err(ProposeError::Unknown) }
     }
@@ -205,7 +206,7 @@ impl Workload {
     ) -> Result<T, ProposeError> {
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
         let clock = group.task_clock();
-        Ok(group.read_tasks(|agreed| look(agreed.tasks(), clock)))
+        Ok(group.read_tasks(|state| look(state.tasks(), clock)))
     }
 }
 

@@ -11,9 +11,9 @@ use covey_state::{
 use covey_types::Name;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::{Workload, tasks::MIN_CHECK_INTERVAL};
+use super::{TaskClient, tasks::MIN_CHECK_INTERVAL};
 
-impl Workload {
+impl TaskClient {
     /// Starts or cancels a workflow, and waits until this node has applied the change.
     ///
     /// # Errors
@@ -21,11 +21,11 @@ impl Workload {
     /// See [`ProposeError`].
     pub async fn change_workflow(
         &self,
-        act: WorkflowCommand,
+        command: WorkflowCommand,
         key: Option<IdempotencyKey>,
     ) -> Result<(), ProposeError> {
         let group = self.consensus.open_group().await?;
-        let ApplyResponse::Workflows = group.propose(act, key, PROPOSE_TIMEOUT).await? else {
+        let ApplyResponse::Workflows = group.propose(command, key, PROPOSE_TIMEOUT).await? else {
             return Err(ProposeError::Unknown);
         };
         // The change is committed, even if this node does not apply it in time.

@@ -38,14 +38,14 @@ async fn follow(consensus: ConsensusHandle, inputs: mpsc::Sender<Input>) {
 async fn forward(group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
     let Some(group) = group else { return std::future::pending().await };
     let mut last = group.subscribe_changes();
-    let mut told = 0;
+    let mut reported = 0;
     loop {
         let seen = *last.borrow_and_update();
-        let events = group.changes_after(told);
+        let events = group.changes_after(reported);
         if let Some(newest) = events.last() {
-            told = newest.seq;
+            reported = newest.seq;
             let events = events.into_iter().map(Arc::new).collect();
-            if inputs.send(Input::Agreed(events)).await.is_err() {
+            if inputs.send(Input::Committed(events)).await.is_err() {
                 return;
             }
         }

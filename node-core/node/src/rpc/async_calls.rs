@@ -21,7 +21,7 @@ pub const MAX_LATER: usize = 10_000;
 /// Maximum total size of stored results, in bytes.
 const MAX_KEPT_LEN: usize = 64 << 20;
 /// Retention of a result.
-pub const KEPT_FOR: Duration = Duration::from_mins(10);
+pub const RESULT_TTL: Duration = Duration::from_mins(10);
 
 /// Unguessable handle of an asynchronous call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -72,9 +72,9 @@ impl AsyncCalls {
         if state.calls.len() >= MAX_LATER {
             return None;
         }
-        let (told, ending) = watch::channel(None);
+        let (sender, ending) = watch::channel(None);
         state.calls.insert(handle, ending);
-        Some(ResultSlot { calls: self.clone(), handle, result: told })
+        Some(ResultSlot { calls: self.clone(), handle, result: sender })
     }
 
     /// Waits for the result of a call; `None` if the handle is unknown.
@@ -121,7 +121,9 @@ impl AsyncState {
     /// Removes expired results, and the oldest ones beyond the limits.
     fn forget(&mut self) {
         while let Some((_, at, _)) = self.ended.front()
-            && (self.calls.len() >= MAX_LATER || self.len > MAX_KEPT_LEN || at.elapsed() > KEPT_FOR)
+            && (self.calls.len() >= MAX_LATER
+                || self.len > MAX_KEPT_LEN
+                || at.elapsed() > RESULT_TTL)
         {
             if let Some((handle, _, len)) = self.ended.pop_front() {
                 self.calls.remove(&handle);
@@ -146,7 +148,7 @@ mod tests {
             let ended = later.wait_for_result(handle(1), Duration::ZERO).await;
             assert_eq!(ended, Some(Some(Err(AgentCallError::NotJson))));
         }
-        tokio::time::advance(KEPT_FOR + Duration::from_secs(1)).await;
+        tokio::time::advance(RESULT_TTL + Duration::from_secs(1)).await;
         assert_eq!(later.wait_for_result(handle(1), Duration::ZERO).await, None);
     }
 

@@ -100,10 +100,14 @@ impl AgentCallError {
 
 /// Classifies the result of a call for the guard.
 pub(super) fn outcome<T>(result: &Result<T, AgentCallError>) -> Outcome {
-    let Err(error) = result else { return Outcome { result: guard::CallResult::Well, ran: true } };
+    let Err(error) = result else {
+        return Outcome { result: guard::CallResult::Succeeded, ran: true };
+    };
     let ran = error.may_have_run();
     let result = match error {
-        AgentCallError::Agent { code, .. } if is_callers_mistake(*code) => guard::CallResult::Well,
+        AgentCallError::Agent { code, .. } if is_callers_mistake(*code) => {
+            guard::CallResult::Succeeded
+        }
         AgentCallError::Agent { .. }
         | AgentCallError::Unreachable { .. }
         | AgentCallError::Crashed { .. }

@@ -71,7 +71,7 @@ pub(super) struct RpcShared<A, W> {
 pub(crate) type MessageCounts = BTreeMap<NodeId, (u64, u64)>;
 
 /// Extra time for the transfer of an answer, beyond the agent's time limit.
-const SLACK: Duration = Duration::from_secs(1);
+const TRANSFER_MARGIN: Duration = Duration::from_secs(1);
 
 /// Answer, with the signature of its node if requested.
 type Signed = (Bytes, Option<NodeSignature>);
@@ -183,8 +183,10 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         self.broadcast_breaker_change(name, turn);
     }
 
-    fn broadcast_breaker_change(&self, name: &Name, turn: BreakerChange) {
-        let Some(frame) = frame::encode(&FrameHead::Turn { name: name.as_str(), turn }, &[]) else {
+    fn broadcast_breaker_change(&self, name: &Name, change: BreakerChange) {
+        let Some(frame) =
+            frame::encode(&FrameHead::Turn { name: name.as_str(), turn: change }, &[])
+        else {
             return;
         };
         let peers: Vec<NodeId> = {
@@ -258,13 +260,14 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ) -> Result<Signed, FailedAttempt> {
         let Route { node, epoch, token: _ } = route;
         let name = &call.name;
-        let within = CallLimits { until: deadline, handling: call.handling };
+        let limits = CallLimits { until: deadline, handling: call.handling };
         let result = if node == self.shared.id {
-            self.deliver_message(name, epoch, call.into(), within).await.map(|value| (value, None))
+            self.deliver_message(name, epoch, call.into(), limits).await.map(|value| (value, None))
         } else {
             let head = |id| head(call, id, epoch, left_ms(deadline));
             // The agent's node reports in time if the agent did not begin or complete the call.
-            let answered = call.handling.map_or(deadline, |handling| deadline + handling + SLACK);
+            let answered =
+                call.handling.map_or(deadline, |handling| deadline + handling + TRANSFER_MARGIN);
             match self.request(node, name, head, &call.params, answered).await? {
                 PeerAnswerFrame::Value(value, seal) => Ok((value, seal)),
                 PeerAnswerFrame::Fault(fault) => Err(fault),
@@ -319,9 +322,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         deadline: Instant,
     ) -> Result<Route, AgentCallError> {
         let (reply, answer) = oneshot::channel();
-        let seek = RouteRequest { name: name.clone(), after, reply };
+        let request = RouteRequest { name: name.clone(), after, reply };
         let asked = async {
-            self.shared.route_requests.send(seek).await.ok()?;
+            self.shared.route_requests.send(request).await.ok()?;
             answer.await.ok()
         };
         let name = || name.clone();

@@ -157,8 +157,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         } else if let Some(_admitted) = link.admit(message.params.len()) {
             let until = Instant::now() + Duration::from_millis(left_ms.into());
             let handling = handling_ms.map(|ms| Duration::from_millis(ms.into()));
-            let within = CallLimits { until, handling };
-            let served = ServedCall { from, id, to, message, within, signed, _admitted };
+            let limits = CallLimits { until, handling };
+            let served = ServedCall { from, id, to, message, within: limits, signed, _admitted };
             self.begin(self.clone().serve(served));
             return;
         } else {
@@ -204,21 +204,21 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         name: &Name,
         epoch: Epoch,
         message: AgentMessage,
-        within: CallLimits,
+        limits: CallLimits,
     ) -> Result<Bytes, RpcFault> {
         let Some(key) = message.key.clone() else {
-            let answer = self.shared.agents.call((name, epoch), message, within.until);
-            return timeout_at(within.until, answer).await.unwrap_or(Err(RpcFault::TimedOut));
+            let answer = self.shared.agents.call((name, epoch), message, limits.until);
+            return timeout_at(limits.until, answer).await.unwrap_or(Err(RpcFault::TimedOut));
         };
         let ending = match self.shared.window.enter(name, &key, &message) {
             KeyAdmission::Reused => return Err(RpcFault::KeyReused),
             KeyAdmission::Again(ending) => ending,
             KeyAdmission::First(turn, ending) => {
-                self.begin(self.clone().execute_keyed(turn, name.clone(), epoch, message, within));
+                self.begin(self.clone().execute_keyed(turn, name.clone(), epoch, message, limits));
                 ending
             }
         };
-        wait_for_result(ending, within).await
+        wait_for_result(ending, limits).await
     }
 
     /// Executes the first call under a key, even after its caller has given up.
@@ -228,11 +228,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         name: Name,
         epoch: Epoch,
         message: AgentMessage,
-        within: CallLimits,
+        limits: CallLimits,
     ) {
-        let until = match within.handling {
-            Some(_) => within.until,
-            None => within.until.max(Instant::now() + KEYED_TIMEOUT),
+        let until = match limits.handling {
+            Some(_) => limits.until,
+            None => limits.until.max(Instant::now() + KEYED_TIMEOUT),
         };
         let message = AgentMessage { begun: Some(turn.begun.clone()), ..message };
         turn.finish(self.shared.agents.call((&name, epoch), message, until).await);
@@ -307,10 +307,10 @@ fn message(
 }
 
 /// Waits for the result of a call with a key, within the time limits.
-async fn wait_for_result(ending: KeyedProgress, within: CallLimits) -> Result<Bytes, RpcFault> {
+async fn wait_for_result(ending: KeyedProgress, limits: CallLimits) -> Result<Bytes, RpcFault> {
     let KeyedProgress { mut begun, mut result } = ending;
-    let until = match within.handling {
-        None => within.until,
+    let until = match limits.handling {
+        None => limits.until,
         Some(handling) => {
             // `keep` bounds the wait for the beginning.
             let _stops = begun.wait_for(|begun| *begun).await.is_err();

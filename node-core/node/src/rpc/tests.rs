@@ -29,7 +29,7 @@ const B: NodeId = NodeId([2; 32]);
 
 #[test]
 fn routes_list_the_replicas_of_a_service_across_any_gap() {
-    let routes = super::Routes::default();
+    let routes = Routes::default();
     let replicas = || {
         let replicas = routes.replicas(&name("web")).into_iter();
         replicas.map(|(name, route)| (name.to_string(), route)).collect::<Vec<_>>()

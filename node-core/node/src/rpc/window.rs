@@ -20,7 +20,7 @@ const MAX_KEPT: usize = 10_000;
 /// Maximum total size of stored answers, in bytes.
 const MAX_KEPT_LEN: usize = 64 << 20;
 /// Retention of an answer: callers retry for some minutes at most.
-const KEPT_FOR: Duration = Duration::from_mins(10);
+const RESPONSE_TTL: Duration = Duration::from_mins(10);
 
 /// Progress of a call.
 #[derive(Clone, Debug)]
@@ -92,7 +92,7 @@ impl KeyWindow {
             let again = || KeyAdmission::Again(keyed.progress.clone());
             return if keyed.digest == asked { again() } else { KeyAdmission::Reused };
         }
-        let (told, result) = watch::channel(None);
+        let (sender, result) = watch::channel(None);
         let (begins, begun) = watch::channel(false);
         let ending = KeyedProgress { begun, result };
         state.calls.insert(id.clone(), Keyed { digest: asked, progress: ending.clone() });
@@ -100,7 +100,7 @@ impl KeyWindow {
         let turn = KeyedExecution {
             window: self.clone(),
             id,
-            result: told,
+            result: sender,
             begun: begins,
             is_finished: false,
         };
@@ -153,7 +153,7 @@ impl KeyState {
         while let Some((_, at, _)) = self.answered.front()
             && (self.answered.len() > MAX_KEPT
                 || self.len > MAX_KEPT_LEN
-                || now.duration_since(*at) > KEPT_FOR)
+                || now.duration_since(*at) > RESPONSE_TTL)
         {
             if let Some((id, _, len)) = self.answered.pop_front() {
                 self.calls.remove(&id);
@@ -187,7 +187,7 @@ mod tests {
             KeyAdmission::Again(_)
         ));
 
-        tokio::time::advance(KEPT_FOR + Duration::from_secs(1)).await;
+        tokio::time::advance(RESPONSE_TTL + Duration::from_secs(1)).await;
 
         drop(first(&window, "k"));
     }

@@ -69,7 +69,7 @@ struct ModelTable {
 /// moves, is back by then, and requests wait for it.
 const MEMORY: Duration = Duration::from_mins(1);
 /// Time after which a member without a report is silent: three reports are lost.
-const SILENCE: Duration = Duration::from_secs(3);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum number of conversations with a known server: more than people have open, and 100 KB.
 const MAX_CONVERSATIONS: usize = 1_024;
 /// Maximum number of programs that are counted apart, as each is a part of every report.
@@ -215,7 +215,7 @@ impl ModelTable {
         let local = self.local.iter().map(|(agent, (models, _))| (agent, models.as_slice(), false));
         let recent = self.reports.values().filter(|(_, arrived)| arrived.elapsed() < MEMORY);
         let remote = recent.flat_map(|(report, arrived)| {
-            let is_silent = arrived.elapsed() > SILENCE;
+            let is_silent = arrived.elapsed() > REPORT_TIMEOUT;
             report.servers.iter().map(move |it| (&it.agent, it.models.as_slice(), is_silent))
         });
         local.chain(remote)
@@ -223,7 +223,8 @@ impl ModelTable {
 
     /// Returns a server with its load, as far as this node knows the requests of all members.
     fn host(&self, agent: &Name, model: &str, is_silent: bool) -> ModelHost {
-        let current = self.reports.values().filter(|(_, arrived)| arrived.elapsed() <= SILENCE);
+        let current =
+            self.reports.values().filter(|(_, arrived)| arrived.elapsed() <= REPORT_TIMEOUT);
         let remote =
             current.flat_map(|(report, _)| &report.uses).map(|(user, usage)| (user, usage));
         let mut in_flight = 0_u32;
@@ -328,7 +329,7 @@ mod tests {
         assert!(models.hosts(&query("lla")).is_empty());
         assert!(models.silent_servers(&query("llama")).is_empty());
 
-        tokio::time::advance(SILENCE * 2).await;
+        tokio::time::advance(REPORT_TIMEOUT * 2).await;
         assert_eq!(hosts(), [name("here"), name("there")], "the other node is silent");
         assert_eq!(models.list()["llama"], (7, vec![name("there")]));
         tokio::time::advance(MEMORY).await;

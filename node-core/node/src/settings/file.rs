@@ -15,9 +15,9 @@ pub(crate) struct StoredSettings {
     /// Cluster of the replicated settings.
     pub(super) cluster: Option<ClusterId>,
     /// Last known replicated settings.
-    pub(super) agreed: Settings,
+    pub(super) replicated: Settings,
     /// Latest version whose local changes are recorded as events.
-    pub(super) told: u64,
+    pub(super) published: u64,
     /// Changes that wait for a majority, oldest first.
     pub(super) pending: Vec<PendingChange>,
 }
@@ -43,9 +43,9 @@ impl SettingsFile {
         let kept = match wire::decode(&bytes) {
             Ok(kept) => kept,
             Err(error) => {
-                let aside = path.with_extension("damaged");
-                tracing::warn!(%error, ?aside, "what was known of settings is set aside");
-                fs::rename(&path, aside)?;
+                let quarantine_path = path.with_extension("damaged");
+                tracing::warn!(%error, ?quarantine_path, "what was known of settings is set aside");
+                fs::rename(&path, quarantine_path)?;
                 StoredSettings::default()
             }
         };

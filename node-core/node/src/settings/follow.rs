@@ -128,10 +128,10 @@ impl SettingsFollower {
 
     /// Reads the replicated settings; returns `true` for a new version.
     fn read_settings(&mut self, group: &RaftGroup) -> bool {
-        let (version, _) = group.read_local(|agreed| agreed.settings().version());
+        let (version, _) = group.read_local(|state| state.settings().version());
         let newer = self.version.replace(version) != Some(version);
         if newer {
-            let (settings, _) = group.read_local(|agreed| agreed.settings().clone());
+            let (settings, _) = group.read_local(|state| state.settings().clone());
             self.settings.adopt(group.cluster(), settings);
         }
         self.reset_rates(group);
@@ -139,11 +139,11 @@ impl SettingsFollower {
     }
 
     fn reset_rates(&mut self, group: &RaftGroup) {
-        let (last, _) = group.read_local(|agreed| agreed.quotas().last_reset());
+        let (last, _) = group.read_local(|state| state.quotas().last_reset());
         let known = *self.reset.get_or_insert(last);
         if known < last {
             let later =
-                |agreed: &ClusterState| agreed.quotas().resets_after(known).cloned().collect();
+                |state: &ClusterState| state.quotas().resets_after(known).cloned().collect();
             let (resets, _): (Vec<_>, _) = group.read_local(later);
             self.targets.guard.reset_rates(&resets, last);
             self.reset = Some(last);
@@ -167,9 +167,9 @@ impl SettingsFollower {
 
     /// Records local changes as events, and removes the recorded ones from the queue.
     async fn record_changes(&self) {
-        let facts = self.settings.pending_events();
-        let count = facts.len();
-        if count > 0 && self.record_events(facts).await {
+        let events = self.settings.pending_events();
+        let count = events.len();
+        if count > 0 && self.record_events(events).await {
             self.settings.discard_recorded(count);
         }
         report(self.settings.save().await);
@@ -181,14 +181,14 @@ impl SettingsFollower {
             return;
         }
         let fault = self.raft_fault.borrow_and_update().clone();
-        if let Some(RaftStoreFault::Filling { aside }) = fault {
-            let path = aside.display().to_string();
+        if let Some(RaftStoreFault::Filling { aside: quarantine_path }) = fault {
+            let path = quarantine_path.display().to_string();
             self.record_events(vec![EventKind::StoreQuarantined { path }]).await;
         }
     }
 
-    async fn record_events(&self, facts: Vec<EventKind>) -> bool {
-        let command = Command::NoteSettings { facts };
+    async fn record_events(&self, events: Vec<EventKind>) -> bool {
+        let command = Command::NoteSettings { events };
         let request = |reply| DriverRequest::Command { actor: self.targets.me, command, reply };
         matches!(self.targets.requests.request(request).await, Ok(Ok(_)))
     }
@@ -216,8 +216,8 @@ impl SettingsFollower {
     /// Proposes a pending change; returns `false` if the change must be tried again.
     async fn attempt(&self, group: &RaftGroup, waiting: PendingChange) -> bool {
         let key = waiting.proposal_key();
-        let PendingChange { id, act, handed_on, .. } = waiting;
-        let result = group.propose(act, key, Self::TRY_TIMEOUT).await;
+        let PendingChange { id, command, handed_on, .. } = waiting;
+        let result = group.propose(command, key, Self::TRY_TIMEOUT).await;
         match result {
             Ok(_) => report(self.settings.confirm_pending(&id).await),
             Err(

@@ -79,12 +79,12 @@ impl NodeSettings {
         stated: BTreeMap<Name, String>,
         (file, kept): (SettingsFile, StoredSettings),
     ) -> Self {
-        let version = watch::Sender::new(kept.agreed.version());
-        let untold = facts(&kept.agreed, kept.told, me);
+        let version = watch::Sender::new(kept.replicated.version());
+        let unreported = facts(&kept.replicated, kept.published, me);
         let state = NodeSettingsState {
             stored: kept,
             runtime: BTreeMap::new(),
-            unrecorded: untold,
+            unrecorded: unreported,
             dirty: false,
         };
         let settings = Self(Arc::new(NodeSettingsInner {
@@ -169,8 +169,8 @@ impl NodeSettings {
         let me = self.0.me;
         let mut state = self.0.state.lock();
         for (key, value) in checked? {
-            let mark = ChangeOrigin { version: 0, by: me, at: clock::wall() };
-            let held = value.clone().map(|value| HeldSetting { value, mark });
+            let origin = ChangeOrigin { version: 0, by: me, at: clock::wall() };
+            let held = value.clone().map(|value| HeldSetting { value, mark: origin });
             let old = match held {
                 Some(held) => state.runtime.insert(key.clone(), held),
                 None => state.runtime.remove(&key),
@@ -205,10 +205,10 @@ impl NodeSettings {
     /// See [`LocalSettingsError`].
     pub async fn queue(
         &self,
-        act: SettingsCommand,
+        command: SettingsCommand,
         key: Option<IdempotencyKey>,
     ) -> Result<PendingView, LocalSettingsError> {
-        let change = PendingChange::new(act, key, clock::wall())?;
+        let change = PendingChange::new(command, key, clock::wall())?;
         let id = change.id.clone();
         let saved = self.change(|state| pending::enqueue(&mut state.stored.pending, change)).await;
         let queued = match saved {
@@ -263,7 +263,7 @@ impl NodeSettings {
         self.change(|state| {
             let before = state.stored.pending.len();
             for waiting in state.stored.pending.extract_if(.., |waiting| waiting.id == id) {
-                let change = pending::describe(&waiting.act);
+                let change = pending::describe(&waiting.command);
                 let reason = reason.to_owned();
                 state.unrecorded.push(EventKind::SettingsDropped { change, reason });
             }
@@ -276,22 +276,22 @@ impl NodeSettings {
     /// version is ignored, since the log is still being replayed.
     pub(super) fn adopt(&self, cluster: covey_types::ClusterId, settings: Settings) {
         let mut state = self.0.state.lock();
-        let NodeSettingsState { stored: kept, unrecorded: untold, dirty, .. } = &mut *state;
+        let NodeSettingsState { stored: kept, unrecorded: unreported, dirty, .. } = &mut *state;
         let another = kept.cluster != Some(cluster);
         if another {
             let mut pending = std::mem::take(&mut kept.pending);
             if kept.cluster.is_some() {
-                untold.extend(pending.drain(..).map(|waiting| EventKind::SettingsDropped {
-                    change: pending::describe(&waiting.act),
+                unreported.extend(pending.drain(..).map(|waiting| EventKind::SettingsDropped {
+                    change: pending::describe(&waiting.command),
                     reason: "this node is in another cluster".to_owned(),
                 }));
             }
             *kept = StoredSettings { cluster: Some(cluster), pending, ..StoredSettings::default() };
             *dirty = true;
         }
-        if settings.version() > kept.agreed.version() {
-            untold.extend(facts(&settings, kept.agreed.version(), self.0.me));
-            kept.agreed = settings;
+        if settings.version() > kept.replicated.version() {
+            unreported.extend(facts(&settings, kept.replicated.version(), self.0.me));
+            kept.replicated = settings;
             *dirty = true;
         } else if !another {
             return;
@@ -302,7 +302,7 @@ impl NodeSettings {
 
     /// Publishes the applied version, after its values were distributed.
     pub(super) fn mark_current(&self) {
-        let version = self.0.state.lock().stored.agreed.version();
+        let version = self.0.state.lock().stored.replicated.version();
         self.0.version.send_replace(version);
     }
 
@@ -316,7 +316,7 @@ impl NodeSettings {
         let mut state = self.0.state.lock();
         state.unrecorded.drain(..count);
         if state.unrecorded.is_empty() {
-            state.stored.told = state.stored.agreed.version();
+            state.stored.published = state.stored.replicated.version();
             state.dirty = true;
         }
     }
@@ -369,7 +369,7 @@ impl NodeSettings {
         let sources = SettingSources {
             me: self.0.me,
             file: &self.0.configured,
-            cluster: &state.stored.agreed,
+            cluster: &state.stored.replicated,
             runtime: &state.runtime,
         };
         look(sources, &state.stored.pending)
@@ -377,8 +377,8 @@ impl NodeSettings {
 }
 
 /// Returns the changes made on `me` after `version`.
-fn facts(agreed: &Settings, version: u64, me: NodeId) -> Vec<EventKind> {
-    let fresh = agreed.versions().filter(|there| there.mark.version > version);
+fn facts(replicated: &Settings, version: u64, me: NodeId) -> Vec<EventKind> {
+    let fresh = replicated.versions().filter(|there| there.mark.version > version);
     let own = fresh.filter(|there| there.mark.by == me);
     own.flat_map(|there| there.edits.iter().map(|edit| fact(edit, there.mark.version))).collect()
 }

@@ -16,7 +16,7 @@ use super::{LocalSettingsError, PendingView};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingChange {
     pub id: String,
-    pub act: SettingsCommand,
+    pub command: SettingsCommand,
     /// Time of the request.
     pub requested: Wall,
     /// Time at which the change is dropped.
@@ -30,20 +30,20 @@ pub struct PendingChange {
 impl PendingChange {
     /// Maximum age of a pending change: long enough for a restart of the other nodes, short enough
     /// that a forgotten change surprises no user.
-    pub const AGE: Duration = Duration::from_mins(10);
+    pub const MAX_AGE: Duration = Duration::from_mins(10);
     /// Maximum number of pending changes.
     pub const CAPACITY: usize = 100;
 
     /// Creates a change requested at `now`.
     pub(super) fn new(
-        act: SettingsCommand,
+        command: SettingsCommand,
         key: Option<IdempotencyKey>,
         now: Wall,
     ) -> Result<Self, EntropyError> {
         let id = covey_types::ids::hex(&entropy::bytes::<8>()?);
-        let age = u64::try_from(Self::AGE.as_millis()).unwrap_or(u64::MAX);
+        let age = u64::try_from(Self::MAX_AGE.as_millis()).unwrap_or(u64::MAX);
         let expires = Wall(now.0.saturating_add(age));
-        Ok(Self { id, act, requested: now, expires, handed_on: false, key })
+        Ok(Self { id, command, requested: now, expires, handed_on: false, key })
     }
 
     /// Returns the idempotency key of the proposal: the key of the request, or else the identifier.
@@ -65,7 +65,7 @@ pub(super) fn enqueue(
     if let Some(key) = &change.key
         && let Some(queued) = queue.iter().find(|queued| queued.key.as_ref() == Some(key))
     {
-        if queued.act != change.act {
+        if queued.command != change.command {
             return Err(LocalSettingsError::KeyReused { key: key.clone() });
         }
         return Ok(queued.into());
@@ -80,8 +80,8 @@ pub(super) fn enqueue(
 }
 
 /// Describes a command in the syntax of the command line, without credentials.
-pub(super) fn describe(act: &SettingsCommand) -> String {
-    match act {
+pub(super) fn describe(command: &SettingsCommand) -> String {
+    match command {
         SettingsCommand::Change { changes, .. } => {
             let words: Vec<_> = changes.iter().map(change_words).collect();
             words.join(", ")

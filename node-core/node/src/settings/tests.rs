@@ -81,7 +81,7 @@ impl Alone {
     }
 
     /// The events about settings, the oldest first.
-    async fn facts(&self) -> Vec<EventKind> {
+    async fn events(&self) -> Vec<EventKind> {
         let kinds = ["setting_changed", "settings_queued", "settings_dropped"];
         let kinds = kinds.map(str::to_owned).into();
         let query = StoreEventQuery { kinds, limit: 100, ..StoreEventQuery::default() };

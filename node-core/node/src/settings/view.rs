@@ -33,10 +33,10 @@ pub struct PendingView {
 
 impl From<&PendingChange> for PendingView {
     fn from(waiting: &PendingChange) -> Self {
-        let PendingChange { id, act, requested, expires, .. } = waiting;
+        let PendingChange { id, command, requested, expires, .. } = waiting;
         Self {
             id: id.clone(),
-            change: pending::describe(act),
+            change: pending::describe(command),
             requested: *requested,
             expires: *expires,
         }

@@ -206,13 +206,13 @@ impl Messages {
         &self,
         queues: Vec<Queue>,
     ) -> Result<BTreeMap<Queue, Vec<TaskCandidate>>, AskError> {
-        let able = |node: &Node| {
+        let is_eligible = |node: &Node| {
             let of = |queue: Queue| {
-                let able = node.task_candidates(&queue);
-                (queue, able)
+                let eligible = node.task_candidates(&queue);
+                (queue, eligible)
             };
             queues.into_iter().map(of).collect()
         };
-        self.requests.read(able).await
+        self.requests.read(is_eligible).await
     }
 }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 pub(super) struct StoreChecksum {
     total: u64,
     entries: BTreeMap<u64, u64>,
-    facts: BTreeMap<Box<[u8]>, u64>,
+    meta: BTreeMap<Box<[u8]>, u64>,
 }
 
 impl StoreChecksum {
@@ -27,9 +27,9 @@ impl StoreChecksum {
     }
 
     /// Records a fact that was written.
-    pub(super) fn fact(&mut self, key: &[u8], bytes: &[u8]) {
+    pub(super) fn meta(&mut self, key: &[u8], bytes: &[u8]) {
         let hash = hash(key, bytes);
-        let before = self.facts.insert(key.into(), hash);
+        let before = self.meta.insert(key.into(), hash);
         self.total = self.total.wrapping_add(hash).wrapping_sub(before.unwrap_or(0));
     }
 

@@ -46,8 +46,8 @@ impl DurableLog {
     }
 
     /// Marks the store as failed; the first reason is kept.
-    pub(super) fn fail(&self, why: String) {
-        self.end.lock().fault.get_or_insert(why);
+    pub(super) fn fail(&self, reason: String) {
+        self.end.lock().fault.get_or_insert(reason);
         self.changed.notify_waiters();
     }
 
@@ -70,7 +70,7 @@ impl DurableLog {
 
 impl DurableEnd {
     fn check(&self) -> io::Result<()> {
-        self.fault.as_ref().map_or(Ok(()), |why| Err(io::Error::other(why.clone())))
+        self.fault.as_ref().map_or(Ok(()), |reason| Err(io::Error::other(reason.clone())))
     }
 
     fn count(&mut self, job: &LogJob) {
@@ -80,7 +80,7 @@ impl DurableEnd {
                 LogWrite::Entry(index, _) => self.upto = *index,
                 LogWrite::Truncate(from) => self.upto = self.upto.min(from.saturating_sub(1)),
                 LogWrite::Purge(upto) => self.upto = self.upto.max(*upto),
-                LogWrite::Fact(..) => {}
+                LogWrite::Meta(..) => {}
             }
         }
     }

@@ -110,11 +110,11 @@ fn bytes<const N: usize>(journal: &mut impl Read) -> io::Result<[u8; N]> {
 /// Returns `true` if the end of a commit and the start of another follow.
 fn has_more(journal: &mut impl Read) -> io::Result<bool> {
     let mut rest = Vec::new();
-    let mut piece = vec![0; CHUNK_SIZE];
+    let mut chunk = vec![0; CHUNK_SIZE];
     let zeros = vec![0; CHUNK_SIZE];
     loop {
-        let read = journal.take(CHUNK_SIZE as u64).read(&mut piece)?;
-        let Some(found) = piece.get(..read).filter(|found| !found.is_empty()) else { break };
+        let read = journal.take(CHUNK_SIZE as u64).read(&mut chunk)?;
+        let Some(found) = chunk.get(..read).filter(|found| !found.is_empty()) else { break };
         if Some(found) != zeros.get(..read) {
             rest.extend_from_slice(found);
         } else if rest.last().is_some_and(|last| *last != 0) {

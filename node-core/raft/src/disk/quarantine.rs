@@ -11,7 +11,7 @@ use covey_os::clock;
 /// Separates the name of a store from the time of its quarantine.
 const MARK: &str = "-damaged-";
 /// Quarantined stores of one group that are kept for inspection.
-const KEPT: usize = 2;
+const MAX_QUARANTINED: usize = 2;
 
 /// Renames the store in the folder `path`, so that an empty one can replace it; returns the new
 /// path. Deletes the oldest quarantined stores.
@@ -23,8 +23,8 @@ pub(crate) fn quarantine_store(path: &Path) -> io::Result<PathBuf> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let prefix = format!("{name}{MARK}");
     // A constant number of digits keeps the names in order of time.
-    let aside = folder.join(format!("{prefix}{:016}", clock::wall().0));
-    fs::rename(path, &aside)?;
+    let quarantine_path = folder.join(format!("{prefix}{:016}", clock::wall().0));
+    fs::rename(path, &quarantine_path)?;
     let mut before = Vec::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
@@ -33,12 +33,12 @@ pub(crate) fn quarantine_store(path: &Path) -> io::Result<PathBuf> {
         }
     }
     before.sort();
-    for oldest in before.iter().rev().skip(KEPT) {
+    for oldest in before.iter().rev().skip(MAX_QUARANTINED) {
         fs::remove_dir_all(oldest)?;
     }
     #[cfg(unix)]
     File::open(folder)?.sync_all()?;
-    Ok(aside)
+    Ok(quarantine_path)
 }
 
 #[cfg(test)]

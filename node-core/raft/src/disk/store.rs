@@ -37,7 +37,7 @@ const CACHE: u64 = 1024 * 1024;
 /// Minimum that fjall allows.
 const JOURNALS: u64 = 64 * 1024 * 1024;
 /// Attempts to open a store that this process is still closing, and the pause between them.
-const TRIES: usize = 50;
+const OPEN_ATTEMPTS: usize = 50;
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// Size in bytes above which the facts of a commit count as large.
@@ -60,7 +60,7 @@ pub(super) struct RaftStore {
 struct RaftTables {
     database: Database,
     log: Keyspace,
-    facts: Keyspace,
+    meta: Keyspace,
 }
 
 /// Opens or creates the store in the folder `path`, and reads it.
@@ -82,7 +82,9 @@ async fn open_as(
             Err(error) => ConsensusError::Thread(error.into()),
         })?;
         match opened {
-            Err(ConsensusError::Disk { source: fjall::Error::Locked, .. }) if tries < TRIES => {
+            Err(ConsensusError::Disk { source: fjall::Error::Locked, .. })
+                if tries < OPEN_ATTEMPTS =>
+            {
                 tries += 1;
                 tokio::time::sleep(PAUSE).await;
             }
@@ -150,23 +152,23 @@ impl RaftStore {
         }
         Ok(LoadedLog {
             id: noted.id,
-            vote: self.fact(path, "the vote", LogDisk::VOTE)?,
-            purged: self.fact(path, "the start of the log", LogDisk::PURGED)?,
+            vote: self.meta(path, "the vote", LogDisk::VOTE)?,
+            purged: self.meta(path, "the start of the log", LogDisk::PURGED)?,
             entries,
-            snapshot: self.fact(path, "the snapshot", LogDisk::SNAPSHOT)?,
+            snapshot: self.meta(path, "the snapshot", LogDisk::SNAPSHOT)?,
         })
     }
 
     /// Compares the checksum of the content with the stored one, and reads the number of commits.
     fn verify_checksum(&mut self, path: &Path) -> Result<(), ConsensusError> {
-        for row in self.tables.facts.iter() {
+        for row in self.tables.meta.iter() {
             let (key, bytes) = row.into_inner().map_err(disk(path))?;
             if *key != *LogDisk::SUM.as_bytes() {
-                self.sum.fact(&key, &bytes);
+                self.sum.meta(&key, &bytes);
             }
         }
-        let Some(bytes) = self.tables.facts.get(LogDisk::SUM).map_err(disk(path))? else {
-            return self.write_fact(LogDisk::SUM, &self.tally()).map_err(disk(path));
+        let Some(bytes) = self.tables.meta.get(LogDisk::SUM).map_err(disk(path))? else {
+            return self.write_meta(LogDisk::SUM, &self.tally()).map_err(disk(path));
         };
         // Older stores have only a checksum.
         let (sum, commits) = wire::take::<u64>(&bytes).map_err(|source| {
@@ -189,14 +191,14 @@ impl RaftStore {
     fn read_header(&mut self, path: &Path) -> Result<StoreHeader, ConsensusError> {
         let on_disk = |error| disk(path)(fjall::Error::Io(error));
         let noted = self.note.read().map_err(on_disk)?;
-        self.id = match self.fact(path, "the number", LogDisk::ID)? {
+        self.id = match self.meta(path, "the number", LogDisk::ID)? {
             Some(id) => id,
             None if noted.is_some() => {
                 return Err(ConsensusError::Emptied { path: path.to_owned() });
             }
             None => {
                 let id = u64::from_be_bytes(entropy::bytes()?);
-                self.write_fact(LogDisk::ID, &id).map_err(disk(path))?;
+                self.write_meta(LogDisk::ID, &id).map_err(disk(path))?;
                 id
             }
         };
@@ -213,10 +215,10 @@ impl RaftStore {
     /// Returns the format of the store, if readable; a new store gets the last format.
     fn format(&self, path: &Path, formats: &RangeInclusive<u32>) -> Result<u32, ConsensusError> {
         let known = *formats.end();
-        match self.fact(path, "the format", LogDisk::FORMAT)? {
+        match self.meta(path, "the format", LogDisk::FORMAT)? {
             Some(found) if formats.contains(&found) => Ok(found),
-            None if self.tables.facts.is_empty().map_err(disk(path))? => {
-                self.write_fact(LogDisk::FORMAT, &known).map_err(disk(path))?;
+            None if self.tables.meta.is_empty().map_err(disk(path))? => {
+                self.write_meta(LogDisk::FORMAT, &known).map_err(disk(path))?;
                 Ok(known)
             }
             found => {
@@ -230,24 +232,24 @@ impl RaftStore {
     /// Sets the format: versions that do not know it refuse the store from then on.
     fn set_format(&mut self, format: u32) -> fjall::Result<()> {
         let bytes = wire::to_bytes(&format).map_err(io::Error::other)?;
-        let writes = vec![LogWrite::Fact(LogDisk::FORMAT, bytes)];
+        let writes = vec![LogWrite::Meta(LogDisk::FORMAT, bytes)];
         let changes = self.changes(&[LogJob { writes, leads: false, reply: None }])?;
         self.tables.commit(changes)
     }
 
-    fn fact<T: DeserializeOwned>(
+    fn meta<T: DeserializeOwned>(
         &self,
         path: &Path,
         what: &'static str,
         key: &str,
     ) -> Result<Option<T>, ConsensusError> {
-        let bytes = self.tables.facts.get(key).map_err(disk(path))?;
+        let bytes = self.tables.meta.get(key).map_err(disk(path))?;
         bytes.map(|bytes| decode(path, what, &bytes)).transpose()
     }
 
-    fn write_fact(&self, key: &str, value: &impl serde::Serialize) -> fjall::Result<()> {
+    fn write_meta(&self, key: &str, value: &impl serde::Serialize) -> fjall::Result<()> {
         let bytes = wire::to_bytes(value).map_err(io::Error::other)?;
-        self.tables.facts.insert(key, bytes)?;
+        self.tables.meta.insert(key, bytes)?;
         self.tables.database.persist(PersistMode::SyncAll)
     }
 
@@ -261,20 +263,20 @@ impl RaftStore {
                 }
                 LogWrite::Truncate(from) => self.remove(*from, u64::MAX, &mut changes.log)?,
                 LogWrite::Purge(upto) => self.remove(0, *upto, &mut changes.log)?,
-                LogWrite::Fact(key, bytes) => {
-                    changes.facts.insert(*key, bytes.clone());
+                LogWrite::Meta(key, bytes) => {
+                    changes.meta.insert(*key, bytes.clone());
                 }
             }
         }
         for (index, bytes) in &changes.log {
             self.sum.entry(*index, bytes.as_deref());
         }
-        for (key, bytes) in &changes.facts {
-            self.sum.fact(key.as_bytes(), bytes);
+        for (key, bytes) in &changes.meta {
+            self.sum.meta(key.as_bytes(), bytes);
         }
         self.commits += 1;
         let tally = wire::to_bytes(&self.tally()).map_err(io::Error::other)?;
-        changes.facts.insert(LogDisk::SUM, tally);
+        changes.meta.insert(LogDisk::SUM, tally);
         Ok(changes)
     }
 
@@ -300,8 +302,8 @@ impl RaftTables {
             .open()?;
         let options = || KeyspaceCreateOptions::default().max_memtable_size(MEMTABLE);
         let log = database.keyspace("log", options)?;
-        let facts = database.keyspace("facts", options)?;
-        Ok(Self { database, log, facts })
+        let meta = database.keyspace("facts", options)?;
+        Ok(Self { database, log, meta })
     }
 
     fn commit(&self, changes: StoreChanges) -> fjall::Result<()> {
@@ -312,8 +314,8 @@ impl RaftTables {
                 None => writes.remove(&self.log, index.to_be_bytes()),
             }
         }
-        for (key, bytes) in changes.facts {
-            writes.insert(&self.facts, key, bytes);
+        for (key, bytes) in changes.meta {
+            writes.insert(&self.meta, key, bytes);
         }
         writes.commit()
     }
@@ -325,7 +327,7 @@ impl Medium for RaftStore {
     /// serve, those as large as a snapshot, and all on a disk that recently stalled.
     async fn commit(&mut self, batch: &[LogJob]) -> io::Result<()> {
         let changes = self.changes(batch).map_err(io::Error::other)?;
-        let large = changes.facts.values().map(Vec::len).sum::<usize>() > LARGE;
+        let large = changes.meta.values().map(Vec::len).sum::<usize>() > LARGE;
         let begun = Instant::now();
         let leads = batch.iter().any(|job| job.leads);
         let done = if leads || large || begun < self.distrusted_until {
@@ -399,7 +401,7 @@ type RaftLogTable = BTreeMap<u64, Option<Vec<u8>>>;
 #[derive(Default)]
 struct StoreChanges {
     log: RaftLogTable,
-    facts: BTreeMap<&'static str, Vec<u8>>,
+    meta: BTreeMap<&'static str, Vec<u8>>,
 }
 
 fn disk(path: &Path) -> impl FnOnce(fjall::Error) -> ConsensusError {
@@ -431,7 +433,7 @@ mod tests {
         let format = *FORMATS.end();
         let vote = Vote::new(3, 7);
         let (mut store, _) = open_as(&path, format..=format).await.unwrap();
-        let writes = vec![LogWrite::Fact(LogDisk::VOTE, wire::to_bytes(&vote).unwrap())];
+        let writes = vec![LogWrite::Meta(LogDisk::VOTE, wire::to_bytes(&vote).unwrap())];
         store.commit(&[LogJob { writes, leads: false, reply: None }]).await.unwrap();
         drop(store);
         fs::create_dir(copy_of(&path, format)).unwrap();
@@ -442,8 +444,8 @@ mod tests {
         }
 
         let refused = open_as(&path, format..=format).await.err().unwrap().to_string();
-        let why = format!("has format {}, and this version of Covey reads only", format + 1);
-        assert!(refused.contains(&why), "{refused}");
+        let reason = format!("has format {}, and this version of Covey reads only", format + 1);
+        assert!(refused.contains(&reason), "{refused}");
         let (_, copy) = open_as(&copy_of(&path, format), format..=format).await.unwrap();
         assert_eq!(copy.vote, Some(vote));
     }

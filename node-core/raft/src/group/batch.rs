@@ -41,11 +41,11 @@ pub(crate) struct ProposalBatcher {
 impl ProposalBatcher {
     pub(super) fn new(
         raft: Raft,
-        around: watch::Receiver<MembershipSnapshot>,
+        membership: watch::Receiver<MembershipSnapshot>,
         calls: &Arc<RaftCalls>,
     ) -> Self {
         let (queue, proposals) = mpsc::channel(QUEUE);
-        let copies = LearnerAcks::new(&raft, around);
+        let copies = LearnerAcks::new(&raft, membership);
         calls.tasks.spawn_critical(
             "Raft proposals",
             write_all(raft, Arc::clone(calls), copies, proposals),
@@ -55,8 +55,8 @@ impl ProposalBatcher {
 
     /// Returns the outcome of a proposal. A proposal whose future is dropped may still be applied.
     pub(crate) async fn write(&self, entry: ProposalEntry) -> WriteResult {
-        let (told, written) = oneshot::channel();
-        if self.queue.send((entry, told)).await.is_err() {
+        let (sender, written) = oneshot::channel();
+        if self.queue.send((entry, sender)).await.is_err() {
             return Err(ProposeError::NoLeader);
         }
         written.await.unwrap_or(Err(ProposeError::Unknown))
@@ -69,22 +69,22 @@ async fn write_all(
     mut copies: LearnerAcks,
     mut proposals: mpsc::Receiver<(ProposalEntry, oneshot::Sender<WriteResult>)>,
 ) {
-    while let Some((entry, told)) = proposals.recv().await {
+    while let Some((entry, reply)) = proposals.recv().await {
         let mut entries = Vec::new();
         let mut waiting = Vec::new();
         let mut bytes = 0;
-        let mut next = Some((entry, told));
-        while let Some((entry, told)) = next {
+        let mut next = Some((entry, reply));
+        while let Some((entry, reply)) = next {
             match size_of(&entry) {
                 // A cancelled proposal is skipped: no member has seen it.
-                _ if told.is_closed() => {}
+                _ if reply.is_closed() => {}
                 Ok(size) => {
                     bytes += size;
                     entries.push(entry);
-                    waiting.push(told);
+                    waiting.push(reply);
                 }
                 // The caller may be gone.
-                Err(error) => drop(told.send(Err(error))),
+                Err(error) => drop(reply.send(Err(error))),
             }
             next = if bytes < MAX_BYTES { proposals.try_recv().ok() } else { None };
         }
@@ -100,13 +100,13 @@ async fn write_all(
             }
             Err(error) => Err(error),
         };
-        for (number, told) in waiting.into_iter().enumerate() {
+        for (number, reply) in waiting.into_iter().enumerate() {
             let one = written.as_ref().map_err(Clone::clone).and_then(|outcomes| {
                 let outcome = outcomes.get(number).ok_or(ProposeError::Unknown)?;
                 Ok(outcome.clone()?)
             });
             // The caller may be gone.
-            drop(told.send(one));
+            drop(reply.send(one));
         }
     }
 }
@@ -157,8 +157,8 @@ impl ReadIndexBatcher {
     /// Returns the index of an entry no older than this call; `None` if this node no longer leads
     /// (Ongaro, 2014, section 6.4).
     pub(crate) async fn index(&self) -> Option<u64> {
-        let (told, index) = oneshot::channel();
-        self.queue.send(told).await.ok()?;
+        let (sender, index) = oneshot::channel();
+        self.queue.send(sender).await.ok()?;
         index.await.ok()
     }
 }

@@ -27,22 +27,22 @@ impl LearnerAcks {
     /// disk, and less than the detection of a dead machine.
     const PATIENCE: Duration = Duration::from_secs(1);
 
-    pub(super) fn new(raft: &Raft, around: watch::Receiver<MembershipSnapshot>) -> Self {
-        Self { metrics: raft.metrics(), membership: around, lagging: BTreeSet::new() }
+    pub(super) fn new(raft: &Raft, membership: watch::Receiver<MembershipSnapshot>) -> Self {
+        Self { metrics: raft.metrics(), membership, lagging: BTreeSet::new() }
     }
 
     /// Waits until every reachable learner has the entry at `index` on disk.
     pub(super) async fn made(&mut self, index: u64, timing: &Timing) {
-        let Self { metrics, membership: around, lagging: late } = self;
+        let Self { metrics, membership, lagging: late } = self;
         let lacking = |metrics: &Metrics, late: &BTreeSet<RaftId>| {
             let members = metrics.membership_config.membership();
             if members.voter_ids().count() != 1 {
                 return BTreeSet::new();
             }
-            let around = around.borrow();
+            let membership = membership.borrow();
             let learners = members.learner_ids().filter(|id| {
                 let node = members.get_node(id).map(|peer| peer.node());
-                let there = node.is_some_and(|node| around.alive.contains(&node));
+                let there = node.is_some_and(|node| membership.alive.contains(&node));
                 there && !late.contains(id) && matched(metrics, *id) < index
             });
             learners.collect::<BTreeSet<RaftId>>()

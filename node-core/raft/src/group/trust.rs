@@ -27,16 +27,17 @@ impl StewardHistory {
     fn admit(
         &self,
         me: NodeId,
-        around: &MembershipSnapshot,
+        membership: &MembershipSnapshot,
         node: NodeId,
         keys: &BTreeSet<String>,
     ) -> bool {
         let now = Instant::now();
         let mut seen = self.0.lock();
-        seen.retain(|(before, until)| before != around && now.duration_since(*until) < GRACE);
-        seen.push((around.clone(), now));
-        let is_steward =
-            |key: &String| seen.iter().any(|(around, _)| around.steward(me, key) == Some(node));
+        seen.retain(|(before, until)| before != membership && now.duration_since(*until) < GRACE);
+        seen.push((membership.clone(), now));
+        let is_steward = |key: &String| {
+            seen.iter().any(|(membership, _)| membership.steward(me, key) == Some(node))
+        };
         keys.iter().all(is_steward)
     }
 }
@@ -45,7 +46,7 @@ impl RaftGroup {
     /// As the leader, compares the assertions of a request with the data of this node: the nodes
     /// and owners of the agents, and the steward of the reported work.
     pub(crate) async fn check_reporter(&self, entry: &ProposalEntry) -> Result<(), ProposeError> {
-        let keys = self.state.read(|agreed| entry.proposal.steward_keys(entry.actor, agreed));
+        let keys = self.state.read(|state| entry.proposal.steward_keys(entry.actor, state));
         let is_steward = keys.is_empty()
             || self.stewards.admit(self.me, &self.membership.borrow(), entry.actor, &keys);
         if !is_steward {
@@ -80,8 +81,8 @@ impl RaftGroup {
         else {
             return true;
         };
-        let known = |agreed: &ClusterState| {
-            let session = agreed.sessions().get(*session)?;
+        let known = |state: &ClusterState| {
+            let session = state.sessions().get(*session)?;
             Some((session.call_key(round), session.places.clone()))
         };
         // The cluster state rejects answers to an unknown session.
@@ -89,8 +90,10 @@ impl RaftGroup {
         heard.iter().all(|heard| {
             let ParticipantAnswer::Word { node, epoch, .. } = heard.said else { return true };
             // A participant may have stopped or moved since its answer.
-            let seat = Some(AgentInstance { node, epoch });
-            let took_part = |place: &Participant| place.agent == heard.agent && place.seat == seat;
+            let instance = Some(AgentInstance { node, epoch });
+            let took_part = |participant: &Participant| {
+                participant.agent == heard.agent && participant.seat == instance
+            };
             (self.runs(&heard.agent, node) || places.iter().any(took_part))
                 && heard.is_attested(entry.actor, &key)
         })

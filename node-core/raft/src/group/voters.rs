@@ -67,9 +67,9 @@ impl MembershipSnapshot {
     /// Returns the live members without observers, as the node `me` sees them.
     pub fn able_members(&self, me: NodeId) -> impl Iterator<Item = NodeId> {
         let up = move |node: &NodeId| *node == me || self.alive.contains(node);
-        let able =
+        let eligible =
             self.members.iter().filter(move |(node, role)| up(node) && **role != Role::Observer);
-        able.map(|(node, _)| *node)
+        eligible.map(|(node, _)| *node)
     }
 }
 
@@ -264,11 +264,11 @@ impl VoterReconciler {
 
     /// Founds the Raft group, if this node founded the cluster and no other member has a group.
     async fn found(&mut self, group: &RaftGroup) {
-        let around = group.membership.borrow().clone();
+        let membership = group.membership.borrow().clone();
         let others: Vec<NodeId> =
-            around.members.keys().copied().filter(|node| *node != group.me).collect();
-        let all_up = others.iter().all(|node| around.alive.contains(node));
-        if !around.founder || !all_up || !self.is_query_due() {
+            membership.members.keys().copied().filter(|node| *node != group.me).collect();
+        let all_up = others.iter().all(|node| membership.alive.contains(node));
+        if !membership.founder || !all_up || !self.is_query_due() {
             return;
         }
         for node in others {
@@ -296,14 +296,14 @@ impl VoterReconciler {
     /// Records the start of each member's uptime with a complete log, or of its absence.
     fn update_uptimes(&mut self, group: &RaftGroup, metrics: &Metrics) {
         let now = Instant::now();
-        let around = group.membership.borrow();
+        let membership = group.membership.borrow();
         let last = metrics.last_log_index.unwrap_or(0);
         let mut there = BTreeSet::new();
         let leavers = std::mem::take(&mut *group.leavers());
         self.healthy.retain(|id, _| !leavers.contains(id));
         for (id, peer) in metrics.membership_config.membership().nodes() {
             there.insert(*id);
-            let up = *id == group.id || around.alive.contains(&peer.node());
+            let up = *id == group.id || membership.alive.contains(&peer.node());
             if up {
                 self.missing.remove(id);
             } else {
@@ -330,7 +330,7 @@ impl VoterReconciler {
         if let [_, .., wanted] = members.get_joint_config().as_slice() {
             return Some(ChangeMembers::ReplaceAllVoters(wanted.clone()));
         }
-        let around = group.membership.borrow().clone();
+        let membership = group.membership.borrow().clone();
         let voters: BTreeSet<RaftId> = members.voter_ids().collect();
         let nodes: BTreeMap<RaftId, NodeId> =
             members.nodes().map(|(id, peer)| (*id, peer.node())).collect();
@@ -343,7 +343,7 @@ impl VoterReconciler {
         let gone = |id: &RaftId| {
             nodes.get(id).is_none_or(|node| {
                 let renumbered = self.reported_ids.get(node).is_some_and(|number| number != id);
-                !around.members.contains_key(node) || renumbered
+                !membership.members.contains_key(node) || renumbered
             })
         };
         let strangers: BTreeSet<RaftId> =
@@ -362,11 +362,11 @@ impl VoterReconciler {
             .copied()
             .collect();
         let is_portable =
-            |id: &RaftId| nodes.get(id).is_some_and(|node| around.portable.contains(node));
+            |id: &RaftId| nodes.get(id).is_some_and(|node| membership.portable.contains(node));
         // Fixed computers first, then the longest uptime.
         spares.sort_by_key(|id| (is_portable(id), self.healthy.get(id).copied()));
         let lost = voters.iter().find(|id| gone(id) || since(&self.missing, id, absence)).copied();
-        let wanted = voters_for(around.members.len());
+        let wanted = voters_for(membership.members.len());
         let mut chosen = voters.clone();
         match (lost, spares.first()) {
             (Some(lost), Some(spare)) => {
@@ -436,7 +436,7 @@ impl VoterReconciler {
         self.checked_revision = revision;
         let now = Instant::now();
         let (running, _) =
-            group.read_local(|agreed| agreed.coordination().leases().collect::<BTreeMap<_, _>>());
+            group.read_local(|state| state.coordination().leases().collect::<BTreeMap<_, _>>());
         let mut leases = group.leases();
         leases.retain(|lease, _| running.contains_key(lease));
         for (lease, span) in running {
@@ -480,8 +480,8 @@ impl VoterReconciler {
             group.leases().iter().filter(ended).map(|(lease, _)| lease.clone()).collect();
         // A lost node may have had a thousand exclusive agents: one commit ends all their leases.
         let ends = over.into_iter().map(|ActiveLease { lock, token, renewed }| async move {
-            let act = CoordinationCommand::Expire { lock, token, renewed };
-            if let Err(error) = group.propose(act, None, Self::ASK_TIMEOUT).await {
+            let command = CoordinationCommand::Expire { lock, token, renewed };
+            if let Err(error) = group.propose(command, None, Self::ASK_TIMEOUT).await {
                 tracing::debug!(%error, "the end of a lease was not said");
             }
         });
@@ -491,9 +491,9 @@ impl VoterReconciler {
 
 /// Nodes with queued requests that `which` selects.
 fn waiting(group: &RaftGroup, which: impl Fn(&LeaseHolder, u64) -> bool) -> BTreeSet<NodeId> {
-    let look = |agreed: &ClusterState| {
+    let look = |state: &ClusterState| {
         let waiting =
-            agreed.coordination().waiting().filter(|(holder, since)| which(holder, *since));
+            state.coordination().waiting().filter(|(holder, since)| which(holder, *since));
         waiting.map(|(holder, _)| holder.node).collect()
     };
     group.read_local(look).0

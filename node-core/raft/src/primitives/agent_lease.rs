@@ -30,16 +30,16 @@ impl Primitives {
     pub fn agent_lease(&self, name: &Name) -> Option<AgentLeaseView> {
         let group = self.group().ok()?;
         let lock = LockKey { kind: LockKind::Agent, name: name.clone() };
-        let (hold, _) = group.read_local(|agreed| {
-            let seats = agreed.coordination().lock_state(&lock)?;
-            seats.leases.first().cloned()
+        let (lease, _) = group.read_local(|state| {
+            let lock_state = state.coordination().lock_state(&lock)?;
+            lock_state.leases.first().cloned()
         });
-        let hold = hold?;
-        let lease = ActiveLease { lock, token: hold.token, renewed: hold.renewed };
+        let held_lease = lease?;
+        let lease = ActiveLease { lock, token: held_lease.token, renewed: held_lease.renewed };
         Some(AgentLeaseView {
-            node: hold.holder.node,
-            token: hold.token,
-            lease_ms: millis(hold.lease),
+            node: held_lease.holder.node,
+            token: held_lease.token,
+            lease_ms: millis(held_lease.lease),
             remaining_ms: group.remaining_lease(&lease).map(millis),
         })
     }

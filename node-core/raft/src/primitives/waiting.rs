@@ -76,21 +76,21 @@ impl Primitives {
         let Acquire { lock, session, permits, lease, wait, key } = asked;
         let deadline = Instant::now() + wait;
         let holder = self.holder(session);
-        let act = |wait| CoordinationCommand::Acquire {
+        let command = |wait| CoordinationCommand::Acquire {
             lock: lock.clone(),
             holder: holder.clone(),
             permits,
             lease,
             wait,
         };
-        let done = self.propose_with_timeout(act(!wait.is_zero()), key.clone(), wait).await?;
+        let done = self.propose_with_timeout(command(!wait.is_zero()), key.clone(), wait).await?;
         if let CoordinationResponse::Held { token } = done {
             return Ok(token);
         }
         let CoordinationResponse::Waits { asked, .. } = done else {
             return Err(ProposeError::Unknown);
         };
-        let withdraw_request = |gone| CoordinationCommand::StepBack {
+        let withdraw_request = |gone| CoordinationCommand::Withdraw {
             lock: lock.clone(),
             holder: holder.clone(),
             asked,
@@ -110,7 +110,7 @@ impl Primitives {
         if let CoordinationResponse::Held { token } = left {
             return Ok(token);
         }
-        let done = self.propose(act(false), key).await?;
+        let done = self.propose(command(false), key).await?;
         if let CoordinationResponse::Held { token } = done {
             Ok(token)
         } else {
@@ -130,10 +130,10 @@ impl Primitives {
         let Arrive { barrier, session, parties, wait, key } = asked;
         let deadline = Instant::now() + wait;
         let party = self.holder(session);
-        let act =
+        let command =
             CoordinationCommand::Arrive { barrier: barrier.clone(), party: party.clone(), parties };
-        let agreed = self.propose_with_timeout(act, key, wait).await?;
-        let CoordinationResponse::Arrived { generation, .. } = agreed else {
+        let response = self.propose_with_timeout(command, key, wait).await?;
+        let CoordinationResponse::Arrived { generation, .. } = response else {
             return Err(ProposeError::Unknown);
         };
         let leave = |cause| CoordinationCommand::Leave {
@@ -172,9 +172,11 @@ impl Primitives {
         wait: Duration,
     ) -> Result<(Option<LockState>, u64), ProposeError> {
         let changed = |state: &Coordination| {
-            let seats = state.lock_state(lock);
-            let token = seats.and_then(|seats| seats.leases.first()).map(|hold| hold.token);
-            (token != known).then(|| seats.cloned())
+            let lock_state = state.lock_state(lock);
+            let token = lock_state
+                .and_then(|lock_state| lock_state.leases.first())
+                .map(|lease| lease.token);
+            (token != known).then(|| lock_state.cloned())
         };
         match self.until(Instant::now() + wait, known.unwrap_or(0), changed).await? {
             Some(changed) => Ok(changed),
@@ -218,7 +220,7 @@ impl Primitives {
         let group = self.open_group().await?;
         let mut revision = group.revision();
         let check = || {
-            let (found, at) = group.read_local(|agreed| look(agreed.coordination()));
+            let (found, at) = group.read_local(|state| look(state.coordination()));
             found.filter(|_| at >= since).map(|found| (found, at))
         };
         loop {
@@ -241,31 +243,31 @@ impl Primitives {
 /// Withdraws a waiting request when its future is dropped.
 struct WithdrawOnDrop<'a> {
     node: &'a Primitives,
-    act: Option<CoordinationCommand>,
+    command: Option<CoordinationCommand>,
 }
 
 impl<'a> WithdrawOnDrop<'a> {
     /// Time limit for retries of the withdrawal: other requests wait in the queue behind this one.
-    const PATIENCE: Duration = Duration::from_mins(1);
+    const WITHDRAW_TIMEOUT: Duration = Duration::from_mins(1);
     const PAUSE: Duration = Duration::from_millis(500);
 
-    fn new(node: &'a Primitives, act: CoordinationCommand) -> Self {
-        Self { node, act: Some(act) }
+    fn new(node: &'a Primitives, command: CoordinationCommand) -> Self {
+        Self { node, command: Some(command) }
     }
 
     /// Disarms the withdrawal.
     fn disarm(mut self) {
-        self.act = None;
+        self.command = None;
     }
 }
 
 impl Drop for WithdrawOnDrop<'_> {
     fn drop(&mut self) {
-        if let Some(act) = self.act.take() {
+        if let Some(command) = self.command.take() {
             let node = self.node.clone();
             self.node.consensus.tasks.spawn(async move {
-                let deadline = Instant::now() + Self::PATIENCE;
-                while let Err(error) = node.propose(act.clone(), None).await {
+                let deadline = Instant::now() + Self::WITHDRAW_TIMEOUT;
+                while let Err(error) = node.propose(command.clone(), None).await {
                     tracing::debug!(%error, "one that waits no more could not say so");
                     if matches!(error, ProposeError::Refused(_)) || Instant::now() > deadline {
                         break;
@@ -278,6 +280,6 @@ impl Drop for WithdrawOnDrop<'_> {
 }
 
 /// Returns the fencing token of `holder`, if any.
-fn token_of(seats: Option<&LockState>, holder: &LeaseHolder) -> Option<u64> {
-    seats?.leases.iter().find(|hold| hold.holder == *holder).map(|hold| hold.token)
+fn token_of(lock_state: Option<&LockState>, holder: &LeaseHolder) -> Option<u64> {
+    lock_state?.leases.iter().find(|lease| lease.holder == *holder).map(|lease| lease.token)
 }

@@ -113,7 +113,7 @@ async fn store(ballast: usize) -> (TempDir, Held) {
     let (disk, _) = LogDisk::open(&path).await.unwrap();
     for step in 0..STEPS {
         let mut writes = job(step);
-        writes.push(LogWrite::Fact("ballast", vec![7; ballast]));
+        writes.push(LogWrite::Meta("ballast", vec![7; ballast]));
         disk.write_durable(writes).await.unwrap();
     }
     disk.close().await;

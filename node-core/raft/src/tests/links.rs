@@ -20,7 +20,7 @@ use crate::{
     RaftTransport,
     calls::RaftCalls,
     disk::{LoadedLog, LogDisk, LogJob, Medium},
-    network::{HEARD, RaftLinks, RaftPeer},
+    network::{RECENT_ACK_WINDOW, RaftLinks, RaftPeer},
     packet::{RaftPacket, RaftResponse},
     types::{LogEntry, LogId, RaftNode, Types, Vote},
 };
@@ -36,7 +36,7 @@ async fn follower_that_answered_recently_receives_the_commit_index() {
         (append(1, true, 0), Duration::ZERO),
         (append(1, false, 1), Duration::ZERO),
         (append(1, false, 1), Duration::ZERO),
-        (append(2, true, 1), HEARD),
+        (append(2, true, 1), RECENT_ACK_WINDOW),
         (append(2, false, 2), Duration::ZERO),
     ] {
         let answer = link.append_entries(request, option.clone()).await.unwrap();
@@ -60,7 +60,7 @@ async fn consecutive_appends_carry_the_commit_index() {
             tokio::time::advance(Duration::from_micros(200)).await;
         }
     }
-    tokio::time::sleep(HEARD).await;
+    tokio::time::sleep(RECENT_ACK_WINDOW).await;
 
     let sent = line.sent.lock().unwrap().join(" ");
     assert_eq!(sent, "ask tell ask ask ask ask tell");

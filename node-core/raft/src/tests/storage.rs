@@ -105,7 +105,7 @@ async fn store_whose_process_was_killed_between_writes_holds_all_of_them() {
         let mut writes = job(step);
         // Size of a snapshot, so that several tables are written.
         let ballast = vec![u8::try_from(step).unwrap(); 300_000];
-        writes.push(LogWrite::Fact("ballast", ballast));
+        writes.push(LogWrite::Meta("ballast", ballast));
         held.take_in(&writes);
         disk.write_durable(writes).await.unwrap();
         assert_eq!(open_copy(&path, None).await.1, held, "step {step}");
@@ -146,7 +146,7 @@ async fn restarted_leader_does_not_resume_leading() {
     let path = folder.path().join("group");
     let (disk, loaded) = LogDisk::open(&path).await.unwrap();
     let led = wire::to_bytes(&Vote::new_committed(3, loaded.id)).unwrap();
-    disk.write_durable(vec![LogWrite::Fact(LogDisk::VOTE, led)]).await.unwrap();
+    disk.write_durable(vec![LogWrite::Meta(LogDisk::VOTE, led)]).await.unwrap();
     disk.close().await;
 
     let (disk, mut loaded) = LogDisk::open(&path).await.unwrap();
@@ -162,7 +162,7 @@ async fn store_of_another_format_is_refused_and_left_unchanged() {
     let path = folder.path().join("group");
     let (disk, _) = LogDisk::open(&path).await.unwrap();
     let newer = wire::to_bytes(&77_u32).unwrap();
-    disk.write_durable(vec![LogWrite::Fact(LogDisk::FORMAT, newer)]).await.unwrap();
+    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, newer)]).await.unwrap();
     disk.close().await;
     let before = written(&journal(&path));
 
@@ -204,13 +204,13 @@ impl Held {
                 }
                 LogWrite::Truncate(from) => drop(self.entries.split_off(from)),
                 LogWrite::Purge(upto) => self.entries = self.entries.split_off(&(upto + 1)),
-                LogWrite::Fact(key, bytes) if *key == LogDisk::VOTE => {
+                LogWrite::Meta(key, bytes) if *key == LogDisk::VOTE => {
                     self.vote = Some(wire::from_bytes(bytes).unwrap());
                 }
-                LogWrite::Fact(key, bytes) if *key == LogDisk::PURGED => {
+                LogWrite::Meta(key, bytes) if *key == LogDisk::PURGED => {
                     self.purged = Some(wire::from_bytes(bytes).unwrap());
                 }
-                LogWrite::Fact(..) => {}
+                LogWrite::Meta(..) => {}
             }
         }
     }
@@ -231,13 +231,13 @@ pub(super) fn job(step: u64) -> Vec<LogWrite> {
     };
     let first = step / 4 * 5;
     match step % 4 {
-        0 => vec![LogWrite::Fact(LogDisk::VOTE, wire::to_bytes(&Vote::new(step, 1)).unwrap())],
+        0 => vec![LogWrite::Meta(LogDisk::VOTE, wire::to_bytes(&Vote::new(step, 1)).unwrap())],
         1 => (first..first + 5).map(entry).collect(),
         2 => vec![LogWrite::Truncate(first + 3), entry(first + 3), entry(first + 4)],
         _ => {
             let upto = first.saturating_sub(7);
             let purged = wire::to_bytes(&log_id(upto)).unwrap();
-            vec![LogWrite::Fact(LogDisk::PURGED, purged), LogWrite::Purge(upto)]
+            vec![LogWrite::Meta(LogDisk::PURGED, purged), LogWrite::Purge(upto)]
         }
     }
 }

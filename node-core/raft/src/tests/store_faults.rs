@@ -140,7 +140,7 @@ async fn store_of_a_later_format_is_not_quarantined() {
     let path = folder.path().join(CLUSTER.to_string());
     let (disk, _) = LogDisk::open(&path).await.unwrap();
     let later = wire::to_bytes(&99_u32).unwrap();
-    disk.write_durable(vec![LogWrite::Fact(LogDisk::FORMAT, later)]).await.unwrap();
+    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, later)]).await.unwrap();
     disk.close().await;
 
     let node = open(&folder, 2);

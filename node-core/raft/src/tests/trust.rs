@@ -30,7 +30,7 @@ async fn member_reports_only_on_its_own_agents_and_work() {
     let say = || -> Proposal {
         let agent = name(&format!("on-{victim}"));
         let word = "1".to_owned();
-        sessions::SessionCommand::Say { session: 1, round: None, agent, epoch: Epoch(9), word }
+        sessions::SessionCommand::Answer { session: 1, round: None, agent, epoch: Epoch(9), word }
             .into()
     };
     let around = site.around[&leader].borrow().clone();
@@ -95,7 +95,7 @@ async fn steward_passes_on_no_answer_without_the_signature_of_its_node() {
     let hear = async |agent: &Name, node: usize| {
         let word = r#"{"option":"approve"}"#.to_owned();
         let said = ParticipantAnswer::Word { epoch: Epoch(1), node: id(node), word, seal: None };
-        let heard = vec![ParticipantResponse { agent: agent.clone(), said }];
+        let heard = vec![ParticipantResponse { agent: agent.clone(), answer: said }];
         group
             .propose(sessions::SessionCommand::Hear { session, round: 1, heard }, None, PATIENCE)
             .await

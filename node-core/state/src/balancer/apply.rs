@@ -33,41 +33,41 @@ impl Tasks {
     /// See [`TaskError`].
     pub fn apply(
         &mut self,
-        mark: ApplyContext,
-        act: TaskCommand,
+        context: ApplyContext,
+        command: TaskCommand,
         bills: &mut Vec<TaskBill>,
     ) -> Result<TaskResponse, TaskError> {
-        match act {
-            TaskCommand::Submit(tasks) => self.submit(mark, tasks, bills),
+        match command {
+            TaskCommand::Submit(tasks) => self.submit(context, tasks, bills),
             TaskCommand::Assign { choices, most } => {
-                let begun = choices.into_iter().filter(|choice| self.assign(mark, choice, most));
+                let begun = choices.into_iter().filter(|choice| self.assign(context, choice, most));
                 Ok(TaskResponse::Moved(count(begun.count())))
             }
             TaskCommand::Settle(ends) => {
-                let settle = |end| self.apply_settlement(mark.clock, end, bills);
+                let settle = |end| self.apply_settlement(context.clock, end, bills);
                 let ended = ends.into_iter().filter_map(settle);
                 Ok(TaskResponse::Moved(count(ended.count())))
             }
-            TaskCommand::Cancel(ids) => self.cancel(mark.clock, ids, bills),
+            TaskCommand::Cancel(ids) => self.cancel(context.clock, ids, bills),
             TaskCommand::Withdraw { tasks, session } => {
                 let own = |task: &Task| {
-                    task.by == mark.by
+                    task.by == context.by
                         && session
                             .as_ref()
                             .is_none_or(|of| task.wanted.session.as_ref() == Some(of))
                 };
                 match tasks.iter().find(|id| self.get(**id).is_some_and(|task| !own(task))) {
                     Some(task) => Err(TaskError::NotSubmitter { task: *task }),
-                    None => self.cancel(mark.clock, tasks, bills),
+                    None => self.cancel(context.clock, tasks, bills),
                 }
             }
             TaskCommand::Expire(ids) => {
-                let expired = ids.into_iter().filter(|id| self.expire(mark.clock, *id, bills));
+                let expired = ids.into_iter().filter(|id| self.expire(context.clock, *id, bills));
                 Ok(TaskResponse::Moved(count(expired.count())))
             }
             TaskCommand::Choose { queue, strategy } => self.choose(queue, strategy),
             TaskCommand::Enter(entered) => {
-                self.enter(mark, entered);
+                self.enter(context, entered);
                 Ok(TaskResponse::Moved(0))
             }
         }
@@ -119,16 +119,17 @@ impl Tasks {
 
     fn submit(
         &mut self,
-        mark: ApplyContext,
+        context: ApplyContext,
         tasks: Vec<NewTask>,
         bills: &mut Vec<TaskBill>,
     ) -> Result<TaskResponse, TaskError> {
         self.check(&tasks)?;
-        let is_foreign = |queue: &Queue| queue.job().is_some_and(|job| !job.is_from(mark.by));
+        let is_foreign = |queue: &Queue| queue.job().is_some_and(|job| !job.is_from(context.by));
         if tasks.iter().any(|task| is_foreign(&task.queue)) {
             return Err(TaskError::InvalidField { field: "capabilities".to_owned() });
         }
-        let ids: Vec<u64> = tasks.into_iter().map(|task| self.accept(mark, task, bills)).collect();
+        let ids: Vec<u64> =
+            tasks.into_iter().map(|task| self.accept(context, task, bills)).collect();
         Ok(TaskResponse::submitted(&ids))
     }
 
@@ -171,21 +172,21 @@ impl Tasks {
         Ok(())
     }
 
-    fn accept(&mut self, mark: ApplyContext, wanted: NewTask, bills: &mut Vec<TaskBill>) -> u64 {
+    fn accept(&mut self, context: ApplyContext, wanted: NewTask, bills: &mut Vec<TaskBill>) -> u64 {
         let id = self.next_id();
         self.last = id;
         bills.extend(wanted.pay.clone().map(|pay| TaskBill::Hold { task: id, pay }));
         let span = |ms: u64| ms.saturating_mul(1_000_000);
-        let expires = wanted.ttl_ms.map(|ms| mark.clock.saturating_add(span(ms)));
+        let expires = wanted.ttl_ms.map(|ms| context.clock.saturating_add(span(ms)));
         if let Some(expires) = expires {
             self.expiries.insert((expires, id));
         }
         let state = TaskState::Queued { not_before: 0, last: None };
         let task = Task {
             wanted,
-            by: mark.by,
-            at: mark.at,
-            accepted: mark.clock,
+            by: context.by,
+            at: context.at,
+            accepted: context.clock,
             expires,
             attempt: 0,
             failures: 0,
@@ -203,34 +204,33 @@ impl Tasks {
     }
 
     /// Starts the attempt; returns `false` if the assignment is inadmissible.
-    fn assign(&mut self, mark: ApplyContext, choice: &TaskAssignment, most: u32) -> bool {
+    fn assign(&mut self, context: ApplyContext, choice: &TaskAssignment, most: u32) -> bool {
         let TaskAssignment { task: id, attempt, agent, price } = choice;
         let Some(task) = self.tasks.get(id) else { return false };
-        let ready =
-            matches!(task.state, TaskState::Queued { not_before, .. } if not_before <= mark.clock);
+        let ready = matches!(task.state, TaskState::Queued { not_before, .. } if not_before <= context.clock);
         let next = task.attempt.checked_add(1) == Some(*attempt);
-        let in_time = task.expires.is_none_or(|expires| mark.clock < expires);
+        let in_time = task.expires.is_none_or(|expires| context.clock < expires);
         let fair = match (&task.wanted.pay, price) {
             (Some(pay), Some(price)) => price.amount <= pay.max,
             (None, None) => true,
             (Some(_), None) | (None, Some(_)) => false,
         };
         let is_full = !task.wanted.queue.is_job() && self.record(agent).in_flight >= most;
-        let holder = task.lease_holder(mark.clock);
+        let holder = task.lease_holder(context.clock);
         let is_held = holder.is_some();
         let continues = holder == Some(agent);
         if !(ready && next && in_time && fair) || is_full || is_held && !continues {
             return false;
         }
-        self.remove_from_queue(*id, mark.clock);
+        self.remove_from_queue(*id, context.clock);
         if let Some(task) = self.tasks.get_mut(id) {
             (task.attempt, task.held_until) = (*attempt, 0);
             // The node has returned within its lease, so no attempt was lost.
             task.failures = task.failures.saturating_sub(continues.into());
             task.prices.extend(price.map(|price| (*attempt, price)));
         }
-        self.record_mut(agent).record_assignment(mark.clock);
-        self.add_to_queue(*id, TaskState::Running { agent: agent.clone(), since: mark.clock });
+        self.record_mut(agent).record_assignment(context.clock);
+        self.add_to_queue(*id, TaskState::Running { agent: agent.clone(), since: context.clock });
         true
     }
 

@@ -10,12 +10,12 @@ impl Tasks {
     /// Accepts an unpaid task, and returns its id.
     pub(crate) fn submit_one(
         &mut self,
-        mark: ApplyContext,
+        context: ApplyContext,
         task: NewTask,
     ) -> Result<u64, TaskError> {
         let id = self.next_id();
         // Without a payment, no ledger operation follows.
-        self.apply(mark, TaskCommand::Submit(vec![task]), &mut Vec::new())?;
+        self.apply(context, TaskCommand::Submit(vec![task]), &mut Vec::new())?;
         Ok(id)
     }
 

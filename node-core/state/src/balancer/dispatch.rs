@@ -90,22 +90,23 @@ impl Dispatcher {
         Self { chance: RandomSource::new(seed), pools: BTreeMap::new(), carried: BTreeMap::new() }
     }
 
-    /// Returns the actions due at `clock`, for the queues in `able`: these belong to this node.
+    /// Returns the actions due at `clock`, for the queues in `candidates`: these belong to this node.
     pub fn round(
         &mut self,
         tasks: &Tasks,
         clock: u64,
-        able: &BTreeMap<Queue, Vec<TaskCandidate>>,
+        candidates: &BTreeMap<Queue, Vec<TaskCandidate>>,
         limits: LoadLimits,
     ) -> DispatchRound {
         let mut round = DispatchRound::default();
         self.drop_ended(tasks, &mut round);
-        self.pools.retain(|queue, _| able.contains_key(queue));
-        let mine = |id: &u64| tasks.get(*id).is_some_and(|t| able.contains_key(&t.wanted.queue));
+        self.pools.retain(|queue, _| candidates.contains_key(queue));
+        let mine =
+            |id: &u64| tasks.get(*id).is_some_and(|t| candidates.contains_key(&t.wanted.queue));
         round.expired = tasks.expired(clock).filter(mine).take(Tasks::MAX_SUBMISSION).collect();
         round.again = tasks.expiries().find(|(_, id)| mine(id)).map(|(at, _)| at);
-        for (queue, agents) in able {
-            let there = agents.iter().map(|able| (&able.agent, able)).collect();
+        for (queue, agents) in candidates {
+            let there = agents.iter().map(|candidates| (&candidates.agent, candidates)).collect();
             self.start_assigned(tasks, queue, &mut round);
             self.refresh(tasks, clock, queue, &there, limits);
             self.choose(tasks, clock, queue, &there, &mut round);
@@ -166,9 +167,9 @@ impl Dispatcher {
         pool.set_rules(kind, limits);
         pool.retain(|name| there.contains_key(name));
         let others = tasks.jobs_of_other_classes(queue);
-        for able in there.values() {
-            let worker = worker(tasks, clock, able).beside(others.get(&able.agent));
-            pool.set(&able.agent, worker);
+        for candidates in there.values() {
+            let worker = worker(tasks, clock, candidates).beside(others.get(&candidates.agent));
+            pool.set(&candidates.agent, worker);
         }
     }
 
@@ -201,18 +202,18 @@ impl Dispatcher {
             match choice(pool, &mut self.chance, task) {
                 Ok((agent, amount)) => {
                     let attempt = task.attempt.saturating_add(1);
-                    let node = there.get(&agent).map(|able| able.node);
+                    let node = there.get(&agent).map(|candidates| candidates.node);
                     let price = node.zip(amount).map(|(to, amount)| Price { to, amount });
                     round.choices.push(TaskAssignment { task: id, attempt, agent, price });
                 }
                 // Later tasks may pay more, or accept the agent that this task rejects.
-                Err(why)
-                    if task.prefers.is_some() || matches!(why, NoCandidate::TooDear { .. }) =>
+                Err(error)
+                    if task.prefers.is_some() || matches!(error, NoCandidate::TooDear { .. }) =>
                 {
-                    round.stuck.entry(queue.clone()).or_insert(why);
+                    round.stuck.entry(queue.clone()).or_insert(error);
                 }
-                Err(why) => {
-                    round.stuck.insert(queue.clone(), why);
+                Err(error) => {
+                    round.stuck.insert(queue.clone(), error);
                     return;
                 }
             }
@@ -223,7 +224,7 @@ impl Dispatcher {
 /// Selects an agent, and the price if the task pays.
 pub(super) fn choice(
     pool: &mut Pool,
-    chance: &mut RandomSource,
+    random: &mut RandomSource,
     task: &Task,
 ) -> Result<(Name, Option<Credits>), NoCandidate> {
     let last = match &task.prefers {
@@ -234,36 +235,36 @@ pub(super) fn choice(
         Some(Preference::Other(agent)) => Some(agent),
         None => None,
     };
-    pool.without(&task.unable, last, |pool| any(pool, chance, task))
+    pool.without(&task.unable, last, |pool| any(pool, random, task))
 }
 
 fn any(
     pool: &mut Pool,
-    chance: &mut RandomSource,
+    random: &mut RandomSource,
     task: &Task,
 ) -> Result<(Name, Option<Credits>), NoCandidate> {
     match &task.wanted.pay {
         Some(pay) => pool.award(pay.max).map(|(agent, price)| (agent, Some(price))),
-        None => Ok((pool.choose(chance)?, None)),
+        None => Ok((pool.choose(random)?, None)),
     }
 }
 
 /// Combines the statistics of the log with the report of the agent's node.
 #[must_use]
-pub fn worker(tasks: &Tasks, clock: u64, able: &TaskCandidate) -> AgentWorker {
+pub fn worker(tasks: &Tasks, clock: u64, candidates: &TaskCandidate) -> AgentWorker {
     /// Time horizon of extra tasks at an agent, in microseconds: a fast agent need not wait for the
     /// Raft group after each task, and no task waits long behind others.
     const EXTRA_TASK_HORIZON_US: u64 = 250_000;
-    let record = tasks.record(&able.agent);
+    let record = tasks.record(&candidates.agent);
     let soon = record.pace.tasks_within(EXTRA_TASK_HORIZON_US);
     AgentWorker {
         in_flight: record.in_flight,
         latency_us: record.latency.map(|latency| latency.value(clock)),
         pace_us: record.interval_us(clock),
-        extra: able.extra,
-        node_load: able.node_load,
-        bid: able.ask.map(|ask| Bid { node: able.node, ask }),
-        room: able.places.map(|places| places.saturating_add(soon)),
+        extra: candidates.extra,
+        node_load: candidates.node_load,
+        bid: candidates.ask.map(|ask| Bid { node: candidates.node, ask }),
+        room: candidates.places.map(|places| places.saturating_add(soon)),
     }
 }
 

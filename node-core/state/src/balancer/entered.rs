@@ -69,30 +69,30 @@ impl Tasks {
         }
     }
 
-    pub(super) fn enter(&mut self, mark: ApplyContext, entered: OverlayTasks) {
+    pub(super) fn enter(&mut self, context: ApplyContext, entered: OverlayTasks) {
         let OverlayTasks { base, last, clock, tasks } = entered;
         // A bound keeps the ids that follow from overflowing.
         self.last = self.last.max(last.min(u64::MAX / 2));
         for (id, task) in tasks.into_iter().filter(|(_, task)| task.wanted.pay.is_none()) {
-            let known = self.entered.get(&mark.by).copied().unwrap_or(0).max(base);
+            let known = self.entered.get(&context.by).copied().unwrap_or(0).max(base);
             if self.get(id).is_some_and(|there| there.is_same_submission(&task)) {
-                self.update_entered(mark, id, task);
+                self.update_entered(context, id, task);
             } else if known < id && id <= self.last {
-                self.entered.insert(mark.by, id);
+                self.entered.insert(context.by, id);
                 // The other node has assigned the id, too.
                 if self.tasks.contains_key(&id) {
                     self.last += 1;
-                    self.insert_entered(mark, self.last, renumbered(task, clock), clock);
+                    self.insert_entered(context, self.last, renumbered(task, clock), clock);
                 } else {
-                    self.insert_entered(mark, id, task, clock);
+                    self.insert_entered(context, id, task, clock);
                 }
             }
         }
     }
 
     /// Inserts a task that is new to the log; `clock` is that of the overlay.
-    fn insert_entered(&mut self, mark: ApplyContext, id: u64, task: Task, clock: u64) {
-        let accepted = mark.clock.saturating_sub(clock.saturating_sub(task.accepted));
+    fn insert_entered(&mut self, context: ApplyContext, id: u64, task: Task, clock: u64) {
+        let accepted = context.clock.saturating_sub(clock.saturating_sub(task.accepted));
         let lifetime = task.expires.map(|expires| expires.saturating_sub(task.accepted));
         let expires = lifetime.map(|lifetime| accepted.saturating_add(lifetime));
         self.expiries.extend(expires.map(|expires| (expires, id)));
@@ -104,24 +104,24 @@ impl Tasks {
         self.bytes.0 += queued.size();
         self.tasks.insert(id, queued);
         self.add_to_queue(id, state);
-        self.update_entered(mark, id, task);
+        self.update_entered(context, id, task);
     }
 
     /// Gives an open task the end or the attempt that it has in the overlay.
-    fn update_entered(&mut self, mark: ApplyContext, id: u64, entered: Task) {
+    fn update_entered(&mut self, context: ApplyContext, id: u64, entered: Task) {
         let is_open = |task: &&mut Task| !task.is_over() && task.wanted.pay.is_none();
         let Some(task) = self.tasks.get_mut(&id).filter(is_open) else { return };
-        let is_taken_over = entered.runs_on(mark.by) && !task.runs_on(mark.by);
+        let is_taken_over = entered.runs_on(context.by) && !task.runs_on(context.by);
         task.attempt = task.attempt.max(entered.attempt);
         if let TaskState::Over { ending, agent, at } = entered.state {
             let at = task.accepted.saturating_add(at.saturating_sub(entered.accepted));
             self.end(id, ending, agent, at, &mut Vec::new());
         } else if is_taken_over {
             task.held_until = 0;
-            let agent = Name::of_node(mark.by);
-            self.remove_from_queue(id, mark.clock);
-            self.record_mut(&agent).record_assignment(mark.clock);
-            self.add_to_queue(id, TaskState::Running { agent, since: mark.clock });
+            let agent = Name::of_node(context.by);
+            self.remove_from_queue(id, context.clock);
+            self.record_mut(&agent).record_assignment(context.clock);
+            self.add_to_queue(id, TaskState::Running { agent, since: context.clock });
         }
     }
 }

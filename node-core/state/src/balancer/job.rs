@@ -256,19 +256,19 @@ mod tests {
         let agent = Name::of_node(OWN);
         let places = Some(1);
         let node = TaskCandidate { agent, node: OWN, extra: 0, node_load: None, ask: None, places };
-        let mark = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
+        let context = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
         let mut tasks = Tasks::default();
         let mut begin_after_two_more = |parent: Option<u64>| -> Vec<u64> {
             let level = parent.map_or(0, |job| tasks.level_within(job));
             let job = NewTask::job_of_class(&spec, OWN, JobClass::Level(level)).unwrap();
             let submission = TaskCommand::Submit(vec![job.clone(), job]);
-            tasks.apply(mark, submission, &mut Vec::new()).unwrap();
+            tasks.apply(context, submission, &mut Vec::new()).unwrap();
             let queues = tasks.lines().map(|(queue, _)| (queue.clone(), vec![node.clone()]));
-            let able = queues.collect();
-            let round = Dispatcher::new(7).round(&tasks, 1, &able, LoadLimits::default());
+            let candidates = queues.collect();
+            let round = Dispatcher::new(7).round(&tasks, 1, &candidates, LoadLimits::default());
             let begun = round.choices.iter().map(|choice| choice.task).collect();
             let assign = TaskCommand::Assign { choices: round.choices, most: 1 };
-            tasks.apply(mark, assign, &mut Vec::new()).unwrap();
+            tasks.apply(context, assign, &mut Vec::new()).unwrap();
             begun
         };
 
@@ -285,16 +285,16 @@ mod tests {
         let agent = Name::of_node(OWN);
         let places = Some(1);
         let node = TaskCandidate { agent, node: OWN, extra: 0, node_load: None, ask: None, places };
-        let able = [&job, &run].map(|task| (task.queue.clone(), vec![node.clone()])).into();
-        let mark = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
+        let candidates = [&job, &run].map(|task| (task.queue.clone(), vec![node.clone()])).into();
+        let context = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
         let mut tasks = Tasks::default();
 
         let begun = [vec![job.clone(), job], vec![run]].map(|submitted| {
-            tasks.apply(mark, TaskCommand::Submit(submitted), &mut Vec::new()).unwrap();
-            let round = Dispatcher::new(7).round(&tasks, 1, &able, LoadLimits::default());
+            tasks.apply(context, TaskCommand::Submit(submitted), &mut Vec::new()).unwrap();
+            let round = Dispatcher::new(7).round(&tasks, 1, &candidates, LoadLimits::default());
             let begun: Vec<u64> = round.choices.iter().map(|choice| choice.task).collect();
             let assign = TaskCommand::Assign { choices: round.choices, most: 1 };
-            tasks.apply(mark, assign, &mut Vec::new()).unwrap();
+            tasks.apply(context, assign, &mut Vec::new()).unwrap();
             begun
         });
 
@@ -306,10 +306,10 @@ mod tests {
     fn timeout_is_shown_and_does_not_affect_job_identity() {
         let limited = JobSpec { timeout_ms: Some(5_000), ..JobSpec::default() };
         let jobs = [&JobSpec::default(), &limited].map(|spec| NewTask::job(spec, OWN).unwrap());
-        let mark = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
+        let context = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
         let mut tasks = Tasks::default();
 
-        tasks.apply(mark, TaskCommand::Submit(jobs.to_vec()), &mut Vec::new()).unwrap();
+        tasks.apply(context, TaskCommand::Submit(jobs.to_vec()), &mut Vec::new()).unwrap();
 
         assert_eq!(jobs[0].payload, jobs[1].payload);
         assert_eq!([1, 2].map(|id| tasks.job(id, 1).unwrap().spec), [JobSpec::default(), limited]);
@@ -325,26 +325,27 @@ mod tests {
             let places = Some(1);
             TaskCandidate { agent, node, extra: 0, node_load: None, ask: None, places }
         };
-        let able = [(job.queue.clone(), [1, 2, 3].map(candidate).to_vec())].into();
-        let mark = |second: u32| ApplyContext {
+        let candidates = [(job.queue.clone(), [1, 2, 3].map(candidate).to_vec())].into();
+        let context = |second: u32| ApplyContext {
             clock: u64::from(second) * 1_000_000_000,
             by: OWN,
             at: Wall(1),
         };
         let mut tasks = Tasks::default();
         let mut tried = BTreeSet::new();
-        tasks.apply(mark(0), TaskCommand::Submit(vec![job]), &mut Vec::new()).unwrap();
+        tasks.apply(context(0), TaskCommand::Submit(vec![job]), &mut Vec::new()).unwrap();
 
         for attempt in 1..=4 {
-            let mark = mark(attempt);
-            let round = Dispatcher::new(7).round(&tasks, mark.clock, &able, LoadLimits::default());
+            let context = context(attempt);
+            let round =
+                Dispatcher::new(7).round(&tasks, context.clock, &candidates, LoadLimits::default());
             let choices = round.choices;
             let end = AttemptEnd::Unable { reason: String::new() };
             let agent = choices[0].agent.clone();
             let settlement = Settlement { task: 1, attempt, agent: agent.clone(), end };
             let assign = TaskCommand::Assign { choices, most: 1 };
-            tasks.apply(mark, assign, &mut Vec::new()).unwrap();
-            tasks.apply(mark, TaskCommand::Settle(vec![settlement]), &mut Vec::new()).unwrap();
+            tasks.apply(context, assign, &mut Vec::new()).unwrap();
+            tasks.apply(context, TaskCommand::Settle(vec![settlement]), &mut Vec::new()).unwrap();
 
             assert_eq!(tried.insert(agent), attempt <= 3);
         }
@@ -354,18 +355,18 @@ mod tests {
     fn files_are_needed_until_their_jobs_have_ended() {
         let mut tasks = Tasks::default();
         let files = [1, 2].map(|byte| ContentId([byte; 32]));
-        let mark = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
+        let context = ApplyContext { clock: 1, by: OWN, at: Wall(1) };
         let job = |file| {
             let command = vec!["true".to_owned()];
             let spec = JobSpec { command, send: Some(file), ..JobSpec::default() };
             NewTask::job(&spec, OWN).unwrap()
         };
         let submission = TaskCommand::Submit(files.map(job).to_vec());
-        let ids = tasks.apply(mark, submission, &mut Vec::new()).unwrap().ids();
+        let ids = tasks.apply(context, submission, &mut Vec::new()).unwrap().ids();
         assert_eq!(tasks.job_inputs(OWN), files);
         assert!(tasks.job_inputs(OTHER).is_empty());
 
-        tasks.apply(mark, TaskCommand::Cancel(vec![ids[0]]), &mut Vec::new()).unwrap();
+        tasks.apply(context, TaskCommand::Cancel(vec![ids[0]]), &mut Vec::new()).unwrap();
 
         assert_eq!(tasks.job_inputs(OWN), files[1..]);
     }

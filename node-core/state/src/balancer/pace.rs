@@ -22,19 +22,19 @@ pub struct CompletionInterval {
 impl CompletionInterval {
     /// Number of completed tasks at which both sums are halved: the mean covers at least 16 tasks,
     /// and follows a change of speed after about 32.
-    const ENDS: u32 = 32;
+    const DECAY_SAMPLES: u32 = 32;
     /// Minimum number of completed tasks for a forecast: a single short task says little about the
     /// next.
-    const KNOWN: u32 = 8;
+    const MIN_SAMPLES: u32 = 8;
     /// Idle time after which an agent counts as twice as fast, in nanoseconds: a formerly slow
     /// agent is tried again after about a minute without tasks.
-    const FORGIVEN: u64 = 60_000_000_000;
+    const IDLE_HALF_LIFE: u64 = 60_000_000_000;
 
     /// Records the completion of a task that started at `since`.
     pub(super) fn done(&mut self, since: u64, clock: u64) {
         self.add_busy_time(since, clock, 0);
         self.done += 1;
-        if self.done >= Self::ENDS {
+        if self.done >= Self::DECAY_SAMPLES {
             self.busy_us /= 2;
             self.done /= 2;
         }
@@ -54,7 +54,7 @@ impl CompletionInterval {
             return None;
         }
         let mean = u128::from(self.busy_us / u64::from(self.done.max(1)));
-        let forgiven = u128::from(Self::FORGIVEN);
+        let forgiven = u128::from(Self::IDLE_HALF_LIFE);
         let left = mean * forgiven / (forgiven + u128::from(idle));
         Some(u64::try_from(left).unwrap_or(u64::MAX).max(1))
     }
@@ -63,7 +63,7 @@ impl CompletionInterval {
     /// enough tasks were measured.
     #[must_use]
     pub fn tasks_within(&self, span_us: u64) -> u32 {
-        if self.done < Self::KNOWN {
+        if self.done < Self::MIN_SAMPLES {
             return 0;
         }
         let mean = self.busy_us / u64::from(self.done);

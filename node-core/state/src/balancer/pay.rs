@@ -32,13 +32,13 @@ pub enum TaskBill {
 }
 
 impl Tasks {
-    /// Returns the holds that `act` would make if applied next.
+    /// Returns the holds that `command` would make if applied next.
     ///
     /// # Errors
     ///
     /// Same as [`Tasks::apply`], for a submission that pays.
-    pub fn claims(&self, act: &TaskCommand) -> Result<Vec<Pay>, TaskError> {
-        let TaskCommand::Submit(tasks) = act else { return Ok(Vec::new()) };
+    pub fn claims(&self, command: &TaskCommand) -> Result<Vec<Pay>, TaskError> {
+        let TaskCommand::Submit(tasks) = command else { return Ok(Vec::new()) };
         let claims: Vec<Pay> = tasks.iter().filter_map(|task| task.pay.clone()).collect();
         if !claims.is_empty() {
             self.check(tasks)?;

@@ -118,8 +118,8 @@ impl Pool {
     /// # Errors
     ///
     /// See [`NoCandidate`].
-    pub fn choose(&mut self, chance: &mut RandomSource) -> Result<Name, NoCandidate> {
-        let slot = self.strategy.choose(chance).ok_or_else(|| self.no_candidate())?;
+    pub fn choose(&mut self, random: &mut RandomSource) -> Result<Name, NoCandidate> {
+        let slot = self.strategy.choose(random).ok_or_else(|| self.no_candidate())?;
         self.assign(slot)
     }
 
@@ -238,8 +238,8 @@ impl Pool {
         let Some(Some(place)) = self.places.get(slot.0) else { return };
         if self.limits.admit(&place.worker) {
             let PoolMember { name, worker, assigned, turn } = place;
-            let standing = CandidateState { name, worker, assigned: *assigned, turn: *turn };
-            self.strategy.offer(slot, standing);
+            let candidate = CandidateState { name, worker, assigned: *assigned, turn: *turn };
+            self.strategy.offer(slot, candidate);
         } else {
             self.strategy.withdraw(slot);
         }

@@ -47,37 +47,40 @@ impl Tasks {
     pub fn preview(
         &self,
         clock: u64,
-        able: &[TaskCandidate],
+        candidates: &[TaskCandidate],
         strategy: StrategyKind,
         limits: LoadLimits,
         burst: u32,
     ) -> PreviewView {
         let mut pool = Pool::new(strategy, limits);
-        for able in able {
+        for candidates in candidates {
             // No task of the burst ends, so fast completion makes no room.
-            pool.set(&able.agent, AgentWorker { room: None, ..worker(self, clock, able) });
+            pool.set(
+                &candidates.agent,
+                AgentWorker { room: None, ..worker(self, clock, candidates) },
+            );
         }
-        let mut chance = RandomSource::new(u64::from(burst));
+        let mut random = RandomSource::new(u64::from(burst));
         let mut counts: BTreeMap<Name, u32> = BTreeMap::new();
         let mut given = 0;
         let mut stuck = None;
         while given < burst {
-            match pool.choose(&mut chance) {
+            match pool.choose(&mut random) {
                 Ok(agent) => *counts.entry(agent).or_default() += 1,
-                Err(why) => {
-                    stuck = Some(why.into());
+                Err(error) => {
+                    stuck = Some(error.into());
                     break;
                 }
             }
             given += 1;
         }
-        let share = |able: &TaskCandidate| ShareView {
-            agent: able.agent.clone(),
-            node: able.node,
-            in_flight: self.record(&able.agent).in_flight,
-            tasks: counts.get(&able.agent).copied().unwrap_or(0),
+        let share = |candidates: &TaskCandidate| ShareView {
+            agent: candidates.agent.clone(),
+            node: candidates.node,
+            in_flight: self.record(&candidates.agent).in_flight,
+            tasks: counts.get(&candidates.agent).copied().unwrap_or(0),
         };
-        let shares: Vec<ShareView> = able.iter().map(share).collect();
+        let shares: Vec<ShareView> = candidates.iter().map(share).collect();
         let most = u64::from(counts.values().copied().max().unwrap_or(0));
         let spread = most * 100 * shares.len() as u64;
         let spread_percent = spread.checked_div(u64::from(given)).unwrap_or(100);

@@ -27,13 +27,13 @@ pub struct CandidateState<'a> {
 /// Selects among the agents that may take a task.
 pub trait TaskStrategy: fmt::Debug + Send {
     /// Adds or updates an agent that may take tasks; called on each change.
-    fn offer(&mut self, slot: PoolSlot, standing: CandidateState<'_>);
+    fn offer(&mut self, slot: PoolSlot, candidate: CandidateState<'_>);
 
     /// Removes an agent that may take no more tasks for now.
     fn withdraw(&mut self, slot: PoolSlot);
 
     /// Returns the agent for the next task; `None` if no agent is available.
-    fn choose(&mut self, chance: &mut RandomSource) -> Option<PoolSlot>;
+    fn choose(&mut self, random: &mut RandomSource) -> Option<PoolSlot>;
 
     /// Returns the agent and the price of a task with the maximum price `most`. By default no agent
     /// bids: the Raft log accepts tasks that pay only under the auction strategy.

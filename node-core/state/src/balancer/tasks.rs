@@ -69,11 +69,11 @@ impl Tasks {
     /// Maximum size in bytes of all open tasks, which are part of each Raft snapshot.
     pub const MAX_BYTES: usize = 8 << 20;
     /// Maximum number of retained ended tasks of a queue. Beyond it, the queue evicts its oldest.
-    pub const KEPT: usize = 10_000;
+    pub const MAX_ENDED: usize = 10_000;
     /// Maximum size in bytes of the retained tasks of a queue. Beyond it, the queue evicts its
     /// oldest results.
     pub const KEPT_BYTES: usize = 8 << 20;
-    /// Number of queues that may reach [`Self::KEPT`] and [`Self::KEPT_BYTES`] at once; together
+    /// Number of queues that may reach [`Self::MAX_ENDED`] and [`Self::KEPT_BYTES`] at once; together
     /// all queues retain no more, since retained tasks are part of each Raft snapshot. Beyond the
     /// total, the largest queue evicts its oldest: a queue within an equal share of the total loses
     /// no result to other queues.
@@ -248,14 +248,14 @@ impl Tasks {
         while self.over.get(queue).is_some_and(|past| past.bytes > Self::KEPT_BYTES) {
             self.drop_oldest(queue);
         }
-        while self.over.get(queue).is_some_and(|past| past.tasks.len() > Self::KEPT) {
+        while self.over.get(queue).is_some_and(|past| past.tasks.len() > Self::MAX_ENDED) {
             self.drop_task(queue);
         }
         while self.bytes.1 > Self::FULL_QUEUES * Self::KEPT_BYTES {
             let Some(largest) = self.largest(|past| past.bytes) else { return };
             self.drop_oldest(&largest);
         }
-        while self.remembered > Self::FULL_QUEUES * Self::KEPT {
+        while self.remembered > Self::FULL_QUEUES * Self::MAX_ENDED {
             let Some(largest) = self.largest(|past| past.tasks.len()) else { return };
             self.drop_task(&largest);
         }

@@ -337,13 +337,13 @@ impl Tasks {
         queues
     }
 
-    /// Returns the distribution of tasks at `clock`; `able` lists the capable agents of
+    /// Returns the distribution of tasks at `clock`; `candidates` lists the capable agents of
     /// [`Self::queues`].
     #[must_use]
     pub fn balance(
         &self,
         clock: u64,
-        able: &BTreeMap<Queue, Vec<TaskCandidate>>,
+        candidates: &BTreeMap<Queue, Vec<TaskCandidate>>,
         limits: LoadLimits,
     ) -> BalancerView {
         let queue = |(queue, agents): (&Queue, &Vec<TaskCandidate>)| {
@@ -351,9 +351,9 @@ impl Tasks {
             let first = line.and_then(|line| self.get(line.waiting().next()?));
             let mut pool = Pool::new(self.strategy(queue), limits.of(queue));
             let others = self.jobs_of_other_classes(queue);
-            for able in agents {
-                let worker = worker(self, clock, able).beside(others.get(&able.agent));
-                pool.set(&able.agent, worker);
+            for candidates in agents {
+                let worker = worker(self, clock, candidates).beside(others.get(&candidates.agent));
+                pool.set(&candidates.agent, worker);
             }
             let stuck =
                 first.and_then(|task| choice(&mut pool, &mut RandomSource::new(0), task).err());
@@ -376,8 +376,8 @@ impl Tasks {
         BalancerView {
             strategy: self.strategy,
             max_in_flight: limits.in_flight,
-            queues: able.iter().map(queue).collect(),
-            agents: self.loads(clock, able, limits),
+            queues: candidates.iter().map(queue).collect(),
+            agents: self.loads(clock, candidates, limits),
             strategies: strategies.collect(),
         }
     }
@@ -385,25 +385,27 @@ impl Tasks {
     fn loads(
         &self,
         clock: u64,
-        able: &BTreeMap<Queue, Vec<TaskCandidate>>,
+        candidates: &BTreeMap<Queue, Vec<TaskCandidate>>,
         limits: LoadLimits,
     ) -> Vec<AgentLoadView> {
-        let there: BTreeMap<&Name, (&TaskCandidate, LoadLimits)> = able
+        let there: BTreeMap<&Name, (&TaskCandidate, LoadLimits)> = candidates
             .iter()
-            .flat_map(|(queue, agents)| agents.iter().map(move |able| (able, limits.of(queue))))
-            .map(|(able, limits)| (&able.agent, (able, limits)))
+            .flat_map(|(queue, agents)| {
+                agents.iter().map(move |candidates| (candidates, limits.of(queue)))
+            })
+            .map(|(candidates, limits)| (&candidates.agent, (candidates, limits)))
             .collect();
         let counted = self.records.keys().filter(|name| !there.contains_key(name));
         let names = there.keys().copied().chain(counted);
         let mut loads: Vec<AgentLoadView> = names
             .map(|name| {
                 let record = self.record(name);
-                let (able, limits) = there.get(name).copied().unzip();
-                let worker = able.map(|able| worker(self, clock, able));
+                let (candidates, limits) = there.get(name).copied().unzip();
+                let worker = candidates.map(|candidates| worker(self, clock, candidates));
                 let is_full = |worker| limits.is_some_and(|limits| !limits.admit(&worker));
                 AgentLoadView {
                     agent: name.clone(),
-                    node: able.map(|able| able.node),
+                    node: candidates.map(|candidates| candidates.node),
                     in_flight: record.in_flight,
                     latency_us: record.latency.map(|latency| latency.value(clock)),
                     assigned: record.assigned,
@@ -421,8 +423,8 @@ impl Tasks {
 }
 
 impl From<NoCandidate> for Stuck {
-    fn from(why: NoCandidate) -> Self {
-        match why {
+    fn from(reason: NoCandidate) -> Self {
+        match reason {
             NoCandidate::NoSuitableAgent => Self::NoSuitableAgent,
             NoCandidate::AllOverloaded { .. } => Self::AllOverloaded,
             NoCandidate::NoBids { .. } => Self::NoBids,

@@ -39,7 +39,7 @@ struct LoggedChange {
 impl ChangeLog {
     /// Number of retained changes, for nodes that miss them: those of the last minute at the
     /// highest rate. With their values they take a megabyte at most.
-    pub const KEPT: usize = 1_000;
+    pub const MAX_CHANGES: usize = 1_000;
 
     /// Returns the origin of the changes of a Raft group; no node has this id.
     #[must_use]
@@ -61,12 +61,12 @@ impl ChangeLog {
     pub fn after(&self, known: u64, origin: NodeId) -> Vec<EventRecord> {
         let before = self.last.saturating_sub(self.kept.len() as u64);
         let skipped = usize::try_from(known.saturating_sub(before)).unwrap_or(usize::MAX);
-        let record = |(seq, told): (u64, &LoggedChange)| EventRecord {
+        let record = |(seq, reported): (u64, &LoggedChange)| EventRecord {
             origin,
             seq,
-            stamp: Stamp { wall: told.wall, counter: told.counter, node: origin },
-            actor: told.actor,
-            fact: told.fact.clone(),
+            stamp: Stamp { wall: reported.wall, counter: reported.counter, node: origin },
+            actor: reported.actor,
+            fact: reported.fact.clone(),
         };
         (before + 1..).zip(&self.kept).skip(skipped).map(record).collect()
     }
@@ -80,11 +80,11 @@ impl ChangeLog {
     }
 
     /// Records changes, up to the rate limit.
-    pub(super) fn note(&mut self, actor: NodeId, at: Wall, facts: Vec<EventKind>) {
-        for fact in facts {
-            let Some(name) = fact.changed_object() else { continue };
+    pub(super) fn note(&mut self, actor: NodeId, at: Wall, events: Vec<EventKind>) {
+        for kind in events {
+            let Some(name) = kind.changed_object() else { continue };
             match self.minute.count(name) {
-                BudgetVerdict::Told => self.push(Some(actor), at, fact),
+                BudgetVerdict::Recorded => self.push(Some(actor), at, kind),
                 BudgetVerdict::FirstOmitted(name) => {
                     self.push(None, at, EventKind::ChangesOmitted { name, count: None });
                 }
@@ -98,19 +98,19 @@ impl ChangeLog {
         *self = Self { wall: self.wall, ..Self::default() };
     }
 
-    fn push(&mut self, actor: Option<NodeId>, at: Wall, fact: EventKind) {
+    fn push(&mut self, actor: Option<NodeId>, at: Wall, kind: EventKind) {
         if at.is_far_behind(self.wall) {
             self.wall = Wall(0);
         }
         let same = at <= self.wall;
-        let counter = self.kept.back().map_or(0, |told| told.counter.saturating_add(1));
+        let counter = self.kept.back().map_or(0, |reported| reported.counter.saturating_add(1));
         let counter = if same { counter } else { 0 };
         self.wall = self.wall.max(at);
         self.last += 1;
-        if self.kept.len() == Self::KEPT {
+        if self.kept.len() == Self::MAX_CHANGES {
             self.kept.pop_front();
         }
-        self.kept.push_back(LoggedChange { wall: self.wall, counter, actor, fact });
+        self.kept.push_back(LoggedChange { wall: self.wall, counter, actor, fact: kind });
     }
 }
 

@@ -46,7 +46,7 @@ pub enum Proposal {
     /// Settings.
     Settings(settings::SettingsCommand),
     /// Tokens of a cluster-wide rate limit.
-    Portion(QuotaRequest),
+    Quota(QuotaRequest),
     /// Names with a single holder.
     Names(name_leases::NameLeaseCommand),
     /// Reset of a rate limit.
@@ -105,7 +105,7 @@ pub enum ApplyResponse {
     /// Response of the settings.
     Settings(settings::SettingsResponse),
     /// Tokens of a cluster-wide rate limit.
-    Drawn(TokenGrant),
+    Quota(TokenGrant),
     /// Response of the name registry.
     Names(name_leases::NameLeaseResponse),
     /// Revision of the reset of a rate limit.
@@ -184,8 +184,8 @@ impl ProposalEntry {
     /// Sets the Raft clock; called when the leader accepts the proposal.
     pub fn set_clock(&mut self, clock: u64) {
         self.clock = clock;
-        if let Proposal::Portion(portion) = &mut self.proposal {
-            portion.clock = clock;
+        if let Proposal::Quota(request) = &mut self.proposal {
+            request.clock = clock;
         }
     }
 }
@@ -195,16 +195,18 @@ impl Proposal {
     #[must_use]
     pub fn affected_parts(&self) -> &'static [StatePart] {
         match self {
-            Self::Coordination(act) if act.lock_key().and_then(LockKey::named_node).is_some() => {
+            Self::Coordination(command)
+                if command.lock_key().and_then(LockKey::named_node).is_some() =>
+            {
                 &[StatePart::Names]
             }
-            Self::Coordination(_) | Self::Portion(_) => &[],
+            Self::Coordination(_) | Self::Quota(_) => &[],
             Self::Names(_) => &[StatePart::Names],
             Self::Settings(_) | Self::ResetRate(_) => &[StatePart::Settings],
             Self::Economics(_) => &[StatePart::Economics],
             Self::Sessions(_) => &[StatePart::Sessions],
             // A completed task is paid, and the end of a scheduled task is recorded.
-            Self::Tasks(act) if act.ends_tasks() => {
+            Self::Tasks(command) if command.ends_tasks() => {
                 &[StatePart::Tasks, StatePart::Economics, StatePart::Schedules]
             }
             Self::Tasks(_) => &[StatePart::Tasks, StatePart::Economics],
@@ -219,9 +221,9 @@ impl Proposal {
     #[must_use]
     pub fn is_allowed_for(&self, member: NodeId) -> bool {
         match self {
-            Self::Coordination(act) => act.is_allowed_for(member),
+            Self::Coordination(command) => command.is_allowed_for(member),
             Self::Settings(_)
-            | Self::Portion(_)
+            | Self::Quota(_)
             | Self::Names(_)
             | Self::ResetRate(_)
             | Self::Economics(_)
@@ -237,7 +239,7 @@ impl Proposal {
 from_commands! {
     Proposal:
     Coordination(CoordinationCommand),
-    Portion(QuotaRequest),
+    Quota(QuotaRequest),
     ResetRate(RateReset),
     Settings(settings::SettingsCommand),
     Names(name_leases::NameLeaseCommand),

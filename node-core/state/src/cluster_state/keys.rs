@@ -67,15 +67,15 @@ impl RequestKey {
     ) -> Self {
         let mut proposal = proposal.clone();
         let node = match &mut proposal {
-            Proposal::Coordination(act) => {
-                if let CoordinationCommand::Acquire { wait, .. } = act {
+            Proposal::Coordination(command) => {
+                if let CoordinationCommand::Acquire { wait, .. } = command {
                     *wait = false;
                 }
-                act.lock_key().map(|_| node)
+                command.lock_key().map(|_| node)
             }
-            Proposal::Economics(act) => {
+            Proposal::Economics(command) => {
                 let mut by_agent = false;
-                for party in act.parties_mut() {
+                for party in command.parties_mut() {
                     if let Party::Agent { epoch, .. } = party {
                         *epoch = Epoch::default();
                         by_agent = true;
@@ -93,14 +93,14 @@ impl RequestKey {
                 }
                 by_owner.then_some(node)
             }
-            Proposal::Sessions(act) => {
-                if let sessions::SessionCommand::Start(plan) = act {
-                    plan.participants.iter_mut().for_each(|(_, seat)| *seat = None);
+            Proposal::Sessions(command) => {
+                if let sessions::SessionCommand::Start(plan) = command {
+                    plan.participants.iter_mut().for_each(|(_, instance)| *instance = None);
                 }
                 None
             }
             Proposal::Settings(_)
-            | Proposal::Portion(_)
+            | Proposal::Quota(_)
             | Proposal::Names(_)
             | Proposal::ResetRate(_)
             | Proposal::Tasks(_)
@@ -119,7 +119,7 @@ impl RequestKey {
 impl KeyedResponses {
     /// Retention time of a key in nanoseconds of the Raft clock: ten minutes, longer than a program
     /// takes to restart and repeat its requests.
-    pub(super) const KEPT: u64 = 600_000_000_000;
+    pub(super) const KEY_TTL: u64 = 600_000_000_000;
     /// Maximum number of retained keys. With their responses they take about 15 MB of each Raft
     /// snapshot; 160 requests per second exhaust them.
     pub(super) const CAPACITY: usize = 100_000;
@@ -132,7 +132,7 @@ impl KeyedResponses {
         is_needed: impl Fn(&ApplyResponse) -> bool,
     ) {
         while let Some((_, since, _)) = self.order.front()
-            && since.saturating_add(Self::KEPT) <= clock
+            && since.saturating_add(Self::KEY_TTL) <= clock
             && let Some((_, _, key)) = self.order.pop_front()
         {
             match self.responses.get_mut(&key) {
@@ -146,18 +146,18 @@ impl KeyedResponses {
     }
 
     /// Returns the response to the same request under the same key; `None` if the key is new.
-    pub(super) fn find(&self, asked: &RequestKey) -> Result<Option<&ApplyResponse>, KeyError> {
-        match self.responses.get(&asked.key) {
-            Some(there) if there.digest == asked.digest => Ok(Some(&there.granted)),
-            Some(_) => Err(KeyError::Reused { key: asked.key.clone() }),
+    pub(super) fn find(&self, key: &RequestKey) -> Result<Option<&ApplyResponse>, KeyError> {
+        match self.responses.get(&key.key) {
+            Some(there) if there.digest == key.digest => Ok(Some(&there.granted)),
+            Some(_) => Err(KeyError::Reused { key: key.key.clone() }),
             None => Ok(None),
         }
     }
 
     /// Returns the id of the task submitted under the same key; `None` if the key is new.
-    pub(super) fn find_task(&self, asked: &RequestKey) -> Result<Option<u64>, KeyError> {
-        let Some(granted) = self.find(asked)? else { return Ok(None) };
-        let reused = || KeyError::Reused { key: asked.key.clone() };
+    pub(super) fn find_task(&self, key: &RequestKey) -> Result<Option<u64>, KeyError> {
+        let Some(granted) = self.find(key)? else { return Ok(None) };
+        let reused = || KeyError::Reused { key: key.key.clone() };
         granted.task().ok_or_else(reused).map(Some)
     }
 
@@ -179,11 +179,11 @@ impl KeyedResponses {
         &mut self,
         revision: u64,
         clock: u64,
-        asked: RequestKey,
-        granted: ApplyResponse,
+        key: RequestKey,
+        response: ApplyResponse,
     ) {
-        let RequestKey { key, digest } = asked;
-        let response = KeyedResponse { digest, revision, granted };
+        let RequestKey { key, digest } = key;
+        let response = KeyedResponse { digest, revision, granted: response };
         if let Some(former) = self.responses.insert(key.clone(), response) {
             let is_former = |at: &usize| self.order.get(*at).is_some_and(|(.., of)| *of == key);
             if let Some(at) = self.places(former.revision).find(is_former) {

@@ -8,7 +8,7 @@ use crate::name_leases;
 
 /// Time for which renewals of a lease may fail before the holder must stop: longer than the election
 /// of a leader.
-pub const PATIENCE: Duration = Duration::from_secs(5);
+pub const RENEWAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reachable voters of the Raft group, and the size of a majority. Unknown by default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

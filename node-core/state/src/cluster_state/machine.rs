@@ -31,7 +31,7 @@ pub struct ClusterState {
     coordination: Coordination,
     settings: Settings,
     quotas: Quotas,
-    holdings: NameLeases,
+    name_leases: NameLeases,
     proposals: AppliedProposals,
     pub(super) keys: KeyedResponses,
     pub(super) economics: Economics,
@@ -55,9 +55,9 @@ impl ClusterState {
         let tasks = &self.tasks;
         let questions = &self.questions;
         let is_open = |id: u64| tasks.get(id).is_some_and(|task| !task.is_over());
-        let is_needed = |granted: &ApplyResponse| {
-            granted.task().is_some_and(is_open)
-                || granted.question().is_some_and(|id| questions.get(id).is_some())
+        let is_needed = |response: &ApplyResponse| {
+            response.task().is_some_and(is_open)
+                || response.question().is_some_and(|id| questions.get(id).is_some())
         };
         self.keys.advance(self.revision, self.clock, is_needed);
         let Some(id) = entry.id else { return self.apply_keyed(entry) };
@@ -142,7 +142,7 @@ impl ClusterState {
     /// Returns the names with a single holder.
     #[must_use]
     pub fn name_leases(&self) -> &NameLeases {
-        &self.holdings
+        &self.name_leases
     }
 
     /// Returns accounts and auctions.
@@ -182,82 +182,92 @@ impl ClusterState {
     }
 
     fn execute(&mut self, entry: ProposalEntry) -> ApplyResult {
-        let mark = ApplyContext { clock: self.clock, by: entry.actor, at: entry.at };
+        let context = ApplyContext { clock: self.clock, by: entry.actor, at: entry.at };
         match entry.proposal {
-            Proposal::Coordination(act) => {
-                let before = PreviousState::of(&self.coordination, &act);
-                let lock = act.lock_key().cloned();
+            Proposal::Coordination(command) => {
+                let before = PreviousState::of(&self.coordination, &command);
+                let lock = command.lock_key().cloned();
                 let names = lock.as_ref().and_then(LockKey::named_node);
                 let done = self.coordination.apply(
                     self.revision,
                     entry.actor,
                     entry.agent.as_ref(),
-                    act,
+                    command,
                 )?;
-                let seats = lock.and_then(|lock| self.coordination.lock_state(&lock));
+                let lock_state = lock.and_then(|lock| self.coordination.lock_state(&lock));
                 // The token of a lease is the revision of the grant.
-                if let Some(hold) = seats.and_then(|seats| seats.lease(self.revision)) {
-                    self.keys.grant(&hold.waited, hold.token);
+                if let Some(lease) =
+                    lock_state.and_then(|lock_state| lock_state.lease(self.revision))
+                {
+                    self.keys.grant(&lease.waited, lease.token);
                 }
                 if let Some(node) = names {
-                    self.holdings.end_leases(self.revision, node, &self.coordination);
+                    self.name_leases.end_leases(self.revision, node, &self.coordination);
                 }
                 let changes = before.changes(self.revision, &self.coordination);
                 self.change_log.note(entry.actor, entry.at, changes);
                 Ok(ApplyResponse::Coordination(done))
             }
-            Proposal::Settings(act) => {
-                let mark = ChangeOrigin { version: self.revision, by: entry.actor, at: entry.at };
-                Ok(ApplyResponse::Settings(self.settings.apply(mark, act)?))
+            Proposal::Settings(command) => {
+                let origin = ChangeOrigin { version: self.revision, by: entry.actor, at: entry.at };
+                Ok(ApplyResponse::Settings(self.settings.apply(origin, command)?))
             }
-            Proposal::Portion(portion) => Ok(ApplyResponse::Drawn(self.quotas.grant(&portion)?)),
-            Proposal::Names(act) => {
-                let done =
-                    self.holdings.apply(self.revision, entry.actor, act, &self.coordination)?;
+            Proposal::Quota(request) => Ok(ApplyResponse::Quota(self.quotas.grant(&request)?)),
+            Proposal::Names(command) => {
+                let done = self.name_leases.apply(
+                    self.revision,
+                    entry.actor,
+                    command,
+                    &self.coordination,
+                )?;
                 Ok(ApplyResponse::Names(done))
             }
-            Proposal::Economics(act) => {
+            Proposal::Economics(command) => {
                 let number = self.revision;
                 let clock = self.clock;
-                let wished = ProposalOrigin { number, by: entry.actor, at: entry.at, clock };
-                let mut facts = Vec::new();
-                let done = self.economics.apply(&wished, act, &mut facts)?;
-                self.change_log.note(entry.actor, entry.at, facts);
+                let origin = ProposalOrigin { number, by: entry.actor, at: entry.at, clock };
+                let mut events = Vec::new();
+                let done = self.economics.apply(&origin, command, &mut events)?;
+                self.change_log.note(entry.actor, entry.at, events);
                 Ok(ApplyResponse::Economics(done))
             }
             Proposal::ResetRate(reset) => Ok(ApplyResponse::RateReset(self.quotas.reset(reset)?)),
-            Proposal::Sessions(act) => {
+            Proposal::Sessions(command) => {
                 let actor = entry.actor;
                 let at = entry.at;
-                let mark = sessions::SessionContext {
+                let context = sessions::SessionContext {
                     revision: self.revision,
                     actor,
                     at,
                     clock: self.clock,
                 };
-                let mut facts = Vec::new();
-                let done = self.sessions.apply(mark, act, &mut facts)?;
-                self.change_log.note(actor, at, facts);
+                let mut events = Vec::new();
+                let done = self.sessions.apply(context, command, &mut events)?;
+                self.change_log.note(actor, at, events);
                 Ok(ApplyResponse::Sessions(done))
             }
-            Proposal::Tasks(act) => {
+            Proposal::Tasks(command) => {
                 let number = self.revision;
                 let clock = self.clock;
                 self.apply_task_command(
                     &ProposalOrigin { number, by: entry.actor, at: entry.at, clock },
-                    act,
+                    command,
                 )
             }
-            Proposal::Schedules(act) => self.apply_schedule_command(mark, act),
-            Proposal::Questions(act) => self.apply_question_command(mark, act),
-            Proposal::Workflows(act) => self.apply_workflow_command(mark, act),
+            Proposal::Schedules(command) => self.apply_schedule_command(context, command),
+            Proposal::Questions(command) => self.apply_question_command(context, command),
+            Proposal::Workflows(command) => self.apply_workflow_command(context, command),
         }
     }
 
-    fn apply_question_command(&mut self, mark: ApplyContext, act: QuestionCommand) -> ApplyResult {
-        let mut facts = Vec::new();
-        let done = self.questions.apply(mark, act, &mut facts)?;
-        self.change_log.note(mark.by, mark.at, facts);
+    fn apply_question_command(
+        &mut self,
+        context: ApplyContext,
+        command: QuestionCommand,
+    ) -> ApplyResult {
+        let mut events = Vec::new();
+        let done = self.questions.apply(context, command, &mut events)?;
+        self.change_log.note(context.by, context.at, events);
         Ok(ApplyResponse::Questions(done))
     }
 }

@@ -173,7 +173,7 @@ impl Overlay {
     /// Splits tasks into proposals of about [`Tasks::MAX_ENTRY`] bytes.
     fn batches(&self, tasks: Vec<(u64, &Task)>) -> Vec<Proposal> {
         /// Size of the numbers and names of a task, in bytes.
-        const OTHERS: usize = 256;
+        const OVERHEAD_BYTES: usize = 256;
         let mut batches = Vec::<BTreeMap<u64, Task>>::new();
         let mut bytes = usize::MAX;
         for (id, task) in tasks {
@@ -181,7 +181,7 @@ impl Overlay {
                 batches.push(BTreeMap::new());
                 bytes = 0;
             }
-            bytes += task.size() + OTHERS;
+            bytes += task.size() + OVERHEAD_BYTES;
             if let Some(batch) = batches.last_mut() {
                 batch.insert(id, task.clone());
             }

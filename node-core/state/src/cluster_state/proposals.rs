@@ -37,13 +37,13 @@ struct ProposerProcess {
 impl AppliedProposals {
     /// Time without proposals after which a process counts as ended, in nanoseconds: ten minutes; a
     /// waiting process repeats its proposal within seconds.
-    const SILENCE: u64 = 600_000_000_000;
+    const PROCESS_TTL: u64 = 600_000_000_000;
 
     /// Returns the outcome of an applied or abandoned proposal; `None` if the proposal is to be
     /// applied.
     pub(super) fn find(&mut self, id: ProposalId, clock: u64) -> Option<ApplyResult> {
         if !self.0.contains_key(&id.process) {
-            self.0.retain(|_, process| process.heard.saturating_add(Self::SILENCE) > clock);
+            self.0.retain(|_, process| process.heard.saturating_add(Self::PROCESS_TTL) > clock);
         }
         let process = self.0.entry(id.process).or_default();
         process.heard = clock;

@@ -10,19 +10,19 @@ impl ClusterState {
     /// Applies a command of schedules, and submits the task of a run.
     pub(super) fn apply_schedule_command(
         &mut self,
-        mark: ApplyContext,
-        act: ScheduleCommand,
+        context: ApplyContext,
+        command: ScheduleCommand,
     ) -> ApplyResult {
-        let mut facts = Vec::new();
-        let done = self.schedules.apply(mark, act, &mut self.tasks, &mut facts)?;
-        self.change_log.note(mark.by, mark.at, facts);
+        let mut events = Vec::new();
+        let done = self.schedules.apply(context, command, &mut self.tasks, &mut events)?;
+        self.change_log.note(context.by, context.at, events);
         Ok(ApplyResponse::Schedules(done))
     }
 
     /// Records the ends of scheduled tasks, and starts the runs that waited for them.
-    pub(super) fn settle_scheduled_runs(&mut self, mark: ApplyContext) {
-        let mut facts = Vec::new();
-        self.schedules.settle(mark, &mut self.tasks, &mut facts);
-        self.change_log.note(mark.by, mark.at, facts);
+    pub(super) fn settle_scheduled_runs(&mut self, context: ApplyContext) {
+        let mut events = Vec::new();
+        self.schedules.settle(context, &mut self.tasks, &mut events);
+        self.change_log.note(context.by, context.at, events);
     }
 }

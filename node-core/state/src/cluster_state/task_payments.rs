@@ -14,13 +14,15 @@ impl ClusterState {
     /// Applies a task command. A submission creates only the tasks that are new under their keys.
     pub(super) fn apply_task_command(
         &mut self,
-        wished: &ProposalOrigin,
-        mut act: TaskCommand,
+        origin: &ProposalOrigin,
+        mut command: TaskCommand,
     ) -> ApplyResult {
-        if let TaskCommand::Enter(entered) = &mut act {
-            entered.tasks.retain(|id, task| self.may_enter(wished.by, *id, task));
+        if let TaskCommand::Enter(entered) = &mut command {
+            entered.tasks.retain(|id, task| self.may_enter(origin.by, *id, task));
         }
-        let TaskCommand::Submit(tasks) = act else { return self.apply_and_pay(wished, act) };
+        let TaskCommand::Submit(tasks) = command else {
+            return self.apply_and_pay(origin, command);
+        };
         let mut next = self.tasks.next_id();
         let mut keys = KeyedResponses::default();
         let mut ids = Vec::new();
@@ -35,7 +37,7 @@ impl ClusterState {
             if there.is_none() {
                 if let Some(key) = key {
                     let granted = ApplyResponse::Tasks(TaskResponse::submitted(&[next]));
-                    keys.insert(wished.number, wished.clock, key, granted);
+                    keys.insert(origin.number, origin.clock, key, granted);
                 }
                 new.push(task);
                 next += 1;
@@ -43,36 +45,36 @@ impl ClusterState {
         }
         self.keys.check_room(keys.len())?;
         if !new.is_empty() || ids.is_empty() {
-            self.apply_and_pay(wished, TaskCommand::Submit(new))?;
+            self.apply_and_pay(origin, TaskCommand::Submit(new))?;
         }
         self.keys.extend(keys);
         Ok(ApplyResponse::Tasks(TaskResponse::submitted(&ids)))
     }
 
     /// Applies a command and the resulting ledger operations: both, or neither.
-    fn apply_and_pay(&mut self, wished: &ProposalOrigin, act: TaskCommand) -> ApplyResult {
+    fn apply_and_pay(&mut self, origin: &ProposalOrigin, command: TaskCommand) -> ApplyResult {
         let claims: Vec<(Party, Credits)> =
-            self.tasks.claims(&act)?.into_iter().map(|pay| (payer(&pay), pay.max)).collect();
+            self.tasks.claims(&command)?.into_iter().map(|pay| (payer(&pay), pay.max)).collect();
         let ledger = self.economics.ledger_mut();
-        ledger.may_hold_all(wished, &claims).map_err(economics::EconomicsError::from)?;
-        let mark = ApplyContext { clock: wished.clock, by: wished.by, at: wished.at };
+        ledger.may_hold_all(origin, &claims).map_err(economics::EconomicsError::from)?;
+        let context = ApplyContext { clock: origin.clock, by: origin.by, at: origin.at };
         let mut bills = Vec::new();
-        let ending = act.ending_tasks();
-        let done = self.tasks.apply(mark, act, &mut bills)?;
+        let ending = command.ending_tasks();
+        let done = self.tasks.apply(context, command, &mut bills)?;
         for bill in bills {
             match bill {
                 TaskBill::Hold { task, pay } => {
-                    ledger.hold_price(wished, task, &payer(&pay), pay.max);
+                    ledger.hold_price(origin, task, &payer(&pay), pay.max);
                 }
                 TaskBill::Pay { task, price } => {
-                    ledger.pay_task(wished, task, Account::Owner(price.to), price.amount);
+                    ledger.pay_task(origin, task, Account::Owner(price.to), price.amount);
                 }
-                TaskBill::Return { task } => ledger.release_task_hold(wished, task),
+                TaskBill::Return { task } => ledger.release_task_hold(origin, task),
             }
         }
         if !ending.is_empty() {
-            self.settle_scheduled_runs(mark);
-            self.settle_workflows(mark, &ending);
+            self.settle_scheduled_runs(context);
+            self.settle_workflows(context, &ending);
         }
         Ok(ApplyResponse::Tasks(done))
     }

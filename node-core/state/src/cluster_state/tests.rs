@@ -47,9 +47,9 @@ fn key_is_kept_for_ten_minutes_regardless_of_other_requests() {
         log.value.apply(ProposalEntry { id: Some(id), ..add(0) }).unwrap();
     }
 
-    log.clock = KeyedResponses::KEPT - 1;
+    log.clock = KeyedResponses::KEY_TTL - 1;
     assert_eq!(log.add("invoice", 1), counted(1));
-    log.clock = KeyedResponses::KEPT;
+    log.clock = KeyedResponses::KEY_TTL;
     assert_eq!(log.add("invoice", 1), counted(2));
 }
 
@@ -63,7 +63,7 @@ fn new_key_is_refused_above_the_key_limit() {
 
     assert_eq!(log.add("late", 1), Err(full.into()));
     assert_eq!(log.add("0", 1), counted(1), "none is forgotten for it");
-    log.clock = KeyedResponses::KEPT;
+    log.clock = KeyedResponses::KEY_TTL;
     assert!(log.add("late", 1).is_ok());
 }
 

@@ -27,16 +27,16 @@ impl Proposal {
     #[must_use]
     pub fn hosts(&self, actor: NodeId) -> BTreeSet<(Name, NodeId)> {
         match self {
-            Self::Sessions(sessions::SessionCommand::Say { agent, .. }) => {
+            Self::Sessions(sessions::SessionCommand::Answer { agent, .. }) => {
                 [(agent.clone(), actor)].into()
             }
-            Self::Economics(act) => {
-                let mut act = act.clone();
+            Self::Economics(command) => {
+                let mut command = command.clone();
                 let agent = |party: &mut Party| match party {
                     Party::Agent { name, .. } => Some((name.clone(), actor)),
                     Party::Owner => None,
                 };
-                act.parties_mut().into_iter().filter_map(agent).collect()
+                command.parties_mut().into_iter().filter_map(agent).collect()
             }
             Self::Tasks(balancer::TaskCommand::Submit(tasks)) => {
                 let payers = tasks.iter().filter_map(|task| task.pay.as_ref()?.by.as_ref());
@@ -58,7 +58,7 @@ impl Proposal {
             | Self::Workflows(_)
             | Self::Coordination(_)
             | Self::Settings(_)
-            | Self::Portion(_)
+            | Self::Quota(_)
             | Self::Names(_)
             | Self::ResetRate(_) => BTreeSet::new(),
         }
@@ -67,8 +67,8 @@ impl Proposal {
     /// Returns the assertion about an agent that the request relies on.
     #[must_use]
     pub fn assertion(&self) -> Option<Assertion> {
-        let Self::Economics(act) = self else { return None };
-        match act {
+        let Self::Economics(command) = self else { return None };
+        match command {
             economics::EconomicsCommand::Close { agent, owner } => {
                 Some(Assertion::Owned { agent: agent.clone(), owner: *owner })
             }
@@ -81,9 +81,9 @@ impl Proposal {
     /// Returns the steward keys of the work that `actor` reports: only the steward of each key may
     /// make the report. A node itself reports the ends of its jobs.
     #[must_use]
-    pub fn steward_keys(&self, actor: NodeId, agreed: &ClusterState) -> BTreeSet<String> {
+    pub fn steward_keys(&self, actor: NodeId, state: &ClusterState) -> BTreeSet<String> {
         // A report on a finished task has no effect.
-        let open = |id| agreed.tasks().get(id).filter(|task| !task.is_over());
+        let open = |id| state.tasks().get(id).filter(|task| !task.is_over());
         let queues = |tasks: &mut dyn Iterator<Item = u64>| {
             let queues: BTreeSet<_> =
                 tasks.filter_map(|id| Some(&open(id)?.wanted.queue)).collect();
@@ -102,7 +102,9 @@ impl Proposal {
                 let others = ends.iter().map(|end| end.task);
                 queues(&mut others.filter(|id| !open(*id).is_some_and(is_own)))
             }
-            Self::Schedules(act) if act.is_planned() => [Schedules::STEWARD_KEY.to_owned()].into(),
+            Self::Schedules(command) if command.is_planned() => {
+                [Schedules::STEWARD_KEY.to_owned()].into()
+            }
             Self::Sessions(_)
             | Self::Tasks(_)
             | Self::Schedules(_)
@@ -111,7 +113,7 @@ impl Proposal {
             | Self::Economics(_)
             | Self::Coordination(_)
             | Self::Settings(_)
-            | Self::Portion(_)
+            | Self::Quota(_)
             | Self::Names(_)
             | Self::ResetRate(_) => BTreeSet::new(),
         }

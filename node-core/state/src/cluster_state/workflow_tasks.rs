@@ -34,19 +34,19 @@ impl ClusterState {
     /// Applies a command of workflows, and submits the tasks that follow.
     pub(super) fn apply_workflow_command(
         &mut self,
-        mark: ApplyContext,
-        act: WorkflowCommand,
+        context: ApplyContext,
+        command: WorkflowCommand,
     ) -> ApplyResult {
-        let mut facts = Vec::new();
-        self.workflows.apply(mark, act, &mut self.tasks, &mut facts)?;
-        self.change_log.note(mark.by, mark.at, facts);
+        let mut events = Vec::new();
+        self.workflows.apply(context, command, &mut self.tasks, &mut events)?;
+        self.change_log.note(context.by, context.at, events);
         Ok(ApplyResponse::Workflows)
     }
 
     /// Continues the workflows whose tasks are among `ending` and have ended.
-    pub(super) fn settle_workflows(&mut self, mark: ApplyContext, ending: &[u64]) {
-        let mut facts = Vec::new();
-        self.workflows.settle(mark, ending, &mut self.tasks, &mut facts);
-        self.change_log.note(mark.by, mark.at, facts);
+    pub(super) fn settle_workflows(&mut self, context: ApplyContext, ending: &[u64]) {
+        let mut events = Vec::new();
+        self.workflows.settle(context, ending, &mut self.tasks, &mut events);
+        self.change_log.note(context.by, context.at, events);
     }
 }

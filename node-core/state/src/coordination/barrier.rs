@@ -25,7 +25,7 @@ pub struct Barrier {
     pub generation: u64,
     /// Waiting parties, with the revision of their arrival.
     pub arrived: BTreeMap<LeaseHolder, u64>,
-    /// Outcomes of recent generations, newest last; at most [`Self::REMEMBERED`].
+    /// Outcomes of recent generations, newest last; at most [`Self::MAX_PAST_GENERATIONS`].
     pub ended: VecDeque<(u64, BarrierOutcome)>,
 }
 
@@ -79,7 +79,7 @@ impl Barriers {
         generation: u64,
         by: LeaseHolder,
     ) -> CoordinationResult {
-        let gathers = |there: &&mut Barrier| there.generation == generation && generation > 0;
+        let gathers = |existing: &&mut Barrier| existing.generation == generation && generation > 0;
         let Some(there) = self.0.get_mut(barrier).filter(gathers) else {
             return Err(CoordinationError::GenerationEnded {
                 barrier: barrier.clone(),
@@ -111,7 +111,7 @@ impl Barrier {
     /// Maximum number of parties.
     pub const MAX_PARTIES: u32 = 10_000;
     /// Number of past generations kept; waiting parties read the outcome within moments.
-    pub const REMEMBERED: usize = 16;
+    pub const MAX_PAST_GENERATIONS: usize = 16;
 
     /// Adds a party; a repeated arrival counts once.
     fn arrive(
@@ -162,7 +162,7 @@ impl Barrier {
     }
 
     fn end(&mut self, outcome: BarrierOutcome) {
-        if self.ended.len() == Self::REMEMBERED {
+        if self.ended.len() == Self::MAX_PAST_GENERATIONS {
             self.ended.pop_front();
         }
         self.ended.push_back((self.generation, outcome));

@@ -25,13 +25,13 @@ pub(crate) enum PreviousState {
 }
 
 impl PreviousState {
-    pub(crate) fn of(state: &Coordination, act: &CoordinationCommand) -> Self {
+    pub(crate) fn of(state: &Coordination, command: &CoordinationCommand) -> Self {
         let ends = |lock: &LockKey, token: u64, how: ReleaseReason| {
-            let held = state.lock_state(lock).and_then(|seats| seats.lease(token));
-            let gone = held.map(|hold| (hold.holder.clone(), token, how));
+            let held = state.lock_state(lock).and_then(|lock_state| lock_state.lease(token));
+            let gone = held.map(|lease| (lease.holder.clone(), token, how));
             Self::Place(lock.clone(), gone)
         };
-        match act {
+        match command {
             CoordinationCommand::Acquire { lock, .. } => Self::Place(lock.clone(), None),
             CoordinationCommand::Release { lock, token } => {
                 ends(lock, *token, ReleaseReason::Released)
@@ -66,11 +66,12 @@ impl PreviousState {
             | CoordinationCommand::Reopen { question } => {
                 Self::Question(question.clone(), answer(state, question))
             }
-            CoordinationCommand::Fenced { act, .. } => Self::of(state, act),
-            CoordinationCommand::StepBack { lock, holder, asked, .. } => {
-                let mut holds = state.lock_state(lock).into_iter().flat_map(|seats| &seats.leases);
-                match holds.find(|hold| hold.was_granted_for(holder, *asked)) {
-                    Some(hold) => ends(lock, hold.token, ReleaseReason::Released),
+            CoordinationCommand::Fenced { command, .. } => Self::of(state, command),
+            CoordinationCommand::Withdraw { lock, holder, asked, .. } => {
+                let mut holds =
+                    state.lock_state(lock).into_iter().flat_map(|lock_state| &lock_state.leases);
+                match holds.find(|lease| lease.was_granted_for(holder, *asked)) {
+                    Some(lease) => ends(lock, lease.token, ReleaseReason::Released),
                     None => Self::Nothing,
                 }
             }
@@ -119,10 +120,10 @@ fn places(
     lock: LockKey,
     gone: Option<(LeaseHolder, u64, ReleaseReason)>,
 ) -> Vec<EventKind> {
-    let held = |token| state.lock_state(&lock).and_then(|seats| seats.lease(token));
+    let held = |token| state.lock_state(&lock).and_then(|lock_state| lock_state.lease(token));
     let left = gone.filter(|(_, token, _)| held(*token).is_none());
     // The fencing token is the revision of the grant.
-    let taken = held(index).map(|hold| hold.holder.clone());
+    let taken = held(index).map(|lease| lease.holder.clone());
     let left = left.map(|(holder, token, how)| EventKind::LeaseEnded {
         lock: lock.clone(),
         holder,

@@ -30,7 +30,7 @@ pub enum CoordinationCommand {
     /// Releases a lease. Only its holder may do so.
     Release { lock: LockKey, token: u64 },
     /// Removes a request from the queue. Other requests of the same holder stay queued.
-    StepBack {
+    Withdraw {
         lock: LockKey,
         holder: LeaseHolder,
         /// Revision of the request.
@@ -92,7 +92,7 @@ pub enum CoordinationCommand {
         lock: LockKey,
         token: u64,
         /// Command to apply; another `Fenced` is rejected.
-        act: Box<Self>,
+        command: Box<Self>,
     },
     /// Revokes a lease on behalf of an operator, who need not be the holder. The token identifies
     /// the lease, so a newer holder is unaffected.
@@ -172,9 +172,9 @@ impl CoordinationCommand {
             | Self::Renew { lock, .. }
             | Self::Release { lock, .. }
             | Self::Revoke { lock, .. }
-            | Self::StepBack { lock, .. }
+            | Self::Withdraw { lock, .. }
             | Self::Expire { lock, .. } => Some(lock),
-            Self::Fenced { act, .. } => act.lock_key(),
+            Self::Fenced { command, .. } => command.lock_key(),
             Self::Depart { .. }
             | Self::Arrive { .. }
             | Self::Leave { .. }
@@ -193,12 +193,12 @@ impl CoordinationCommand {
     #[must_use]
     pub fn is_forced(&self) -> bool {
         match self {
-            Self::Fenced { act, .. } => act.is_forced(),
+            Self::Fenced { command, .. } => command.is_forced(),
             Self::Revoke { .. } | Self::Break { .. } | Self::Reopen { .. } => true,
             Self::Acquire { .. }
             | Self::Renew { .. }
             | Self::Release { .. }
-            | Self::StepBack { .. }
+            | Self::Withdraw { .. }
             | Self::Expire { .. }
             | Self::Depart { .. }
             | Self::Arrive { .. }
@@ -221,13 +221,13 @@ impl CoordinationCommand {
         }
         match self {
             Self::Acquire { holder, .. }
-            | Self::StepBack { holder, .. }
+            | Self::Withdraw { holder, .. }
             | Self::Arrive { party: holder, .. }
             | Self::Leave { party: holder, .. }
             | Self::Break { by: holder, .. } => holder.node == member,
             Self::Expire { .. } => false,
             Self::Depart { node, .. } => *node == member,
-            Self::Fenced { act, .. } => act.is_allowed_for(member),
+            Self::Fenced { command, .. } => command.is_allowed_for(member),
             // The node could not stop using the lease before the next holder obtains it.
             Self::Revoke { lock, .. } => !lock.kind.is_node_only(),
             Self::Renew { .. }

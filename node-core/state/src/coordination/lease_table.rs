@@ -35,9 +35,9 @@ impl LeaseTable {
     }
 
     pub(super) fn leases(&self) -> impl Iterator<Item = (ActiveLease, Duration)> {
-        self.0.iter().flat_map(|(lock, seats)| {
-            seats.leases.iter().map(|hold| {
-                let Lease { token, renewed, lease, .. } = *hold;
+        self.0.iter().flat_map(|(lock, lock_state)| {
+            lock_state.leases.iter().map(|lease| {
+                let Lease { token, renewed, lease, .. } = *lease;
                 (ActiveLease { lock: lock.clone(), token, renewed }, lease)
             })
         })
@@ -61,22 +61,23 @@ impl LeaseTable {
         if !(1..=max).contains(&permits) {
             return Err(CoordinationError::Permits { lock, permits: max });
         }
-        if let Some(seats) = self.0.get_mut(&lock) {
-            if seats.permits != permits {
-                return Err(CoordinationError::Permits { permits: seats.permits, lock });
+        if let Some(lock_state) = self.0.get_mut(&lock) {
+            if lock_state.permits != permits {
+                return Err(CoordinationError::Permits { permits: lock_state.permits, lock });
             }
-            return seats.acquire(index, &lock, holder, lease, wait);
+            return lock_state.acquire(index, &lock, holder, lease, wait);
         }
         room(self.0.len())?;
-        let seats = self.0.entry(lock.clone()).or_insert_with(|| LockState::new(permits));
-        seats.acquire(index, &lock, holder, lease, wait)
+        let lock_state = self.0.entry(lock.clone()).or_insert_with(|| LockState::new(permits));
+        lock_state.acquire(index, &lock, holder, lease, wait)
     }
 
     pub(super) fn renew(&mut self, index: u64, lock: &LockKey, token: u64) -> CoordinationResult {
         self.lease(lock, token)?;
-        if let Some(hold) = self.0.get_mut(lock).and_then(|seats| seats.lease_mut(token)) {
-            hold.renewed = index;
-            hold.waited.clear();
+        if let Some(lease) = self.0.get_mut(lock).and_then(|lock_state| lock_state.lease_mut(token))
+        {
+            lease.renewed = index;
+            lease.waited.clear();
         }
         Ok(CoordinationResponse::Held { token })
     }
@@ -111,18 +112,18 @@ impl LeaseTable {
         asked: u64,
         gone: bool,
     ) -> CoordinationResponse {
-        let Some(seats) = self.0.get_mut(lock) else { return CoordinationResponse::Free };
-        seats.remove_queued(|waiter, since| waiter == who && since == asked);
-        let Some(hold) = seats.leases.iter_mut().find(|hold| hold.holder == *who) else {
+        let Some(lock_state) = self.0.get_mut(lock) else { return CoordinationResponse::Free };
+        lock_state.remove_queued(|waiter, since| waiter == who && since == asked);
+        let Some(lease) = lock_state.leases.iter_mut().find(|lease| lease.holder == *who) else {
             return CoordinationResponse::Free;
         };
-        let token = hold.token;
+        let token = lease.token;
         if !gone {
             return CoordinationResponse::Held { token };
         }
-        if hold.was_granted_for(who, asked) {
-            hold.waited.retain(|waited| *waited != asked);
-            if hold.waited.is_empty() {
+        if lease.was_granted_for(who, asked) {
+            lease.waited.retain(|waited| *waited != asked);
+            if lease.waited.is_empty() {
                 self.end_lease(index, lock, token);
             }
         }
@@ -131,7 +132,7 @@ impl LeaseTable {
 
     pub(super) fn remove_node(&mut self, node: NodeId, before: u64) {
         let gone = |waiter: &LeaseHolder, asked| waiter.node == node && asked <= before;
-        self.0.values_mut().for_each(|seats| seats.remove_queued(gone));
+        self.0.values_mut().for_each(|lock_state| lock_state.remove_queued(gone));
     }
 
     /// Returns an error if `caller` is not the holder: every member can read the tokens.
@@ -150,14 +151,14 @@ impl LeaseTable {
     }
 
     pub(super) fn lease(&self, lock: &LockKey, token: u64) -> Result<&Lease, CoordinationError> {
-        let hold = self.0.get(lock).and_then(|seats| seats.lease(token));
-        hold.ok_or_else(|| CoordinationError::Fenced { lock: lock.clone(), token })
+        let lease = self.0.get(lock).and_then(|lock_state| lock_state.lease(token));
+        lease.ok_or_else(|| CoordinationError::Fenced { lock: lock.clone(), token })
     }
 
     fn end_lease(&mut self, index: u64, lock: &LockKey, token: u64) {
-        if let Some(seats) = self.0.get_mut(lock) {
-            seats.end_lease(index, token);
-            if seats.leases.is_empty() {
+        if let Some(lock_state) = self.0.get_mut(lock) {
+            lock_state.end_lease(index, token);
+            if lock_state.leases.is_empty() {
                 self.0.remove(lock);
             }
         }

@@ -76,18 +76,18 @@ impl LockState {
         lease: Duration,
         wait: bool,
     ) -> CoordinationResult {
-        if let Some(hold) = self.leases.iter_mut().find(|hold| hold.holder == holder) {
-            hold.lease = lease;
-            hold.renewed = index;
-            hold.waited.clear();
-            return Ok(CoordinationResponse::Held { token: hold.token });
+        if let Some(held) = self.leases.iter_mut().find(|lease| lease.holder == holder) {
+            held.lease = lease;
+            held.renewed = index;
+            held.waited.clear();
+            return Ok(CoordinationResponse::Held { token: held.token });
         }
         if self.has_room() {
             self.leases.push(Lease { holder, token: index, lease, renewed: index, waited: vec![] });
             return Ok(CoordinationResponse::Held { token: index });
         }
         if !wait {
-            let holder = self.leases.first().map_or(holder, |hold| hold.holder.clone());
+            let holder = self.leases.first().map_or(holder, |lease| lease.holder.clone());
             return Err(CoordinationError::Held { lock: lock.clone(), holder });
         }
         if self.queue.iter().map(|waiter| waiter.asked.len()).sum::<usize>() >= Self::QUEUE_CAPACITY
@@ -112,16 +112,16 @@ impl LockState {
     /// Returns the lease with this fencing token.
     #[must_use]
     pub fn lease(&self, token: u64) -> Option<&Lease> {
-        self.leases.iter().find(|hold| hold.token == token)
+        self.leases.iter().find(|lease| lease.token == token)
     }
 
     pub(super) fn lease_mut(&mut self, token: u64) -> Option<&mut Lease> {
-        self.leases.iter_mut().find(|hold| hold.token == token)
+        self.leases.iter_mut().find(|lease| lease.token == token)
     }
 
     /// Ends a lease and grants the permit to the first waiter.
     pub(super) fn end_lease(&mut self, index: u64, token: u64) {
-        self.leases.retain(|hold| hold.token != token);
+        self.leases.retain(|lease| lease.token != token);
         if self.has_room()
             && let Some(Waiter { holder, lease, asked: waited }) = self.queue.pop_front()
         {

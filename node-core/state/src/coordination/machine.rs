@@ -17,7 +17,7 @@ use crate::coordination::{
 /// Replicated state of all coordination primitives.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Coordination {
-    places: LeaseTable,
+    leases: LeaseTable,
     barriers: Barriers,
     counters: BTreeMap<Name, Counter>,
     variables: Variables,
@@ -41,30 +41,30 @@ impl Coordination {
         index: u64,
         actor: NodeId,
         agent: Option<&Name>,
-        act: CoordinationCommand,
+        command: CoordinationCommand,
     ) -> CoordinationResult {
         let written = |value| VariableWrite { value, version: index, by: actor };
-        match act {
+        match command {
             CoordinationCommand::Acquire { lock, holder, permits, lease, wait } => {
-                self.places.acquire(index, lock, holder, lease, permits, wait)
+                self.leases.acquire(index, lock, holder, lease, permits, wait)
             }
             CoordinationCommand::Renew { lock, token } => {
-                self.places.is_holder(actor, agent, &lock, token)?;
-                self.places.renew(index, &lock, token)
+                self.leases.is_holder(actor, agent, &lock, token)?;
+                self.leases.renew(index, &lock, token)
             }
             CoordinationCommand::Release { lock, token } => {
-                self.places.is_holder(actor, agent, &lock, token)?;
-                self.places.release(index, &lock, token)
+                self.leases.is_holder(actor, agent, &lock, token)?;
+                self.leases.release(index, &lock, token)
             }
-            CoordinationCommand::Revoke { lock, token } => self.places.release(index, &lock, token),
-            CoordinationCommand::StepBack { lock, holder, asked, gone } => {
-                Ok(self.places.withdraw_request(index, &lock, &holder, asked, gone))
+            CoordinationCommand::Revoke { lock, token } => self.leases.release(index, &lock, token),
+            CoordinationCommand::Withdraw { lock, holder, asked, gone } => {
+                Ok(self.leases.withdraw_request(index, &lock, &holder, asked, gone))
             }
             CoordinationCommand::Expire { lock, token, renewed } => {
-                self.places.expire(index, &lock, token, renewed)
+                self.leases.expire(index, &lock, token, renewed)
             }
             CoordinationCommand::Depart { node, before } => {
-                self.places.remove_node(node, before);
+                self.leases.remove_node(node, before);
                 self.barriers.remove_node(node, before);
                 Ok(CoordinationResponse::Free)
             }
@@ -96,30 +96,30 @@ impl Coordination {
                 self.variables.decide(question, written(value))
             }
             CoordinationCommand::Reopen { question } => Ok(self.variables.reopen(&question)),
-            CoordinationCommand::Fenced { lock, token, act } => {
-                self.places.lease(&lock, token)?;
-                if matches!(*act, CoordinationCommand::Fenced { .. }) {
+            CoordinationCommand::Fenced { lock, token, command } => {
+                self.leases.lease(&lock, token)?;
+                if matches!(*command, CoordinationCommand::Fenced { .. }) {
                     return Err(CoordinationError::NestedFence);
                 }
-                self.apply(index, actor, agent, *act)
+                self.apply(index, actor, agent, *command)
             }
         }
     }
 
     /// Returns all held locks, with their leases and queues.
     pub fn places(&self) -> impl Iterator<Item = (&LockKey, &LockState)> {
-        self.places.iter()
+        self.leases.iter()
     }
 
     /// Returns a lock, election or semaphore, if it is held.
     #[must_use]
     pub fn lock_state(&self, lock: &LockKey) -> Option<&LockState> {
-        self.places.get(lock)
+        self.leases.get(lock)
     }
 
     /// Returns all active leases with their durations.
     pub fn leases(&self) -> impl Iterator<Item = (ActiveLease, Duration)> {
-        self.places.leases()
+        self.leases.leases()
     }
 
     /// Returns the barriers with waiting parties or recent generations.
@@ -135,7 +135,7 @@ impl Coordination {
 
     /// Returns all waiters, in queues and at barriers, with the revision of their request.
     pub fn waiting(&self) -> impl Iterator<Item = (&LeaseHolder, u64)> {
-        let lines = self.places.iter().flat_map(|(_, seats)| &seats.queue);
+        let lines = self.leases.iter().flat_map(|(_, lock_state)| &lock_state.queue);
         let there = self.barriers.iter().flat_map(|(_, barrier)| &barrier.arrived);
         lines
             .flat_map(|waiter| waiter.asked.iter().map(|asked| (&waiter.holder, *asked)))

@@ -134,18 +134,18 @@ pub struct DecisionView {
 impl LockView {
     /// Creates the view of a lock.
     #[must_use]
-    pub fn new(lock: &LockKey, seats: &LockState) -> Self {
+    pub fn new(lock: &LockKey, lock_state: &LockState) -> Self {
         let ms = |span: std::time::Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
-        let leases = seats.leases.iter().map(|hold| LeaseView {
-            holder: hold.holder.clone(),
-            token: hold.token,
-            lease_ms: ms(hold.lease),
+        let leases = lock_state.leases.iter().map(|lease| LeaseView {
+            holder: lease.holder.clone(),
+            token: lease.token,
+            lease_ms: ms(lease.lease),
         });
         Self {
             lock: lock.clone(),
-            permits: seats.permits,
+            permits: lock_state.permits,
             leases: leases.collect(),
-            queue: seats.queue.iter().map(|waiter| waiter.holder.clone()).collect(),
+            queue: lock_state.queue.iter().map(|waiter| waiter.holder.clone()).collect(),
         }
     }
 }

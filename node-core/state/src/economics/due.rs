@@ -20,16 +20,17 @@ impl Economics {
         let (holds, next_hold) = ended(self.ledger().schedule(), clock);
         let proceed = |number: u64| {
             let phase = self.auctions().get(number)?.phase;
-            let act = auction::AuctionCommand::Proceed { auction: number, phase };
-            Some((format!("auction/{number}"), act.into()))
+            let command = auction::AuctionCommand::Proceed { auction: number, phase };
+            Some((format!("auction/{number}"), command.into()))
         };
         let expire = |number: u64| {
-            let act = ledger::LedgerCommand::Expire { hold: number };
-            (format!("hold/{number}"), act.into())
+            let command = ledger::LedgerCommand::Expire { hold: number };
+            (format!("hold/{number}"), command.into())
         };
-        let acts = auctions.into_iter().filter_map(proceed).chain(holds.into_iter().map(expire));
+        let commands =
+            auctions.into_iter().filter_map(proceed).chain(holds.into_iter().map(expire));
         let next = next_auction.into_iter().chain(next_hold).min();
-        DueProposals { acts: acts.collect(), next }
+        DueProposals { acts: commands.collect(), next }
     }
 }
 

@@ -15,31 +15,28 @@ pub struct Economics {
 }
 
 impl Economics {
-    /// Applies a command, and appends its events to `facts`.
+    /// Applies a command, and appends its events to `events`.
     ///
     /// # Errors
     ///
     /// See [`EconomicsError`](super::EconomicsError).
     pub fn apply(
         &mut self,
-        wished: &ProposalOrigin,
-        act: EconomicsCommand,
-        facts: &mut Vec<EventKind>,
+        origin: &ProposalOrigin,
+        command: EconomicsCommand,
+        events: &mut Vec<EventKind>,
     ) -> EconomicsResult {
-        match act {
-            EconomicsCommand::Ledger(act) => {
-                Ok(EconomicsResponse::Ledger(self.ledger.apply(wished, act, facts)?))
+        match command {
+            EconomicsCommand::Ledger(command) => {
+                Ok(EconomicsResponse::Ledger(self.ledger.apply(origin, command, events)?))
             }
-            EconomicsCommand::Auction(act) => Ok(EconomicsResponse::Auction(self.auctions.apply(
-                &mut self.ledger,
-                wished,
-                act,
-                facts,
-            )?)),
+            EconomicsCommand::Auction(command) => Ok(EconomicsResponse::Auction(
+                self.auctions.apply(&mut self.ledger, origin, command, events)?,
+            )),
             EconomicsCommand::Close { agent, owner } => {
                 let account = Account::Agent(agent);
                 let heir = Account::Owner(owner);
-                self.ledger.close(wished, &account, &heir)?;
+                self.ledger.close(origin, &account, &heir)?;
                 self.auctions.change_seller(&account, &heir);
                 Ok(EconomicsResponse::Ledger(ledger::LedgerResponse::Posted {
                     posting: self.ledger.last_posting(),

@@ -80,7 +80,7 @@ pub enum CallPass {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CallResult {
     /// The agent succeeded, or reported a mistake of the caller.
-    Well,
+    Succeeded,
     /// The agent failed.
     Failed,
     /// No evidence about the agent: the call did not arrive, or was abandoned.
@@ -179,11 +179,11 @@ impl Breaker {
                 let probing = probing.saturating_sub(1);
                 match result {
                     CallResult::Failed => return Some(self.open(now, rule)),
-                    CallResult::Well if passed + 1 >= rule.successes => {
+                    CallResult::Succeeded if passed + 1 >= rule.successes => {
                         self.close();
                         return Some(BreakerChange::Closed);
                     }
-                    CallResult::Well => {
+                    CallResult::Succeeded => {
                         self.state = State::Half { opened, probing, passed: passed + 1 };
                     }
                     CallResult::Nothing => self.state = State::Half { opened, probing, passed },

@@ -20,7 +20,7 @@ pub struct Limiter {
 struct RateCount {
     /// Bucket of a node rate, or of this node's share of a cluster rate without a majority.
     bucket: Bucket,
-    portion: GrantedTokens,
+    grant: GrantedTokens,
     passed: u64,
     refused: u64,
 }
@@ -123,14 +123,14 @@ impl Limiter {
         since: Instant,
         rule: &RateRule,
         actor: Option<&Name>,
-        drawn: Option<TokenGrant>,
+        grant: Option<TokenGrant>,
     ) {
         let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
-        let held = &mut count.portion;
+        let held = &mut count.grant;
         let asked = held.drawing.map_or(1, |(_, want)| want);
         // Waiting calls retry now, and set the minimum size of the next request.
         (held.drawing, held.waiting, held.used) = (None, 0, held.waiting / QUOTA_REQUEST_FACTOR);
-        match drawn {
+        match grant {
             Some(TokenGrant { count, next }) => {
                 // The grant was issued after `since`, so the expiry is conservative.
                 (held.count, held.expires) = (count, since + Self::TOKEN_GRANT_TTL);
@@ -147,24 +147,24 @@ impl Limiter {
     pub fn return_tokens(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) {
         let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
         count.passed = count.passed.saturating_sub(1);
-        let portion = &mut count.portion;
+        let grant = &mut count.grant;
         if rule.scope == RateScope::Node {
             count.bucket.return_tokens(&rule.quota, 1);
-        } else if now < portion.expires {
-            portion.count += 1;
-            portion.used = portion.used.saturating_sub(1);
+        } else if now < grant.expires {
+            grant.count += 1;
+            grant.used = grant.used.saturating_sub(1);
         }
     }
 
     /// Resets a rate: clears the bucket of this node, and its tokens of a cluster rate.
-    pub fn reset(&mut self, wish: &RateReset) {
+    pub fn reset(&mut self, reset: &RateReset) {
         let concerns = |(operation, actor): &(String, Option<Name>)| {
-            *operation == wish.operation && (wish.actor.is_none() || *actor == wish.actor)
+            *operation == reset.operation && (reset.actor.is_none() || *actor == reset.actor)
         };
         for (_, count) in self.counts.iter_mut().filter(|(key, _)| concerns(key)) {
-            let GrantedTokens { drawing, waiting, alone_until, .. } = count.portion;
+            let GrantedTokens { drawing, waiting, alone_until, .. } = count.grant;
             count.bucket = Bucket::default();
-            count.portion =
+            count.grant =
                 GrantedTokens { drawing, waiting, alone_until, ..GrantedTokens::default() };
         }
     }
@@ -217,7 +217,7 @@ impl RateCount {
         without: NoMajorityPolicy,
         parties: u32,
     ) -> TokenDecision {
-        let held = &mut self.portion;
+        let held = &mut self.grant;
         if held.count > 0 && now < held.expires {
             held.count -= 1;
             held.used = held.used.saturating_add(1);
@@ -252,23 +252,23 @@ impl RateCount {
     }
 
     fn counted(&self, now: Instant, rule: &RateRule) -> CallerCounters {
-        let Self { bucket, portion, passed, refused } = *self;
-        let alone = now < portion.alone_until;
+        let Self { bucket, grant: request, passed, refused } = *self;
+        let alone = now < request.alone_until;
         let (left, next) = match rule.scope {
             RateScope::Node => {
                 (bucket.available(nanos(now), &rule.quota), bucket.next(nanos(now), &rule.quota))
             }
-            RateScope::Cluster(_) if now < portion.expires => {
-                (portion.count, portion.dry_until.since(now))
+            RateScope::Cluster(_) if now < request.expires => {
+                (request.count, request.dry_until.since(now))
             }
-            RateScope::Cluster(_) => (0, portion.dry_until.since(now)),
+            RateScope::Cluster(_) => (0, request.dry_until.since(now)),
         };
         let full_in = bucket.full_in(nanos(now));
         CallerCounters { left, next, full_in, passed, refused, alone }
     }
 
     fn is_idle(&self, now: Instant) -> bool {
-        let GrantedTokens { expires, dry_until, alone_until, drawing, .. } = self.portion;
+        let GrantedTokens { expires, dry_until, alone_until, drawing, .. } = self.grant;
         let rests = expires <= now && dry_until <= now && alone_until <= now && drawing.is_none();
         self.bucket.is_full(nanos(now)) && rests
     }

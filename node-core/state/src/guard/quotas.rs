@@ -87,15 +87,15 @@ impl Quotas {
     /// Maximum length of a key in bytes: an operation and a name.
     pub const MAX_KEY: usize = 320;
     /// Number of recent resets kept for nodes that lag behind.
-    pub const RESETS: usize = 100;
+    pub const MAX_RESETS: usize = 100;
 
     /// Grants tokens.
     ///
     /// # Errors
     ///
     /// See [`QuotaError`].
-    pub fn grant(&mut self, portion: &QuotaRequest) -> Result<TokenGrant, QuotaError> {
-        let QuotaRequest { key, quota, want, clock } = portion;
+    pub fn grant(&mut self, request: &QuotaRequest) -> Result<TokenGrant, QuotaError> {
+        let QuotaRequest { key, quota, want, clock } = request;
         if key.len() > Self::MAX_KEY {
             return Err(QuotaError::Long { capacity: Self::MAX_KEY });
         }
@@ -130,22 +130,22 @@ impl Quotas {
     /// # Errors
     ///
     /// [`QuotaError::Long`].
-    pub fn reset(&mut self, wish: RateReset) -> Result<u64, QuotaError> {
-        if wish.operation.len() > Self::MAX_KEY {
+    pub fn reset(&mut self, reset: RateReset) -> Result<u64, QuotaError> {
+        if reset.operation.len() > Self::MAX_KEY {
             return Err(QuotaError::Long { capacity: Self::MAX_KEY });
         }
-        match &wish.actor {
-            Some(_) => drop(self.buckets.remove(&wish.key())),
+        match &reset.actor {
+            Some(_) => drop(self.buckets.remove(&reset.key())),
             None => {
-                let start = format!("{} ", wish.operation);
+                let start = format!("{} ", reset.operation);
                 self.buckets.retain(|key, _| !key.starts_with(&start));
             }
         }
         self.reset += 1;
-        if self.resets.len() == Self::RESETS {
+        if self.resets.len() == Self::MAX_RESETS {
             self.resets.pop_front();
         }
-        self.resets.push_back(wish);
+        self.resets.push_back(reset);
         Ok(self.reset)
     }
 

@@ -98,7 +98,7 @@ const SPANS: [(&str, Duration); 4] = [
 
 /// Maximum count and burst of a rule: intervals are stored in nanoseconds, and a node handles some
 /// hundred thousand calls per second.
-const MOST: u32 = 1_000_000;
+const MAX_COUNT: u32 = 1_000_000;
 
 /// Maximum length of an operation in bytes.
 const MAX_OPERATION: usize = 128;
@@ -152,7 +152,7 @@ impl FromStr for RateRule {
 
 fn number(text: &str) -> Result<u32, RuleSyntaxError> {
     let number = text.replace('_', "").parse().map_err(|_| RuleSyntaxError)?;
-    if (1..=MOST).contains(&number) { Ok(number) } else { Err(RuleSyntaxError) }
+    if (1..=MAX_COUNT).contains(&number) { Ok(number) } else { Err(RuleSyntaxError) }
 }
 
 /// Formats the rules in the syntax of [`FromStr`].

@@ -15,16 +15,16 @@ pub enum NameLeaseCommand {
     Claim {
         /// Fencing token of the node's lease.
         lease: u64,
-        /// Names to claim; at most [`NameLeaseCommand::MOST`].
+        /// Names to claim; at most [`NameLeaseCommand::MAX_NAMES`].
         names: Vec<NameClaim>,
     },
     /// Releases the names held under these tokens; other names stay unchanged.
     Release {
-        /// Names with their fencing tokens; at most [`NameLeaseCommand::MOST`].
+        /// Names with their fencing tokens; at most [`NameLeaseCommand::MAX_NAMES`].
         names: Vec<(Name, u64)>,
     },
     /// Replaces the metadata of a name.
-    Tell {
+    SetMetadata {
         name: Name,
         /// Fencing token of the name.
         token: u64,
@@ -69,7 +69,7 @@ pub enum NameLeaseResponse {
         index: u64,
     },
     /// The metadata is set.
-    Told {
+    MetadataSet {
         /// Cluster revision of the last change to a holder or metadata.
         index: u64,
         /// Current revision of the metadata.
@@ -128,7 +128,7 @@ pub type NameLeaseResult = Result<NameLeaseResponse, NameLeaseError>;
 impl NameLeaseCommand {
     /// Maximum number of names in a command: a response that refuses all of them takes about 5 KiB
     /// and is stored for a while.
-    pub const MOST: usize = 128;
+    pub const MAX_NAMES: usize = 128;
     /// Size in bytes at which a batch of names is closed: even with the longest metadata, the
     /// command fits into one log entry.
     pub const MAX_BYTES: usize = 64 * 1024;
@@ -137,7 +137,7 @@ impl NameLeaseCommand {
         match self {
             Self::Claim { names, .. } => names.len(),
             Self::Release { names } => names.len(),
-            Self::Tell { .. } => 1,
+            Self::SetMetadata { .. } => 1,
         }
     }
 }
@@ -157,9 +157,9 @@ impl NameLeaseResponse {
     #[must_use]
     pub fn index(&self) -> u64 {
         match self {
-            Self::Claimed { index, .. } | Self::Released { index } | Self::Told { index, .. } => {
-                *index
-            }
+            Self::Claimed { index, .. }
+            | Self::Released { index }
+            | Self::MetadataSet { index, .. } => *index,
         }
     }
 }

@@ -52,10 +52,10 @@ impl NameLeases {
     /// Maximum size of all metadata in bytes.
     pub const MAX_BYTES: usize = 64 * 1024 * 1024;
     /// Number of recent changes kept for followers: about thirty of the largest commands.
-    pub const RECENT: usize = 4_096;
+    pub const MAX_RECENT_CHANGES: usize = 4_096;
 
     /// Applies a command at the cluster revision `index`, which is greater than that of every
-    /// earlier command. `seats` contains the active leases.
+    /// earlier command. `coordination` contains the active leases.
     ///
     /// # Errors
     ///
@@ -64,24 +64,24 @@ impl NameLeases {
         &mut self,
         index: u64,
         actor: NodeId,
-        act: NameLeaseCommand,
-        seats: &Coordination,
+        command: NameLeaseCommand,
+        coordination: &Coordination,
     ) -> NameLeaseResult {
-        if act.count() > NameLeaseCommand::MOST {
+        if command.count() > NameLeaseCommand::MAX_NAMES {
             return Err(NameLeaseError::TooMany {
-                count: act.count(),
-                most: NameLeaseCommand::MOST,
+                count: command.count(),
+                most: NameLeaseCommand::MAX_NAMES,
             });
         }
-        match act {
+        match command {
             NameLeaseCommand::Claim { lease, names } => {
-                if !runs(seats, actor, lease) {
+                if !runs(coordination, actor, lease) {
                     return Err(NameLeaseError::Lapsed);
                 }
                 let mut refused = Vec::new();
                 for (place, wanted) in (0..).zip(names) {
-                    if let Err(why) = self.claim(index, actor, lease, wanted) {
-                        refused.push((place, why));
+                    if let Err(reason) = self.claim(index, actor, lease, wanted) {
+                        refused.push((place, reason));
                     }
                 }
                 Ok(NameLeaseResponse::Claimed { index: self.changed(), refused })
@@ -94,7 +94,7 @@ impl NameLeases {
                 }
                 Ok(NameLeaseResponse::Released { index: self.changed() })
             }
-            NameLeaseCommand::Tell { name, token, expected, revision, metadata } => {
+            NameLeaseCommand::SetMetadata { name, token, expected, revision, metadata } => {
                 let revision = self.update_metadata(
                     index,
                     self.holds(actor, &name, token)?.clone(),
@@ -103,15 +103,15 @@ impl NameLeases {
                     revision.max(self.revision + 1),
                     metadata,
                 )?;
-                Ok(NameLeaseResponse::Told { index: self.changed(), revision })
+                Ok(NameLeaseResponse::MetadataSet { index: self.changed(), revision })
             }
         }
     }
 
     /// Releases the names of `node` whose lease is no longer active.
-    pub fn end_leases(&mut self, index: u64, node: NodeId, seats: &Coordination) {
+    pub fn end_leases(&mut self, index: u64, node: NodeId, coordination: &Coordination) {
         let over = |(_, held): &(&Name, &NameLease)| {
-            held.node == node && !runs(seats, held.node, held.lease)
+            held.node == node && !runs(coordination, held.node, held.lease)
         };
         let over: Vec<Name> =
             self.names.iter().filter(over).map(|(name, _)| name.clone()).collect();
@@ -237,7 +237,7 @@ impl NameLeases {
 
     fn note(&mut self, index: u64, name: Name) {
         self.recent.push_back((index, name));
-        if self.recent.len() > Self::RECENT
+        if self.recent.len() > Self::MAX_RECENT_CHANGES
             && let Some((oldest, _)) = self.recent.pop_front()
         {
             self.forgotten = oldest;
@@ -246,6 +246,8 @@ impl NameLeases {
 }
 
 /// Returns `true` if the lease of `node` is active.
-fn runs(seats: &Coordination, node: NodeId, lease: u64) -> bool {
-    seats.lock_state(&LockKey::names(node)).is_some_and(|seats| seats.lease(lease).is_some())
+fn runs(coordination: &Coordination, node: NodeId, lease: u64) -> bool {
+    coordination
+        .lock_state(&LockKey::names(node))
+        .is_some_and(|lock_state| lock_state.lease(lease).is_some())
 }

@@ -192,11 +192,12 @@ fn batch_that_is_too_large_is_refused_whole() {
     let mut log = Log::default();
     let lease = log.lease(ONE, "a");
 
-    let names = (0..=NameLeaseCommand::MOST).map(|number| wanted(&format!("n{number}"))).collect();
+    let names =
+        (0..=NameLeaseCommand::MAX_NAMES).map(|number| wanted(&format!("n{number}"))).collect();
     let refused = log.act(ONE, NameLeaseCommand::Claim { lease, names });
 
-    let count = NameLeaseCommand::MOST + 1;
-    let most = NameLeaseCommand::MOST;
+    let count = NameLeaseCommand::MAX_NAMES + 1;
+    let most = NameLeaseCommand::MAX_NAMES;
     assert_eq!(refused, Err(NameLeaseError::TooMany { count, most }));
     assert_eq!(log.agreed.name_leases().iter().count(), 0);
 }
@@ -207,7 +208,7 @@ fn number_of_held_names_is_bounded() {
     let lease = log.lease(ONE, "a");
     let names: Vec<NameClaim> =
         (0..NameLeases::CAPACITY).map(|number| wanted(&format!("n{number}"))).collect();
-    for names in names.chunks(NameLeaseCommand::MOST) {
+    for names in names.chunks(NameLeaseCommand::MAX_NAMES) {
         log.act(ONE, NameLeaseCommand::Claim { lease, names: names.to_vec() }).unwrap();
     }
     let token = log.held("n0").unwrap().token;
@@ -238,7 +239,7 @@ fn followers_get_the_changes_or_a_gap() {
     let copy: ClusterState = wire::from_bytes(&bytes).unwrap();
     assert_eq!(copy, log.agreed);
 
-    for _ in 0..NameLeases::RECENT {
+    for _ in 0..NameLeases::MAX_RECENT_CHANGES {
         let token = log.claim(ONE, lease, "x").unwrap();
         log.release(ONE, "x", token);
     }
@@ -328,9 +329,11 @@ impl Log {
     ) -> Result<u64, NameLeaseError> {
         let name = name(text);
         let metadata = Metadata::from([("room".to_owned(), room.into())]);
-        let done =
-            self.act(ONE, NameLeaseCommand::Tell { name, token, expected, revision: 0, metadata })?;
-        let NameLeaseResponse::Told { revision, .. } = done else { panic!("{done:?}") };
+        let done = self.act(
+            ONE,
+            NameLeaseCommand::SetMetadata { name, token, expected, revision: 0, metadata },
+        )?;
+        let NameLeaseResponse::MetadataSet { revision, .. } = done else { panic!("{done:?}") };
         Ok(revision)
     }
 

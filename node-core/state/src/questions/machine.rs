@@ -26,44 +26,44 @@ impl Questions {
     pub const CAPACITY: usize = 100;
     /// Maximum number of open questions of one agent, or of the programs on one node: an agent that
     /// asks again after each crash leaves room for others.
-    pub const CAPACITY_OF_ASKER: usize = 20;
+    pub const MAX_OPEN_PER_ASKER: usize = 20;
     /// Maximum number of ended questions: a restarted agent finds its answer there. With the open
     /// questions they take at most 4 MB of a Raft snapshot.
-    pub const KEPT: usize = 200;
+    pub const MAX_ENDED: usize = 200;
     /// Key that determines the steward.
     pub const STEWARD_KEY: &str = "questions";
 
-    /// Applies a command and appends its events to `facts`.
+    /// Applies a command and appends its events to `events`.
     ///
     /// # Errors
     ///
     /// See [`QuestionError`].
     pub fn apply(
         &mut self,
-        mark: ApplyContext,
-        act: QuestionCommand,
-        facts: &mut Vec<EventKind>,
+        context: ApplyContext,
+        command: QuestionCommand,
+        events: &mut Vec<EventKind>,
     ) -> Result<QuestionResponse, QuestionError> {
-        match act {
-            QuestionCommand::Ask(plan) => self.ask(mark, *plan, facts),
+        match command {
+            QuestionCommand::Ask(plan) => self.ask(context, *plan, events),
             QuestionCommand::Answer { question, role, answer } => {
                 let there = self.find_open(question)?;
-                if !there.plan.is_for(mark.by, role) {
+                if !there.plan.is_for(context.by, role) {
                     return Err(QuestionError::NotAddressed { question });
                 }
-                if mark.clock >= there.deadline {
+                if context.clock >= there.deadline {
                     return Err(QuestionError::Late { question });
                 }
                 if !there.plan.accepts(&answer) {
                     return Err(QuestionError::Misfit { question });
                 }
-                self.end(question, QuestionEnd::Answered { by: mark.by, answer }, facts)
+                self.end(question, QuestionEnd::Answered { by: context.by, answer }, events)
             }
             QuestionCommand::Expire { question } => {
-                if mark.clock < self.find_open(question)?.deadline {
+                if context.clock < self.find_open(question)?.deadline {
                     return Err(QuestionError::Early { question });
                 }
-                self.end(question, QuestionEnd::Expired, facts)
+                self.end(question, QuestionEnd::Expired, events)
             }
         }
     }
@@ -93,28 +93,28 @@ impl Questions {
 
     fn ask(
         &mut self,
-        mark: ApplyContext,
+        context: ApplyContext,
         plan: QuestionPlan,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) -> Result<QuestionResponse, QuestionError> {
         if self.open.len() >= Self::CAPACITY {
             return Err(QuestionError::Full { capacity: Self::CAPACITY });
         }
         let is_same_asker = |open: &&PersonQuestion| {
-            open.plan.agent == plan.agent && (plan.agent.is_some() || open.by == mark.by)
+            open.plan.agent == plan.agent && (plan.agent.is_some() || open.by == context.by)
         };
-        if self.iter_open().filter(is_same_asker).count() >= Self::CAPACITY_OF_ASKER {
-            return Err(QuestionError::Full { capacity: Self::CAPACITY_OF_ASKER });
+        if self.iter_open().filter(is_same_asker).count() >= Self::MAX_OPEN_PER_ASKER {
+            return Err(QuestionError::Full { capacity: Self::MAX_OPEN_PER_ASKER });
         }
         plan.check()?;
         self.last += 1;
         let id = self.last;
         let text = Excerpt::of(&plan.text);
         let agent = plan.agent.clone();
-        facts.push(EventKind::PersonAsked { question: id, text, agent });
-        let deadline = mark.clock.saturating_add(plan.timeout_ms.saturating_mul(1_000_000));
-        let by = mark.by;
-        let at = mark.at;
+        events.push(EventKind::PersonAsked { question: id, text, agent });
+        let deadline = context.clock.saturating_add(plan.timeout_ms.saturating_mul(1_000_000));
+        let by = context.by;
+        let at = context.at;
         self.open.insert(id, PersonQuestion { id, plan, by, at, deadline, end: None });
         Ok(QuestionResponse::Asked { question: id })
     }
@@ -135,7 +135,7 @@ impl Questions {
         &mut self,
         question: u64,
         end: QuestionEnd,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) -> Result<QuestionResponse, QuestionError> {
         let there = self.open.remove(&question).ok_or(QuestionError::Unknown { question })?;
         let in_time = end != QuestionEnd::Expired;
@@ -143,9 +143,9 @@ impl Questions {
         // Events reach every disk for a month, and a form may ask for personal data.
         let is_public = !matches!(there.plan.form, AnswerForm::Fields { .. });
         let answer = there.answer().filter(|_| is_public).map(Excerpt::of);
-        facts.push(EventKind::PersonAnswered { question, answer, in_time });
+        events.push(EventKind::PersonAnswered { question, answer, in_time });
         self.ended.push_back(there);
-        if self.ended.len() > Self::KEPT {
+        if self.ended.len() > Self::MAX_ENDED {
             self.ended.pop_front();
         }
         Ok(QuestionResponse::Ended)

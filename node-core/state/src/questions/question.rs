@@ -105,7 +105,7 @@ impl QuestionPlan {
     /// Maximum size of the options or the schema, and of an answer, in bytes.
     pub const MAX_FORM: usize = 4_096;
     /// Minimum and maximum time for an answer in milliseconds; the maximum is 30 days.
-    pub const TIMES: (u64, u64) = (1_000, 30 * 24 * 60 * 60 * 1_000);
+    pub const TIMEOUT_RANGE_MS: (u64, u64) = (1_000, 30 * 24 * 60 * 60 * 1_000);
 
     /// Returns `true` if the user of a node with this role may answer.
     #[must_use]
@@ -129,8 +129,13 @@ impl QuestionPlan {
             format!("a choice has {min} to {max} different options")
         } else if self.form.size() > Self::MAX_FORM {
             format!("its options or schema have at most {} bytes", Self::MAX_FORM)
-        } else if !(Self::TIMES.0..=Self::TIMES.1).contains(&self.timeout_ms) {
-            format!("its timeout is {} to {} ms", Self::TIMES.0, Self::TIMES.1)
+        } else if !(Self::TIMEOUT_RANGE_MS.0..=Self::TIMEOUT_RANGE_MS.1).contains(&self.timeout_ms)
+        {
+            format!(
+                "its timeout is {} to {} ms",
+                Self::TIMEOUT_RANGE_MS.0,
+                Self::TIMEOUT_RANGE_MS.1
+            )
         } else if default.is_some_and(|answer| !self.accepts(answer)) {
             "the default answer does not fit".to_owned()
         } else {

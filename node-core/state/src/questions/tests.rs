@@ -125,13 +125,13 @@ fn invalid_questions_and_too_many_are_refused() {
         assert!(matches!(refused, Err(ApplyError::Questions(QuestionError::Invalid { .. }))));
     }
     let by = |agent: usize| QuestionPlan { agent: Name::new(&format!("a{agent}")).ok(), ..plan() };
-    let agents = Questions::CAPACITY / Questions::CAPACITY_OF_ASKER;
+    let agents = Questions::CAPACITY / Questions::MAX_OPEN_PER_ASKER;
     for agent in 0..agents {
-        for _ in 0..Questions::CAPACITY_OF_ASKER {
+        for _ in 0..Questions::MAX_OPEN_PER_ASKER {
             log.ask(by(agent));
         }
         let capacity =
-            if agent + 1 < agents { Questions::CAPACITY_OF_ASKER } else { Questions::CAPACITY };
+            if agent + 1 < agents { Questions::MAX_OPEN_PER_ASKER } else { Questions::CAPACITY };
         let refused = log.apply(ASKER, QuestionCommand::Ask(Box::new(by(agent))));
         assert_eq!(refused, Err(QuestionError::Full { capacity }.into()));
     }
@@ -152,7 +152,7 @@ fn repeated_question_under_its_key_is_the_same_while_it_is_kept() {
 
     assert_eq!(log.ask_keyed(), first);
 
-    for _ in 0..=Questions::KEPT {
+    for _ in 0..=Questions::MAX_ENDED {
         let other = log.ask(plan());
         log.answer(KITCHEN, other, "true").unwrap();
     }

@@ -33,23 +33,23 @@ impl Schedules {
     /// Key that determines the steward.
     pub const STEWARD_KEY: &str = "schedules";
 
-    /// Applies a command. Runs are submitted to `tasks`, and events appended to `facts`.
+    /// Applies a command. Runs are submitted to `tasks`, and events appended to `events`.
     ///
     /// # Errors
     ///
     /// See [`ScheduleError`].
     pub fn apply(
         &mut self,
-        mark: ApplyContext,
-        act: ScheduleCommand,
+        context: ApplyContext,
+        command: ScheduleCommand,
         tasks: &mut Tasks,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) -> Result<ScheduleResponse, ScheduleError> {
         let mut done = ScheduleResponse::Done;
-        match act {
+        match command {
             ScheduleCommand::Add { name, plan, after } => {
                 self.check(&name, &plan, tasks)?;
-                let owner = mark.by;
+                let owner = context.by;
                 let runs = Default::default();
                 self.schedules.insert(name, Schedule { plan: *plan, owner, last: after, runs });
             }
@@ -64,10 +64,10 @@ impl Schedules {
                 if let Some(task) = schedule.open_task() {
                     return Err(ScheduleError::Running { name, task });
                 }
-                let task = schedule.submit(mark, tasks);
+                let task = schedule.submit(context, tasks);
                 let task =
                     task.map_err(|error| ScheduleError::Rejected { reason: error.to_string() })?;
-                let run = ScheduledRun::new(mark.at, RunState::Running);
+                let run = ScheduledRun::new(context.at, RunState::Running);
                 schedule.record(ScheduledRun { task: Some(task), ..run });
                 self.open.insert(task, name);
                 done = ScheduleResponse::Started { task };
@@ -75,7 +75,7 @@ impl Schedules {
             ScheduleCommand::Run { name, after, planned } => {
                 let schedule = self.decide(&name, after, planned)?;
                 if schedule.open_task().is_none() {
-                    self.begin(name, planned, mark, tasks, facts);
+                    self.begin(name, planned, context, tasks, events);
                 } else {
                     let is_free = schedule.runs.iter().all(|run| run.state != RunState::Waiting);
                     let waits = is_free && schedule.plan.overlap == OverlapRule::Wait;
@@ -86,21 +86,21 @@ impl Schedules {
             ScheduleCommand::Miss { name, after, planned, count } => {
                 let run = ScheduledRun::new(planned, RunState::Missed);
                 self.decide(&name, after, planned)?.record(ScheduledRun { count, ..run });
-                facts.push(EventKind::ScheduleMissed { schedule: name, planned, count });
+                events.push(EventKind::ScheduleMissed { schedule: name, planned, count });
             }
             ScheduleCommand::Enter { name, added, last, runs } => {
                 if let Some(plan) = added {
-                    self.replace(mark, &name, *plan, tasks)?;
+                    self.replace(context, &name, *plan, tasks)?;
                 }
                 let schedule = self.find(&name)?;
                 for run in runs {
-                    facts.extend(schedule.enter(&name, run, tasks, mark.clock));
+                    events.extend(schedule.enter(&name, run, tasks, context.clock));
                 }
                 schedule.last = schedule.last.max(last);
                 let running = schedule.runs.iter().filter(|run| run.state == RunState::Running);
                 let running: Vec<u64> = running.filter_map(|run| run.task).collect();
                 self.open.extend(running.into_iter().map(|task| (task, name.clone())));
-                self.settle(mark, tasks, facts);
+                self.settle(context, tasks, events);
             }
             ScheduleCommand::Realign { name, after, last } => {
                 let schedule = self.find(&name)?;
@@ -117,7 +117,12 @@ impl Schedules {
     }
 
     /// Records the ends of tasks, and starts the runs that waited for them.
-    pub fn settle(&mut self, mark: ApplyContext, tasks: &mut Tasks, facts: &mut Vec<EventKind>) {
+    pub fn settle(
+        &mut self,
+        context: ApplyContext,
+        tasks: &mut Tasks,
+        events: &mut Vec<EventKind>,
+    ) {
         let is_over = |task: &u64| tasks.get(*task).is_none_or(Task::is_over);
         let ended: Vec<u64> = self.open.keys().copied().filter(is_over).collect();
         for task in ended {
@@ -129,7 +134,7 @@ impl Schedules {
                 run.reason.clone_from(&reason);
                 let schedule = name.clone();
                 let planned = run.planned;
-                facts.extend(reason.map(|reason| EventKind::ScheduleFailed {
+                events.extend(reason.map(|reason| EventKind::ScheduleFailed {
                     schedule,
                     planned,
                     task: Some(task),
@@ -140,7 +145,7 @@ impl Schedules {
             if schedule.open_task().is_none()
                 && let Some(planned) = schedule.take_waiting()
             {
-                self.begin(name, planned, mark, tasks, facts);
+                self.begin(name, planned, context, tasks, events);
             }
         }
     }
@@ -170,7 +175,7 @@ impl Schedules {
     /// Adds a schedule in place of one with another plan.
     fn replace(
         &mut self,
-        mark: ApplyContext,
+        context: ApplyContext,
         name: &Name,
         plan: SchedulePlan,
         tasks: &Tasks,
@@ -184,7 +189,7 @@ impl Schedules {
             return Err(error);
         }
         self.open.retain(|_, schedule| schedule != name);
-        let owner = mark.by;
+        let owner = context.by;
         let runs = Default::default();
         self.schedules.insert(name.clone(), Schedule { plan, owner, last: Wall(0), runs });
         Ok(())
@@ -234,12 +239,12 @@ impl Schedules {
         &mut self,
         name: Name,
         planned: Wall,
-        mark: ApplyContext,
+        context: ApplyContext,
         tasks: &mut Tasks,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) {
         let Some(schedule) = self.schedules.get_mut(&name) else { return };
-        match schedule.submit(mark, tasks) {
+        match schedule.submit(context, tasks) {
             Ok(task) => {
                 let run = ScheduledRun::new(planned, RunState::Running);
                 schedule.record(ScheduledRun { task: Some(task), ..run });
@@ -250,7 +255,7 @@ impl Schedules {
                 let reason = Excerpt::of(&error.to_string());
                 let run = ScheduledRun::new(planned, RunState::Failed);
                 schedule.record(ScheduledRun { reason: Some(reason.clone()), ..run });
-                facts.push(EventKind::ScheduleFailed { schedule: name, planned, task, reason });
+                events.push(EventKind::ScheduleFailed { schedule: name, planned, task, reason });
             }
         }
     }

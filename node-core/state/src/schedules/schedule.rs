@@ -117,13 +117,17 @@ impl Schedule {
     }
 
     /// Submits the task as the owner, and returns the id.
-    pub(super) fn submit(&self, mark: ApplyContext, tasks: &mut Tasks) -> Result<u64, TaskError> {
+    pub(super) fn submit(
+        &self,
+        context: ApplyContext,
+        tasks: &mut Tasks,
+    ) -> Result<u64, TaskError> {
         let previous = self.runs.iter().rev().find_map(|run| tasks.get(run.task?));
         let held_until = previous.map_or(0, |task| task.held_until);
         let id =
-            tasks.submit_one(ApplyContext { by: self.owner, ..mark }, self.plan.task.clone())?;
+            tasks.submit_one(ApplyContext { by: self.owner, ..context }, self.plan.task.clone())?;
         // The previous run was given up, and may continue on a lost node until its lease ends.
-        if held_until > mark.clock {
+        if held_until > context.clock {
             tasks.postpone(id, held_until);
         }
         Ok(id)

@@ -15,7 +15,7 @@ pub enum SessionCommand {
     /// Starts a session.
     Start(Box<SessionPlan>),
     /// Submits the answer of an agent, through the node of the agent.
-    Say {
+    Answer {
         session: u64,
         /// Round of the answer; `None`: the current round.
         round: Option<u32>,
@@ -46,7 +46,7 @@ impl SessionCommand {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ParticipantResponse {
     pub agent: Name,
-    pub said: ParticipantAnswer,
+    pub answer: ParticipantAnswer,
 }
 
 impl ParticipantResponse {
@@ -54,10 +54,12 @@ impl ParticipantResponse {
     /// under `key`.
     #[must_use]
     pub fn is_attested(&self, reporter: NodeId, key: &str) -> bool {
-        let ParticipantAnswer::Word { epoch, node, word, seal } = &self.said else { return true };
+        let ParticipantAnswer::Word { epoch, node, word: answer, seal } = &self.answer else {
+            return true;
+        };
         let agent = &self.agent;
         let epoch = *epoch;
-        let value = word.as_bytes();
+        let value = answer.as_bytes();
         let answer = Attestation { key, agent, epoch, value };
         *node == reporter || seal.is_some_and(|seal| answer.is_signed_by(*node, &seal))
     }

@@ -24,7 +24,7 @@ pub(super) struct SubmittedAnswer<'a> {
 
 impl Session {
     pub(super) fn begin(
-        mark: SessionContext,
+        context: SessionContext,
         mut plan: SessionPlan,
         history: &super::ParticipantHistory,
     ) -> Result<Self, SessionError> {
@@ -37,19 +37,19 @@ impl Session {
         let run = (described.begin)(&options, &table)?;
         plan.options.clone_from(options.texts());
         plan.quorum_percent = Some(plan.quorum_percent.unwrap_or(described.quorum));
-        let places = plan.participants.iter().map(|(agent, seat)| Participant {
+        let places = plan.participants.iter().map(|(agent, voter)| Participant {
             agent: agent.clone(),
-            seat: *seat,
+            seat: *voter,
             state: ParticipantState::Idle,
             answered: false,
         });
         let mut session = Self {
-            id: mark.revision,
+            id: context.revision,
             version: described.version,
-            by: mark.actor,
-            at: mark.at,
-            began: mark.clock,
-            deadline: mark.clock.saturating_add(plan.timeout_ms.saturating_mul(MS)),
+            by: context.actor,
+            at: context.at,
+            began: context.clock,
+            deadline: context.clock.saturating_add(plan.timeout_ms.saturating_mul(MS)),
             round: 0,
             phase: String::new(),
             round_deadline: 0,
@@ -57,14 +57,14 @@ impl Session {
             places: places.collect(),
             spares: plan.spares.iter().cloned().collect(),
             messages: 0,
-            step: mark.revision,
+            step: context.revision,
             journal: Vec::new(),
             end: None,
             assessed: std::collections::BTreeMap::new(),
             run,
             plan,
         };
-        session.open_round(mark);
+        session.open_round(context);
         Ok(session)
     }
 
@@ -122,61 +122,61 @@ impl Session {
     /// Applies an answer submitted by the node of the agent.
     pub(super) fn apply_submission(
         &mut self,
-        mark: SessionContext,
+        context: SessionContext,
         round: Option<u32>,
-        word: &SubmittedAnswer<'_>,
+        answer: &SubmittedAnswer<'_>,
     ) -> Result<(), SessionError> {
         let round = round.unwrap_or(self.round);
-        self.record_answer(mark, round, word)?;
-        self.advance(mark);
+        self.record_answer(context, round, answer)?;
+        self.advance(context);
         Ok(())
     }
 
     /// Applies the answers and failures collected by the steward; returns the number accepted.
     pub(super) fn apply_responses(
         &mut self,
-        mark: SessionContext,
+        context: SessionContext,
         round: u32,
-        heard: &[ParticipantResponse],
+        responses: &[ParticipantResponse],
     ) -> Result<u32, SessionError> {
         self.check_runs()?;
         if round != self.round {
             return Err(SessionError::WrongRound { round, current: self.round });
         }
         let mut taken = 0;
-        for ParticipantResponse { agent, said } in heard {
-            taken += u32::from(self.apply_response(mark, agent, said));
+        for ParticipantResponse { agent, answer } in responses {
+            taken += u32::from(self.apply_response(context, agent, answer));
         }
-        self.advance(mark);
+        self.advance(context);
         Ok(taken)
     }
 
     /// Ends the round if its deadline has passed: pending participants fail.
-    pub(super) fn time(&mut self, mark: SessionContext, round: u32) -> Result<(), SessionError> {
+    pub(super) fn time(&mut self, context: SessionContext, round: u32) -> Result<(), SessionError> {
         self.check_runs()?;
         if round != self.round {
             return Err(SessionError::WrongRound { round, current: self.round });
         }
-        if mark.clock < self.round_deadline {
+        if context.clock < self.round_deadline {
             return Err(SessionError::TooEarly);
         }
-        self.step = mark.revision;
+        self.step = context.revision;
         let silent: Vec<Name> =
             self.pending_participants().map(|place| place.agent.clone()).collect();
         for agent in silent {
-            self.fail(mark, &agent, ParticipantFailure::Silent);
+            self.fail(context, &agent, ParticipantFailure::Silent);
         }
-        self.advance(mark);
+        self.advance(context);
         Ok(())
     }
 
     pub(super) fn cancel(
         &mut self,
-        mark: SessionContext,
+        context: SessionContext,
         reason: String,
     ) -> Result<(), SessionError> {
         self.check_runs()?;
-        self.finish(mark, SessionEnd::Cancelled { by: mark.actor, reason });
+        self.finish(context, SessionEnd::Cancelled { by: context.actor, reason });
         Ok(())
     }
 
@@ -187,41 +187,41 @@ impl Session {
     /// Applies a response collected by the steward; returns `true` if it was accepted.
     fn apply_response(
         &mut self,
-        mark: SessionContext,
+        context: SessionContext,
         agent: &Name,
-        said: &ParticipantAnswer,
+        answer: &ParticipantAnswer,
     ) -> bool {
-        match said {
-            ParticipantAnswer::Word { epoch, node, word, seal: _ } => {
-                let seat = AgentInstance { node: *node, epoch: *epoch };
+        match answer {
+            ParticipantAnswer::Word { epoch, node, word: answer, seal: _ } => {
+                let instance = AgentInstance { node: *node, epoch: *epoch };
                 match self.record_answer(
-                    mark,
+                    context,
                     self.round,
-                    &SubmittedAnswer { agent, instance: seat, word },
+                    &SubmittedAnswer { agent, instance, word: answer },
                 ) {
                     Ok(()) => true,
                     Err(SessionError::Malformed { problem, .. }) => {
-                        self.fail(mark, agent, ParticipantFailure::Malformed { problem })
+                        self.fail(context, agent, ParticipantFailure::Malformed { problem })
                     }
                     Err(_refused) => false,
                 }
             }
-            ParticipantAnswer::Nothing(failure) => self.fail(mark, agent, failure.clone()),
+            ParticipantAnswer::Nothing(failure) => self.fail(context, agent, failure.clone()),
         }
     }
 
     /// Validates and records an answer.
     fn record_answer(
         &mut self,
-        mark: SessionContext,
+        context: SessionContext,
         round: u32,
-        word: &SubmittedAnswer<'_>,
+        answer: &SubmittedAnswer<'_>,
     ) -> Result<(), SessionError> {
         self.check_runs()?;
-        let agent = || word.agent.clone();
+        let agent = || answer.agent.clone();
         let stranger = || SessionError::NotParticipant { agent: agent(), session: self.id };
-        let (index, place) = self.participant(word.agent).ok_or_else(stranger)?;
-        check_instance(place, word.instance.node, word.instance.epoch)?;
+        let (index, place) = self.participant(answer.agent).ok_or_else(stranger)?;
+        check_instance(place, answer.instance.node, answer.instance.epoch)?;
         if round != self.round {
             return Err(SessionError::WrongRound { round, current: self.round });
         }
@@ -235,33 +235,38 @@ impl Session {
                 return Err(SessionError::ParticipantFailed { agent: agent() });
             }
         }
-        if mark.clock >= self.round_deadline {
+        if context.clock >= self.round_deadline {
             return Err(SessionError::TooLate { agent: agent() });
         }
         let max = self.max_answer();
-        if word.word.len() > max {
+        if answer.word.len() > max {
             let problem = super::InvalidOption::TooLong { max };
             return Err(SessionError::Malformed { agent: agent(), problem });
         }
         if self.is_over_budget(1) {
             let messages = self.plan.messages.unwrap_or(u32::MAX);
-            self.finish(mark, SessionEnd::OverBudget { messages });
+            self.finish(context, SessionEnd::OverBudget { messages });
             return Ok(());
         }
-        let taken = self.run.accept_answer(index, word.word);
+        let taken = self.run.accept_answer(index, answer.word);
         taken.map_err(|problem| SessionError::Malformed { agent: agent(), problem })?;
         self.messages += 1;
-        self.step = mark.revision;
+        self.step = context.revision;
         if let Some(place) = self.places.get_mut(index) {
             place.state = ParticipantState::Answered;
             place.answered = true;
-            place.seat = Some(word.instance);
+            place.seat = Some(answer.instance);
         }
-        let seat = word.instance;
-        let submitted_by = mark.actor;
+        let instance = answer.instance;
+        let submitted_by = context.actor;
         self.note(
-            mark,
-            JournalEvent::Said { agent: agent(), seat, submitted_by, word: word.word.to_owned() },
+            context,
+            JournalEvent::Said {
+                agent: agent(),
+                seat: instance,
+                submitted_by,
+                word: answer.word.to_owned(),
+            },
         );
         Ok(())
     }
@@ -271,7 +276,7 @@ impl Session {
     }
 
     /// Records the failure of a pending participant; returns `false` if no answer was pending.
-    fn fail(&mut self, mark: SessionContext, agent: &Name, failure: ParticipantFailure) -> bool {
+    fn fail(&mut self, context: SessionContext, agent: &Name, failure: ParticipantFailure) -> bool {
         let found = self.places.iter_mut().find(|place| place.agent == *agent);
         let Some(place) = found.filter(|place| place.state == ParticipantState::Awaited) else {
             return false;
@@ -279,9 +284,9 @@ impl Session {
         if self.end.is_some() {
             return false;
         }
-        self.step = mark.revision;
+        self.step = context.revision;
         let answered = place.answered;
-        let in_time = mark.clock < self.deadline;
+        let in_time = context.clock < self.deadline;
         let by = (self.plan.on_failure == FailurePolicy::Replace && !answered && in_time)
             .then(|| self.spares.pop_front())
             .flatten();
@@ -289,19 +294,19 @@ impl Session {
             Some(by) => (place.agent, place.seat) = (by.clone(), None),
             None => place.state = ParticipantState::Failed,
         }
-        self.note(mark, JournalEvent::Failed { agent: agent.clone(), failure: failure.clone() });
+        self.note(context, JournalEvent::Failed { agent: agent.clone(), failure: failure.clone() });
         if let Some(by) = by {
-            self.note(mark, JournalEvent::Replaced { agent: agent.clone(), by });
-            self.set_round_deadline(mark);
-            self.charge(mark, 1);
+            self.note(context, JournalEvent::Replaced { agent: agent.clone(), by });
+            self.set_round_deadline(context);
+            self.charge(context, 1);
         } else if self.plan.on_failure == FailurePolicy::Abort {
-            self.finish(mark, SessionEnd::Aborted { agent: agent.clone(), failure });
+            self.finish(context, SessionEnd::Aborted { agent: agent.clone(), failure });
         }
         true
     }
 
     /// Advances the session as far as possible without further answers.
-    fn advance(&mut self, mark: SessionContext) {
+    fn advance(&mut self, context: SessionContext) {
         while self.end.is_none() {
             let places = self.places.iter().enumerate();
             let awaited = places.filter(|(_, place)| place.state == ParticipantState::Awaited);
@@ -311,31 +316,31 @@ impl Session {
                 let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
                 let have = count(self.answered());
                 let need = count(self.quorum());
-                return self.finish(mark, SessionEnd::NoQuorum { have, need });
+                return self.finish(context, SessionEnd::NoQuorum { have, need });
             }
             if !quorate {
                 return;
             }
             match self.run.next(&awaited) {
                 RunStep::Wait => return,
-                RunStep::Ask if mark.clock >= self.deadline => {
-                    self.finish(mark, SessionEnd::Expired);
+                RunStep::Ask if context.clock >= self.deadline => {
+                    self.finish(context, SessionEnd::Expired);
                 }
-                RunStep::Ask => self.open_round(mark),
+                RunStep::Ask => self.open_round(context),
                 RunStep::End(RunResult { settled, summary, result }) => {
                     let result = result.to_string();
-                    self.finish(mark, SessionEnd::Finished { settled, summary, result });
+                    self.finish(context, SessionEnd::Finished { settled, summary, result });
                 }
             }
         }
     }
 
-    fn open_round(&mut self, mark: SessionContext) {
+    fn open_round(&mut self, context: SessionContext) {
         let question = self.run.question();
         self.round += 1;
         question.phase.clone_into(&mut self.phase);
-        self.set_round_deadline(mark);
-        self.step = mark.revision;
+        self.set_round_deadline(context);
+        self.step = context.revision;
         for (index, place) in self.places.iter_mut().enumerate() {
             let asked = question.whom.contains(&index);
             place.state = if asked { ParticipantState::Awaited } else { ParticipantState::Idle };
@@ -344,23 +349,23 @@ impl Session {
             self.pending_participants().map(|place| place.agent.clone()).collect();
         let sent = u32::try_from(whom.len()).unwrap_or(u32::MAX);
         let phase = question.phase.to_owned();
-        if self.charge(mark, sent) {
-            self.note(mark, JournalEvent::Asked { phase, participants: whom });
+        if self.charge(context, sent) {
+            self.note(context, JournalEvent::Asked { phase, participants: whom });
         }
     }
 
-    fn set_round_deadline(&mut self, mark: SessionContext) {
-        let answer = mark.clock.saturating_add(self.plan.answer_timeout_ms.saturating_mul(MS));
+    fn set_round_deadline(&mut self, context: SessionContext) {
+        let answer = context.clock.saturating_add(self.plan.answer_timeout_ms.saturating_mul(MS));
         self.round_deadline = answer.min(self.deadline);
-        let left_ms = self.round_deadline.saturating_sub(mark.clock) / MS;
-        self.answer_by = Wall(mark.at.0.saturating_add(left_ms));
+        let left_ms = self.round_deadline.saturating_sub(context.clock) / MS;
+        self.answer_by = Wall(context.at.0.saturating_add(left_ms));
     }
 
     /// Counts sent messages. If they exceed the budget, ends the session and returns `false`.
-    fn charge(&mut self, mark: SessionContext, sent: u32) -> bool {
+    fn charge(&mut self, context: SessionContext, sent: u32) -> bool {
         if self.is_over_budget(sent) {
             let messages = self.plan.messages.unwrap_or(u32::MAX);
-            self.finish(mark, SessionEnd::OverBudget { messages });
+            self.finish(context, SessionEnd::OverBudget { messages });
             return false;
         }
         self.messages = self.messages.saturating_add(sent);
@@ -371,27 +376,31 @@ impl Session {
         self.plan.messages.is_some_and(|max| self.messages.saturating_add(more) > max)
     }
 
-    fn finish(&mut self, mark: SessionContext, end: SessionEnd) {
-        self.step = mark.revision;
+    fn finish(&mut self, context: SessionContext, end: SessionEnd) {
+        self.step = context.revision;
         self.end = Some(end);
-        self.note(mark, JournalEvent::Ended);
+        self.note(context, JournalEvent::Ended);
     }
 
-    fn note(&mut self, mark: SessionContext, what: JournalEvent) {
+    fn note(&mut self, context: SessionContext, what: JournalEvent) {
         let round = self.round;
-        self.journal.push(JournalEntry { at: mark.at, clock: mark.clock, round, what });
+        self.journal.push(JournalEntry { at: context.at, clock: context.clock, round, what });
     }
 }
 
 /// Returns an error if the answer comes from an outdated instance, or from another node than that
 /// of the known instance.
-fn check_instance(place: &Participant, node: NodeId, epoch: Epoch) -> Result<(), SessionError> {
-    match place.seat {
+fn check_instance(
+    participant: &Participant,
+    node: NodeId,
+    epoch: Epoch,
+) -> Result<(), SessionError> {
+    match participant.seat {
         Some(known) if epoch < known.epoch => {
-            Err(SessionError::StaleInstance { agent: place.agent.clone() })
+            Err(SessionError::StaleInstance { agent: participant.agent.clone() })
         }
         Some(known) if epoch == known.epoch && node != known.node => {
-            Err(SessionError::WrongNode { agent: place.agent.clone(), node: known.node })
+            Err(SessionError::WrongNode { agent: participant.agent.clone(), node: known.node })
         }
         Some(_) | None => Ok(()),
     }

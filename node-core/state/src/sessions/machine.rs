@@ -43,49 +43,49 @@ pub struct SessionContext {
 
 impl Sessions {
     /// Maximum number of ended sessions kept; of older sessions only events remain.
-    pub const KEPT: usize = 1_000;
+    pub const MAX_ENDED: usize = 1_000;
     /// Approximate size limit of the kept sessions in bytes: each snapshot contains them.
     pub const KEPT_BYTES: usize = 8 * 1024 * 1024;
     /// Maximum length of a cancellation reason in bytes.
     pub const MAX_REASON: usize = 256;
 
-    /// Applies a command and appends its events to `facts`.
+    /// Applies a command and appends its events to `events`.
     ///
     /// # Errors
     ///
     /// See [`SessionError`].
     pub fn apply(
         &mut self,
-        mark: SessionContext,
-        act: SessionCommand,
-        facts: &mut Vec<EventKind>,
+        context: SessionContext,
+        command: SessionCommand,
+        events: &mut Vec<EventKind>,
     ) -> SessionResult {
-        let done = match act {
-            SessionCommand::Start(plan) => self.start(mark, *plan, facts)?,
-            SessionCommand::Say { session, round, agent, epoch, word } => {
-                let seat = AgentInstance { node: mark.actor, epoch };
-                let word = SubmittedAnswer { agent: &agent, instance: seat, word: &word };
-                self.running(session)?.apply_submission(mark, round, &word)?;
+        let done = match command {
+            SessionCommand::Start(plan) => self.start(context, *plan, events)?,
+            SessionCommand::Answer { session, round, agent, epoch, word: answer } => {
+                let instance = AgentInstance { node: context.actor, epoch };
+                let answer = SubmittedAnswer { agent: &agent, instance, word: &answer };
+                self.running(session)?.apply_submission(context, round, &answer)?;
                 SessionResponse::Heard { taken: 1 }
             }
             SessionCommand::Hear { session, round, heard } => SessionResponse::Heard {
-                taken: self.running(session)?.apply_responses(mark, round, &heard)?,
+                taken: self.running(session)?.apply_responses(context, round, &heard)?,
             },
             SessionCommand::Time { session, round } => {
-                self.running(session)?.time(mark, round)?;
+                self.running(session)?.time(context, round)?;
                 SessionResponse::Timed
             }
             SessionCommand::Cancel { session, mut reason } => {
                 reason.truncate(reason.floor_char_boundary(Self::MAX_REASON));
-                self.running(session)?.cancel(mark, reason)?;
+                self.running(session)?.cancel(context, reason)?;
                 SessionResponse::Cancelled
             }
             SessionCommand::Assess { session, agent, feedback } => {
                 self.assess(session, agent, feedback)?
             }
         };
-        self.step = mark.revision;
-        self.file(facts);
+        self.step = context.revision;
+        self.file(events);
         Ok(done)
     }
 
@@ -119,17 +119,17 @@ impl Sessions {
 
     fn start(
         &mut self,
-        mark: SessionContext,
+        context: SessionContext,
         plan: SessionPlan,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) -> SessionResult {
         let capacity = plan.priority.capacity();
         if self.running.len() >= capacity {
             return Err(SessionError::TooManySessions { running: self.running.len(), capacity });
         }
-        let session = Session::begin(mark, plan, &self.history)?;
+        let session = Session::begin(context, plan, &self.history)?;
         let id = session.id;
-        facts.push(EventKind::SessionStarted {
+        events.push(EventKind::SessionStarted {
             session: id,
             protocol: session.plan.protocol.clone(),
             participants: u32::try_from(session.places.len()).unwrap_or(u32::MAX),
@@ -167,18 +167,18 @@ impl Sessions {
     }
 
     /// Moves ended sessions to the history and evicts the oldest.
-    fn file(&mut self, facts: &mut Vec<EventKind>) {
+    fn file(&mut self, events: &mut Vec<EventKind>) {
         let ended = self.running.extract_if(.., |_, session| session.end.is_some());
         let ended: Vec<_> = ended.collect();
         for (id, session) in ended {
             self.update_history(&session);
-            facts.extend(session_event(&session));
+            events.extend(session_event(&session));
             let weight = session.weight();
             self.kept_bytes += weight;
             self.order.push_back((id, weight));
             self.over.insert(id, session);
         }
-        while self.order.len() > Self::KEPT || self.kept_bytes > Self::KEPT_BYTES {
+        while self.order.len() > Self::MAX_ENDED || self.kept_bytes > Self::KEPT_BYTES {
             let Some((oldest, weight)) = self.order.pop_front() else { break };
             self.kept_bytes -= weight;
             self.over.remove(&oldest);
@@ -208,9 +208,9 @@ impl Sessions {
             let record = self.history.record(&place.agent, session.id);
             record.asked += 1;
             record.answered += u64::from(place.answered);
-            if judged && let Some(agreed) = session.run.matches_result(index) {
+            if judged && let Some(matching) = session.run.matches_result(index) {
                 record.judged += 1;
-                record.agreed += u64::from(agreed);
+                record.agreed += u64::from(matching);
             }
         }
     }

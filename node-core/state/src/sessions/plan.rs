@@ -90,7 +90,7 @@ impl SessionPlan {
     /// Maximum size of all options in bytes.
     pub const MAX_OPTIONS: usize = 4_096;
     /// Minimum and maximum of the time limits in milliseconds.
-    pub const TIMES: (u64, u64) = (10, 24 * 60 * 60 * 1_000);
+    pub const TIMEOUT_RANGE_MS: (u64, u64) = (10, 24 * 60 * 60 * 1_000);
     /// Default time limit for an answer in milliseconds.
     pub const ANSWER_MS: u64 = 10_000;
     /// Default time limit for the session in milliseconds.
@@ -159,7 +159,7 @@ impl SessionPlan {
         if long {
             return Err(SessionError::TooLong);
         }
-        let (min, max) = Self::TIMES;
+        let (min, max) = Self::TIMEOUT_RANGE_MS;
         let fits = |span: u64| (min..=max).contains(&span);
         if !fits(self.answer_timeout_ms)
             || !fits(self.timeout_ms)

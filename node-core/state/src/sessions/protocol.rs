@@ -36,11 +36,11 @@ pub(super) trait Protocol: Sized {
     /// Options of the protocol.
     const OPTIONS: &'static [ProtocolOption];
     /// Minimum and maximum number of participants.
-    const PLACES: (usize, usize);
+    const PARTICIPANT_RANGE: (usize, usize);
     /// Default percentage of participants that must answer for a result.
     const QUORUM: u8;
     /// `true` if participants are notified of the result.
-    const TELLS: bool;
+    const NOTIFIES: bool;
     /// Maximum length of an answer in bytes.
     const MAX_ANSWER: usize = Session::MAX_WORD;
 
@@ -59,7 +59,7 @@ pub(super) trait Protocol: Sized {
     /// # Errors
     ///
     /// [`InvalidOption`] if the answer has the wrong format; nothing changes.
-    fn accept_answer(&mut self, place: usize, word: &str) -> Result<(), InvalidOption>;
+    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption>;
 
     /// Returns the next step, while the participants `awaited` may still answer in this round.
     /// Never returns [`RunStep::Wait`] if `awaited` is empty. Called again with fewer awaited
@@ -165,9 +165,9 @@ macro_rules! protocols {
             version: <$machine>::VERSION,
             doc: <$machine>::DOC,
             options: <$machine>::OPTIONS,
-            places: <$machine>::PLACES,
+            places: <$machine>::PARTICIPANT_RANGE,
             quorum: <$machine>::QUORUM,
-            tells: <$machine>::TELLS,
+            tells: <$machine>::NOTIFIES,
             max_answer: <$machine>::MAX_ANSWER,
             begin: |options, table| <$machine>::begin(options, table).map(Run::$name),
         }),*];
@@ -241,8 +241,8 @@ pub fn protocol(name: &str) -> Option<&'static ProtocolDescription> {
 }
 
 /// Parses an answer.
-fn read<'a, T: Deserialize<'a>>(word: &'a str) -> Result<T, InvalidOption> {
-    serde_json::from_str(word).map_err(|error| InvalidOption::form(&error))
+fn read<'a, T: Deserialize<'a>>(answer: &'a str) -> Result<T, InvalidOption> {
+    serde_json::from_str(answer).map_err(|error| InvalidOption::form(&error))
 }
 
 /// Returns the error for an option that has no effect without another option.

@@ -193,7 +193,7 @@ impl Session {
     pub fn weight(&self) -> usize {
         let notes = self.journal.iter().map(|note| match &note.what {
             // The run and the result may hold a copy each.
-            JournalEvent::Said { word, .. } => 200 + 3 * word.len(),
+            JournalEvent::Said { word: answer, .. } => 200 + 3 * answer.len(),
             JournalEvent::Asked { participants, .. } => 100 + participants.len() * 40,
             JournalEvent::Failed { .. } | JournalEvent::Replaced { .. } | JournalEvent::Ended => {
                 100

@@ -64,7 +64,7 @@ impl Log {
         let round = self.session(session).round;
         let heard = vec![ParticipantResponse {
             agent: name(agent),
-            said: ParticipantAnswer::Nothing(failure),
+            answer: ParticipantAnswer::Nothing(failure),
         }];
         self.apply(STEWARD, SessionCommand::Hear { session, round, heard })
     }
@@ -73,7 +73,7 @@ impl Log {
         let agent = name(agent);
         let epoch = Epoch(1);
         let word = word.to_string();
-        self.apply(node, SessionCommand::Say { session, round: None, agent, epoch, word })
+        self.apply(node, SessionCommand::Answer { session, round: None, agent, epoch, word })
     }
 
     fn time(&mut self, session: u64) -> SessionResult {
@@ -106,7 +106,7 @@ fn heard(agent: &str, word: &Value) -> ParticipantResponse {
     let word = word.to_string();
     ParticipantResponse {
         agent: name(agent),
-        said: ParticipantAnswer::Word { epoch, node, word, seal: None },
+        answer: ParticipantAnswer::Word { epoch, node, word, seal: None },
     }
 }
 

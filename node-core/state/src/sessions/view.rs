@@ -234,7 +234,7 @@ impl Session {
         };
         let participants = self.places.iter().enumerate().map(|(index, place)| ParticipantView {
             agent: place.agent.clone(),
-            node: place.seat.map(|seat| seat.node),
+            node: place.seat.map(|voter| voter.node),
             state: place.state,
             remark: self.run.participant_note(index),
             assessed: self.assessed.get(&place.agent).copied(),
@@ -283,10 +283,10 @@ impl Session {
                 (view.kind, view.text, view.participants) =
                     (NoteKind::Asked, phase.clone(), participants.clone());
             }
-            JournalEvent::Said { agent, seat, submitted_by, word } => {
-                (view.kind, view.text) = (NoteKind::Answered, word.clone());
-                (view.agent, view.node) = (Some(agent.clone()), Some(seat.node));
-                (view.epoch, view.submitted_by) = (Some(seat.epoch), Some(*submitted_by));
+            JournalEvent::Said { agent, seat: instance, submitted_by, word: answer } => {
+                (view.kind, view.text) = (NoteKind::Answered, answer.clone());
+                (view.agent, view.node) = (Some(agent.clone()), Some(instance.node));
+                (view.epoch, view.submitted_by) = (Some(instance.epoch), Some(*submitted_by));
             }
             JournalEvent::Failed { agent, failure } => {
                 (view.kind, view.agent) = (NoteKind::Failed, Some(agent.clone()));

@@ -63,11 +63,16 @@ impl SettingSources<'_> {
     #[must_use]
     pub fn layers(&self, setting: &Setting) -> Vec<Resolved> {
         let key = setting.name();
-        let resolved = |layer: SettingLayer, text: &str, mark: Option<&ChangeOrigin>| {
+        let resolved = |layer: SettingLayer, text: &str, origin: Option<&ChangeOrigin>| {
             let value = setting.kind.parse(text).ok()?;
-            let agreed = matches!(layer, SettingLayer::Cluster | SettingLayer::Node);
-            let version = mark.filter(|_| agreed).map(|mark| mark.version);
-            Some(Resolved { value, layer, by: mark.map(|mark| (mark.by, mark.at)), version })
+            let is_replicated = matches!(layer, SettingLayer::Cluster | SettingLayer::Node);
+            let version = origin.filter(|_| is_replicated).map(|origin| origin.version);
+            Some(Resolved {
+                value,
+                layer,
+                by: origin.map(|origin| (origin.by, origin.at)),
+                version,
+            })
         };
         let held = |layer, held: Option<&HeldSetting>| {
             held.and_then(|held| resolved(layer, &held.value, Some(&held.mark)))

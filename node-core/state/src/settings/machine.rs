@@ -28,29 +28,29 @@ impl Settings {
     /// Maximum number of values over all targets.
     pub const CAPACITY: usize = 2_000;
     /// Maximum number of changes in a command.
-    pub const CHANGES: usize = 100;
-    /// Maximum number of versions in the history; fewer if their edits exceed [`Self::EDITS`].
+    pub const MAX_CHANGES: usize = 100;
+    /// Maximum number of versions in the history; fewer if their edits exceed [`Self::MAX_EDITS`].
     pub const HISTORY: usize = 100;
     /// Maximum number of edits in the history, without the last version: at most five megabytes,
     /// with values of maximum length.
-    pub const EDITS: usize = 4_000;
+    pub const MAX_EDITS: usize = 4_000;
     /// Maximum length of a value in bytes: about ten rate limits.
     pub const MAX_LEN: usize = 512;
 
-    /// Applies a command. `mark` is later than that of every earlier command.
+    /// Applies a command. `origin` is later than that of every earlier command.
     ///
     /// # Errors
     ///
     /// See [`SettingsError`].
-    pub fn apply(&mut self, mark: ChangeOrigin, act: SettingsCommand) -> SettingsResult {
+    pub fn apply(&mut self, origin: ChangeOrigin, command: SettingsCommand) -> SettingsResult {
         let (SettingsCommand::Change { expected, .. }
         | SettingsCommand::RollBack { expected, .. }
-        | SettingsCommand::Reset { expected }) = act;
+        | SettingsCommand::Reset { expected }) = command;
         let version = self.version();
         if expected.is_some_and(|expected| expected != version) {
             return Err(SettingsError::VersionConflict { version });
         }
-        let (wanted, how) = match act {
+        let (wanted, how) = match command {
             SettingsCommand::Change { changes, .. } => (self.with(changes)?, SettingsHow::Changed),
             SettingsCommand::RollBack { to, .. } => {
                 (self.as_of(to)?, SettingsHow::RolledBack { to })
@@ -60,7 +60,7 @@ impl Settings {
         if wanted.len() > Self::CAPACITY {
             return Err(SettingsError::Full { capacity: Self::CAPACITY });
         }
-        Ok(self.commit_version(mark, how, &wanted))
+        Ok(self.commit_version(origin, how, &wanted))
     }
 
     /// Returns the current version, or 0 before the first change.
@@ -118,8 +118,8 @@ impl Settings {
         if changes.is_empty() {
             return Err(SettingsError::NoChanges);
         }
-        if changes.len() > Self::CHANGES {
-            return Err(SettingsError::Full { capacity: Self::CHANGES });
+        if changes.len() > Self::MAX_CHANGES {
+            return Err(SettingsError::Full { capacity: Self::MAX_CHANGES });
         }
         let mut texts = self.texts();
         let mut seen = BTreeSet::new();
@@ -159,7 +159,7 @@ impl Settings {
 
     fn commit_version(
         &mut self,
-        mark: ChangeOrigin,
+        origin: ChangeOrigin,
         how: SettingsHow,
         wanted: &Texts,
     ) -> SettingsResponse {
@@ -171,19 +171,21 @@ impl Settings {
         for SettingEdit { target, key, new, .. } in &edits {
             let at = (*target, key.clone());
             match new {
-                Some(value) => self.values.insert(at, HeldSetting { value: value.clone(), mark }),
+                Some(value) => {
+                    self.values.insert(at, HeldSetting { value: value.clone(), mark: origin })
+                }
                 None => self.values.remove(&at),
             };
         }
-        self.versions.push_back(SettingsVersion { mark, how, edits });
+        self.versions.push_back(SettingsVersion { mark: origin, how, edits });
         self.forget();
-        SettingsResponse { version: mark.version, changed }
+        SettingsResponse { version: origin.version, changed }
     }
 
     fn forget(&mut self) {
         let mut edits: usize = self.versions.iter().map(|version| version.edits.len()).sum();
         while self.versions.len() > 1
-            && (self.versions.len() > Self::HISTORY || edits > Self::EDITS)
+            && (self.versions.len() > Self::HISTORY || edits > Self::MAX_EDITS)
             && let Some(oldest) = self.versions.pop_front()
         {
             edits -= oldest.edits.len();

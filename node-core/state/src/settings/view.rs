@@ -133,7 +133,7 @@ impl SettingView {
     }
 }
 
-fn nodes(setting: &Setting, agreed: &Settings) -> Vec<SettingLayerView> {
+fn nodes(setting: &Setting, replicated: &Settings) -> Vec<SettingLayerView> {
     let view = |(target, key, held): (SettingTarget, &Name, &super::HeldSetting)| {
         let SettingTarget::Node(node) = target else { return None };
         (key.as_str() == setting.key).then(|| SettingLayerView {
@@ -145,13 +145,13 @@ fn nodes(setting: &Setting, agreed: &Settings) -> Vec<SettingLayerView> {
             version: Some(held.mark.version),
         })
     };
-    agreed.values().filter_map(view).collect()
+    replicated.values().filter_map(view).collect()
 }
 
 impl SettingLayerView {
-    fn new(there: &Resolved, node: Option<NodeId>) -> Self {
-        let (by, at) = there.by.unzip();
-        let Resolved { layer, version, value, .. } = there;
+    fn new(existing: &Resolved, node: Option<NodeId>) -> Self {
+        let (by, at) = existing.by.unzip();
+        let Resolved { layer, version, value, .. } = existing;
         Self { layer: *layer, node, value: value.to_string(), by, at, version: *version }
     }
 }
@@ -159,8 +159,8 @@ impl SettingLayerView {
 impl UnknownSettingView {
     /// Returns the keys unknown to this version of Covey.
     #[must_use]
-    pub fn all(agreed: &Settings) -> Vec<Self> {
-        let strange = agreed.values().filter(|(_, key, _)| setting(key.as_str()).is_none());
+    pub fn all(replicated: &Settings) -> Vec<Self> {
+        let strange = replicated.values().filter(|(_, key, _)| setting(key.as_str()).is_none());
         strange
             .map(|(target, key, held)| Self { key: key.clone(), target, value: held.value.clone() })
             .collect()
@@ -192,7 +192,7 @@ impl From<&SettingKind> for SettingKindView {
 
 impl From<&SettingsVersion> for SettingsVersionView {
     fn from(version: &SettingsVersion) -> Self {
-        let SettingsVersion { mark, how, edits } = version.clone();
-        Self { version: mark.version, by: mark.by, at: mark.at, how, edits }
+        let SettingsVersion { mark: origin, how, edits } = version.clone();
+        Self { version: origin.version, by: origin.by, at: origin.at, how, edits }
     }
 }

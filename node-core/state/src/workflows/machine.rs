@@ -26,21 +26,21 @@ impl Workflows {
     /// starts too many leaves room for other nodes.
     pub const OWNER_CAPACITY: usize = Self::CAPACITY / 2;
     /// Maximum number of ended workflows, without plans and values.
-    pub const KEPT: usize = 100;
+    pub const MAX_ENDED: usize = 100;
 
-    /// Applies a command. Tasks are submitted to `tasks`, and events appended to `facts`.
+    /// Applies a command. Tasks are submitted to `tasks`, and events appended to `events`.
     ///
     /// # Errors
     ///
     /// See [`WorkflowError`].
     pub fn apply(
         &mut self,
-        mark: ApplyContext,
-        act: WorkflowCommand,
+        context: ApplyContext,
+        command: WorkflowCommand,
         tasks: &mut Tasks,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) -> Result<(), WorkflowError> {
-        match act {
+        match command {
             WorkflowCommand::Start { name, plan } => {
                 if self.get(&name).is_some_and(|workflow| !workflow.is_over()) {
                     return Err(WorkflowError::Running { name });
@@ -49,17 +49,17 @@ impl Workflows {
                 if running().count() >= Self::CAPACITY {
                     return Err(WorkflowError::Full { capacity: Self::CAPACITY });
                 }
-                let own = running().filter(|workflow| workflow.owner == mark.by);
+                let own = running().filter(|workflow| workflow.owner == context.by);
                 if own.count() >= Self::OWNER_CAPACITY {
                     return Err(WorkflowError::OwnerFull { capacity: Self::OWNER_CAPACITY });
                 }
                 let steps = plan.check(tasks)?;
-                let workflow = Workflow::new(name.clone(), mark, *plan, steps);
+                let workflow = Workflow::new(name.clone(), context, *plan, steps);
                 self.workflows.insert(name.clone(), workflow);
-                self.change(&name, mark, tasks, facts, |_, _| {});
+                self.change(&name, context, tasks, events, |_, _| {});
             }
             WorkflowCommand::Withdraw { name }
-                if self.get(&name).is_some_and(|workflow| workflow.owner != mark.by) =>
+                if self.get(&name).is_some_and(|workflow| workflow.owner != context.by) =>
             {
                 return Err(WorkflowError::NotStarter { name });
             }
@@ -74,7 +74,7 @@ impl Workflows {
                 let stop = |workflow: &mut Workflow, tasks: &mut TaskWriter<'_>| {
                     workflow.stop("cancelled", true, tasks);
                 };
-                self.change(&name, mark, tasks, facts, stop);
+                self.change(&name, context, tasks, events, stop);
             }
         }
         Ok(())
@@ -84,10 +84,10 @@ impl Workflows {
     /// contains all tasks that may have ended.
     pub fn settle(
         &mut self,
-        mark: ApplyContext,
+        context: ApplyContext,
         ending: &[u64],
         tasks: &mut Tasks,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) {
         if self.open.is_empty() && self.stalled.is_empty() {
             return;
@@ -103,7 +103,7 @@ impl Workflows {
             let end = |workflow: &mut Workflow, tasks: &mut TaskWriter<'_>| {
                 ended.iter().for_each(|id| workflow.end_task(*id, tasks));
             };
-            self.change(&name, mark, tasks, facts, end);
+            self.change(&name, context, tasks, events, end);
         }
     }
 
@@ -122,14 +122,14 @@ impl Workflows {
     fn change(
         &mut self,
         name: &Name,
-        mark: ApplyContext,
+        context: ApplyContext,
         tasks: &mut Tasks,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
         change: impl FnOnce(&mut Workflow, &mut TaskWriter<'_>),
     ) {
         let Some(workflow) = self.workflows.get_mut(name) else { return };
-        let mark = ApplyContext { by: workflow.owner, ..mark };
-        let mut tasks = TaskWriter { mark, tasks, submitted: Vec::new() };
+        let context = ApplyContext { by: workflow.owner, ..context };
+        let mut tasks = TaskWriter { context, tasks, submitted: Vec::new() };
         change(workflow, &mut tasks);
         if workflow.advance(&mut tasks) {
             self.stalled.remove(name);
@@ -138,21 +138,21 @@ impl Workflows {
         }
         self.open.extend(tasks.submitted.into_iter().map(|id| (id, name.clone())));
         if workflow.is_over() {
-            facts.push(end_event(workflow));
+            events.push(end_event(workflow));
             // Stopped tasks are still there.
             self.open.retain(|_, of| of != name);
             self.forget();
         }
     }
 
-    /// Removes the ended workflows beyond [`Self::KEPT`], the oldest first.
+    /// Removes the ended workflows beyond [`Self::MAX_ENDED`], the oldest first.
     fn forget(&mut self) {
         let mut ended: Vec<(u64, Name)> = self
             .iter()
             .filter_map(|workflow| Some((workflow.ended?, workflow.name.clone())))
             .collect();
         ended.sort_unstable();
-        let excess = ended.len().saturating_sub(Self::KEPT);
+        let excess = ended.len().saturating_sub(Self::MAX_ENDED);
         for (_, name) in ended.into_iter().take(excess) {
             self.workflows.remove(&name);
         }

@@ -19,7 +19,7 @@ use crate::balancer::{
 /// Tasks of the cluster, as one log entry changes them for a workflow.
 pub(super) struct TaskWriter<'t> {
     /// Context of the entry, for the owner of the workflow.
-    pub(super) mark: ApplyContext,
+    pub(super) context: ApplyContext,
     pub(super) tasks: &'t mut Tasks,
     /// Tasks that were submitted.
     pub(super) submitted: Vec<u64>,
@@ -49,8 +49,8 @@ const STOP_TIME: u64 = 3_000_000_000;
 impl TaskWriter<'_> {
     /// Submits a task that begins at `not_before` or later.
     fn submit(&mut self, task: NewTask, not_before: u64) -> Result<u64, TaskError> {
-        let id = self.tasks.submit_one(self.mark, task)?;
-        if not_before > self.mark.clock {
+        let id = self.tasks.submit_one(self.context, task)?;
+        if not_before > self.context.clock {
             self.tasks.postpone(id, not_before);
         }
         self.submitted.push(id);
@@ -59,7 +59,7 @@ impl TaskWriter<'_> {
 
     fn cancel(&mut self, tasks: Vec<u64>) {
         // The tasks exist, and there are no more than in a submission.
-        drop(self.tasks.apply(self.mark, TaskCommand::Cancel(tasks), &mut Vec::new()));
+        drop(self.tasks.apply(self.context, TaskCommand::Cancel(tasks), &mut Vec::new()));
     }
 }
 
@@ -125,7 +125,7 @@ impl Workflow {
             let phase = self.phase;
             match phase {
                 WorkflowPhase::Running => self.begin_steps(tasks),
-                WorkflowPhase::Undoing => self.begin_undo(tasks.mark.clock),
+                WorkflowPhase::Undoing => self.begin_undo(tasks.context.clock),
                 WorkflowPhase::Done | WorkflowPhase::Failed => return true,
             }
             let is_ready = |(.., part): &(&str, usize, &StepPart)| part.phase == PartPhase::Ready;
@@ -176,7 +176,7 @@ impl Workflow {
                     }
                     if has_begun {
                         part.has_effect = true;
-                        self.quiet_at = tasks.mark.clock.saturating_add(STOP_TIME);
+                        self.quiet_at = tasks.context.clock.saturating_add(STOP_TIME);
                     }
                     cancelled.extend(part.task);
                 } else if part.phase != PartPhase::Ready {
@@ -219,7 +219,7 @@ impl Workflow {
             }
         }
         if self.steps.values().all(StepRun::has_ended) && self.phase == WorkflowPhase::Running {
-            self.end(WorkflowPhase::Done, tasks.mark.clock);
+            self.end(WorkflowPhase::Done, tasks.context.clock);
         }
     }
 
@@ -287,7 +287,7 @@ impl Workflow {
             0 => 0,
             tries => RETRY_DELAY.saturating_mul(1 << (tries - 1).min(32)).min(MAX_RETRY_DELAY),
         };
-        let not_before = tasks.mark.clock.saturating_add(delay).max(self.quiet_at);
+        let not_before = tasks.context.clock.saturating_add(delay).max(self.quiet_at);
         let submitted = self.task(name, part).map(|task| tasks.submit(task, not_before));
         let reason = match submitted {
             Ok(Ok(id)) => {

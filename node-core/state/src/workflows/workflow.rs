@@ -179,15 +179,15 @@ impl Workflow {
 
     pub(super) fn new(
         name: Name,
-        mark: ApplyContext,
+        context: ApplyContext,
         plan: WorkflowPlan,
         steps: BTreeMap<String, StepRun>,
     ) -> Self {
         Self {
             name,
-            owner: mark.by,
-            at: mark.at,
-            began: mark.clock,
+            owner: context.by,
+            at: context.at,
+            began: context.clock,
             ended: None,
             phase: WorkflowPhase::Running,
             reason: None,

@@ -164,9 +164,9 @@ impl DataSnapshot {
     /// snapshots, so two running instances never both give way.
     #[must_use]
     pub fn prevails_over(&self, other: &Self) -> bool {
-        let rank = |own: &Self, rival: &Self| {
-            let has_changes = own.version.changes_beyond(&rival.version) > 0;
-            let has_served = own.served.is_some_and(|change| !rival.version.contains(change));
+        let rank = |own: &Self, competitor: &Self| {
+            let has_changes = own.version.changes_beyond(&competitor.version) > 0;
+            let has_served = own.served.is_some_and(|change| !competitor.version.contains(change));
             (has_changes, has_served, own.term, own.node, own.change.writer)
         };
         rank(self, other) > rank(other, self)

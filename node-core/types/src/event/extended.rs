@@ -59,7 +59,7 @@ impl EventKind {
     /// Returns the fact as far as this version knows its kind.
     #[must_use]
     pub fn known(&self) -> &Self {
-        self.extended().and_then(|fact| fact.known.as_deref()).unwrap_or(self)
+        self.extended().and_then(|kind| kind.known.as_deref()).unwrap_or(self)
     }
 
     /// Returns the number of occurrences, if the event stands for several.
@@ -76,7 +76,7 @@ impl EventKind {
     }
 
     fn extended(&self) -> Option<&ExtendedFact> {
-        if let Self::Extended(fact) = self { Some(fact) } else { None }
+        if let Self::Extended(kind) = self { Some(kind) } else { None }
     }
 
     /// Returns `true` if `text`, the JSON source of this fact, has no further fields.
@@ -102,8 +102,8 @@ fn has_additional_field(there: &Value, here: &Value) -> bool {
 
 impl Serialize for EventKind {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        if let Some(fact) = self.extended() {
-            return fact.text.serialize(serializer);
+        if let Some(kind) = self.extended() {
+            return kind.text.serialize(serializer);
         }
         Self::serialize(self, serializer)
     }

@@ -21,7 +21,7 @@ pub struct EventBudget {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BudgetVerdict {
     /// Publish the event.
-    Told,
+    Recorded,
     /// Omit the event, and publish the start of the omission: for one name, or for all names
     /// without their own count.
     FirstOmitted(Option<Name>),
@@ -33,7 +33,7 @@ impl EventBudget {
     /// Maximum number of events of one name per minute: thirty changes of a lock holder.
     pub const MAX_PER_NAME: u32 = 60;
     /// Maximum number of events per minute: every node retains each for a month.
-    pub const MOST: u32 = 1_000;
+    pub const MAX_EVENTS: u32 = 1_000;
     const LENGTH: u64 = 60_000_000_000;
 
     /// Starts a new minute if the current one has ended at `clock`; returns the omitted events by
@@ -63,7 +63,7 @@ impl EventBudget {
 
     /// Counts an event of `name`.
     pub fn count(&mut self, name: Name) -> BudgetVerdict {
-        let full = self.told >= Self::MOST;
+        let full = self.told >= Self::MAX_EVENTS;
         if full && !self.names.contains_key(&name) {
             self.others += 1;
             return if self.others == 1 {
@@ -72,11 +72,11 @@ impl EventBudget {
                 BudgetVerdict::Omitted
             };
         }
-        let (told, omitted) = self.names.entry(name.clone()).or_default();
-        if !full && *told < Self::MAX_PER_NAME {
-            *told += 1;
+        let (reported, omitted) = self.names.entry(name.clone()).or_default();
+        if !full && *reported < Self::MAX_PER_NAME {
+            *reported += 1;
             self.told += 1;
-            return BudgetVerdict::Told;
+            return BudgetVerdict::Recorded;
         }
         *omitted += 1;
         if *omitted == 1 { BudgetVerdict::FirstOmitted(Some(name)) } else { BudgetVerdict::Omitted }

@@ -52,7 +52,7 @@ impl EventKind {
         }
         match serde_json::from_str::<Self>(text) {
             Err(error) if is_report => Err(error),
-            Ok(fact) if !is_report && fact.is_all_of(text) => Ok(fact),
+            Ok(kind) if !is_report && kind.is_all_of(text) => Ok(kind),
             known => ExtendedFact::read(text, known.ok()).map(Self::Extended),
         }
     }
@@ -102,11 +102,11 @@ mod tests {
 
     #[test]
     fn report_is_read_alike_as_text_and_as_a_value() {
-        let fact = json!({
+        let kind = json!({
             "kind": "reported", "type": "shop.order", "body": { "total": 12, "of": ["a\"}", {}] },
             "correlation": "o-7", "batch": { "index": 1, "of": 3 }, "source": "till",
         });
-        let read: EventKind = serde_json::from_value(fact).unwrap();
+        let read: EventKind = serde_json::from_value(kind).unwrap();
         let text = serde_json::to_string(&read).unwrap();
 
         assert!(text.starts_with(REPORTED), "{text}");
@@ -123,10 +123,10 @@ mod tests {
             (r#"{"kind":"member_down","node":"abab","cause":"bored"}"#, None),
             (r#"{"kind":"reported","type":"a.b","body":{"c":1.50},"mood":1}"#, Some("reported")),
         ] {
-            let fact = EventKind::from_json(text).unwrap();
+            let kind = EventKind::from_json(text).unwrap();
 
-            assert_eq!(serde_json::to_string(&fact).unwrap(), text);
-            let known_as = serde_json::to_value(fact.known()).unwrap();
+            assert_eq!(serde_json::to_string(&kind).unwrap(), text);
+            let known_as = serde_json::to_value(kind.known()).unwrap();
             let is_known = known
                 .is_some_and(|kind| known_as.get("took_ms").is_none() && known_as["kind"] == kind);
             assert_eq!(is_known, known.is_some(), "{known_as}");
@@ -140,12 +140,12 @@ mod tests {
         let started = EventKind::AgentStarted { name: names[1].clone() };
         let repeats = Repeats { times: 3, since: Wall(7), names };
 
-        let fact = started.clone().repeated(&repeats);
+        let kind = started.clone().repeated(&repeats);
 
         let text = r#"{"kind":"agent_started","name":"b","times":3,"since":7,"names":["a","b"]}"#;
-        assert_eq!(serde_json::to_string(&fact).unwrap(), text);
-        assert_eq!(EventKind::from_json(text).unwrap(), fact);
-        assert_eq!((fact.known(), fact.repeats()), (&started, Some(repeats)));
+        assert_eq!(serde_json::to_string(&kind).unwrap(), text);
+        assert_eq!(EventKind::from_json(text).unwrap(), kind);
+        assert_eq!((kind.known(), kind.repeats()), (&started, Some(repeats)));
     }
 
     #[test]

@@ -189,9 +189,9 @@ mod tests {
     fn older_version_ignores_added_fields() {
         let inner = later::Inner { a: 1, b: vec!["new".to_owned()] };
         let node = later::Node { inner, name: "n".to_owned(), weight: Some(5) };
-        let said = (later::Talk::Node(node), later::Talk::Count { of: 2, most: 9 }, 7_u8);
+        let answer = (later::Talk::Node(node), later::Talk::Count { of: 2, most: 9 }, 7_u8);
 
-        let read = from_bytes(&to_bytes(&said).unwrap());
+        let read = from_bytes(&to_bytes(&answer).unwrap());
 
         let node = Node { inner: Inner { a: 1 }, name: "n".to_owned() };
         assert_eq!(read, Ok((Talk::Node(node), Talk::Count { of: 2 }, 7_u8)));
@@ -200,9 +200,9 @@ mod tests {
     #[test]
     fn later_version_defaults_missing_fields() {
         let node = Node { inner: Inner { a: 1 }, name: "n".to_owned() };
-        let said = (Talk::Node(node), Talk::Count { of: 2 }, 7_u8);
+        let answer = (Talk::Node(node), Talk::Count { of: 2 }, 7_u8);
 
-        let read = from_bytes(&to_bytes(&said).unwrap());
+        let read = from_bytes(&to_bytes(&answer).unwrap());
 
         let inner = later::Inner { a: 1, b: Vec::new() };
         let node = later::Node { inner, name: "n".to_owned(), weight: None };

@@ -151,17 +151,17 @@ async fn start(node: &NodeHandle, name: Name, site: &Site, takes: f64) -> Result
 
 /// 99th percentile of the task duration, from acceptance to end, in milliseconds.
 async fn slowest(node: &NodeHandle, kind: StrategyKind) -> Result<f64, BenchError> {
-    let workload = node.workload();
-    let chosen = workload.choose(None, Some(kind)).await;
+    let task_client = node.task_client();
+    let chosen = task_client.choose(None, Some(kind)).await;
     chosen.map_err(|error| refused("balancer.set", &error))?;
     let mut ids = Vec::new();
     for _ in 0..TASKS {
         let next = Instant::now() + PACE;
-        let accepted = workload.submit(vec![task()?]).await;
+        let accepted = task_client.submit(vec![task()?]).await;
         ids.extend(accepted.map_err(|error| refused("task.submit", &error))?);
         sleep(next.saturating_duration_since(Instant::now())).await;
     }
-    let ended = workload.wait(ids, PATIENCE).await;
+    let ended = task_client.wait(ids, PATIENCE).await;
     let ended = ended.map_err(|error| refused("task.wait", &error))?;
     let done = ended.tasks.iter().filter(|task| task.state == TaskPhase::Done);
     let mut ages: Vec<u64> = done.map(|task| task.elapsed_ms).collect();

@@ -68,7 +68,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         agree(&market, issue).await?;
     }
     for (kind, name, _) in KINDS {
-        durable(report, &market, kind, name, auction::AuctionCommand::MOST).await?;
+        durable(report, &market, kind, name, auction::AuctionCommand::MAX_OFFERS).await?;
     }
     durable(report, &market, "english", "auction_100_english_each", 1).await?;
     drop(workers);

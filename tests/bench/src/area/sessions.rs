@@ -95,15 +95,15 @@ async fn together_at_once(node: &NodeHandle, voters: &[Name]) -> Result<f64, Ben
 
 /// Runs one vote by majority that waits for every agent.
 async fn vote(node: &NodeHandle, voters: Vec<Name>) -> Result<(), BenchError> {
-    let convener = node.convener();
+    let session_client = node.session_client();
     let mut plan = SessionPlan::new("vote", voters);
     plan.options = [("early".to_owned(), "no".to_owned())].into();
-    let done = convener.propose(SessionCommand::Start(Box::new(plan)), None).await;
+    let done = session_client.propose(SessionCommand::Start(Box::new(plan)), None).await;
     let session = match done {
         Ok(SessionResponse::Started { session }) => session,
         other => return Err(refused(&format!("{other:?}"))),
     };
-    let view = convener.session(session, LIMIT).await;
+    let view = session_client.session(session, LIMIT).await;
     let view = view.map_err(|error| refused(&error.to_string()))?;
     let row = view.map(|view| view.row);
     match row {

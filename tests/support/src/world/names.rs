@@ -76,7 +76,7 @@ impl World {
         self.group.names.wishes.remove(&which);
         let result = if lost { Err(NameCommandError::Unknown) } else { result };
         let delay = self.dice.log_micros(200, 200_000);
-        let input = Input::NamesAgreed { ticket, result };
+        let input = Input::NameLeaseResponse { ticket, result };
         self.after(delay, Happening::Deliver { machine, life, input });
     }
 

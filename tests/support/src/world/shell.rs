@@ -295,7 +295,7 @@ impl World {
                 self.setup.planted == Some(Planted::EarlyAcknowledgement),
                 "E2: others hold events of machine {machine:?} up to {last}, and its disk does not"
             ),
-            Effect::Agree { ticket, act } => self.wish(machine, ticket, act),
+            Effect::ProposeNameLease { ticket, command: act } => self.wish(machine, ticket, act),
             Effect::Claim { lock, claim, lease } => self.claim(machine, claim, lock, lease),
             Effect::Release { claim, .. } => self.give_back((machine, life, claim)),
             Effect::StartAgent { spec, epoch, .. } => self.start_agent(machine, &spec, epoch),

@@ -76,7 +76,7 @@ impl Site {
 
     pub(super) fn act(&mut self, act: VariableCommand) -> Result<u64, CoordinationError> {
         let reach = CrdtScope::Global;
-        match self.ask(CrdtCommand::Variable { variable: name("mode"), reach, act })? {
+        match self.ask(CrdtCommand::Variable { variable: name("mode"), reach, command: act })? {
             CrdtOutcome::Wrote { version } => Ok(version),
             CrdtOutcome::Erased => Ok(0),
             counted @ CrdtOutcome::Counted { .. } => panic!("{counted:?}"),
@@ -97,7 +97,11 @@ impl Site {
     }
 
     pub(super) fn local(&mut self, act: VariableCommand) -> Result<CrdtOutcome, CoordinationError> {
-        self.ask(CrdtCommand::Variable { variable: name("own"), reach: CrdtScope::Local, act })
+        self.ask(CrdtCommand::Variable {
+            variable: name("own"),
+            reach: CrdtScope::Local,
+            command: act,
+        })
     }
 
     pub(super) fn local_value(&self) -> Option<&LocalVariable> {

@@ -212,7 +212,7 @@ fn values_share_one_size_limit() {
     let full = (0..=256).find(|n| {
         let variable = name(&format!("v{n}"));
         let act = write(&value, None);
-        one.ask(CrdtCommand::Variable { variable, reach: CrdtScope::Global, act }).is_err()
+        one.ask(CrdtCommand::Variable { variable, reach: CrdtScope::Global, command: act }).is_err()
     });
 
     assert_eq!(full, Some(256));
@@ -245,7 +245,7 @@ fn name_has_one_scope_on_a_node() {
     let ask = |variable, reach| CrdtCommand::Variable {
         variable: name(variable),
         reach,
-        act: write("other", None),
+        command: write("other", None),
     };
     let other = |text, scope| Err(CoordinationError::OtherScope { name: name(text), scope });
 

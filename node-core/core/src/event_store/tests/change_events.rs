@@ -56,7 +56,7 @@ fn changes_after_a_gap_wait_for_those_of_peers() {
     );
 
     assert_eq!(numbers(&store.sync()), [1, 2, 3, 4, 5]);
-    assert_eq!(store.events.extents()[&GROUP], SeqRange::up_to(5));
+    assert_eq!(store.events.ranges()[&GROUP], SeqRange::up_to(5));
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn unfilled_gap_is_skipped() {
     store.events.on_timeout(store.now, &mut store.out);
 
     assert_eq!(numbers(&store.sync()), [4, 5]);
-    assert_eq!(store.events.extents()[&GROUP], SeqRange { first: 4, last: 5 });
+    assert_eq!(store.events.ranges()[&GROUP], SeqRange { first: 4, last: 5 });
 }
 
 impl Store {

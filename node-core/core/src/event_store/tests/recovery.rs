@@ -49,7 +49,7 @@ fn numbering_skips_ahead_if_no_peer_has_own_events() {
             records.contains(&StoreRecord::EventsFrom { origin: ME, first: 33 }),
             "{records:?}"
         );
-        assert_eq!(store.events.extents()[&ME], SeqRange { first: 33, last: 34 });
+        assert_eq!(store.events.ranges()[&ME], SeqRange { first: 33, last: 34 });
     }
 }
 
@@ -101,7 +101,7 @@ fn peers_keep_their_events_from_before_a_loss() {
         store.hear(vec![lost(OTHER, 4, 33), event(OTHER, 34, None)]);
 
         let last = if took { 34 } else { held };
-        assert_eq!(store.events.extents()[&OTHER], SeqRange { first: 1, last }, "{held}");
+        assert_eq!(store.events.ranges()[&OTHER], SeqRange { first: 1, last }, "{held}");
         let asked = Message::Repair(SyncMessage::WantEvents { origin: OTHER, from: 3 });
         assert_eq!(store.sent().contains(&(OTHER, asked)), !took);
         let records = store.records();
@@ -116,7 +116,7 @@ fn new_node_starts_at_a_loss_without_earlier_events() {
 
     store.hear(vec![lost(THIRD, 1, 33)]);
 
-    assert_eq!(store.events.extents()[&THIRD], SeqRange { first: 33, last: 33 });
+    assert_eq!(store.events.ranges()[&THIRD], SeqRange { first: 33, last: 33 });
 }
 
 fn store(from: u64) -> Store {

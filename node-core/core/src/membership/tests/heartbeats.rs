@@ -39,21 +39,21 @@ fn heartbeat_without_an_echo_is_late_and_has_no_round_trip() {
 fn accused_node_broadcasts_a_refutation_with_a_higher_count() {
     let mut watcher = Watcher::of(3);
 
-    watcher.hears(1, DetectorMessage::Accusation { target: ME, sign: sign(0) });
+    watcher.hears(1, DetectorMessage::Accusation { target: ME, stamp: sign(0) });
 
-    let refutation = DetectorMessage::Refutation { target: ME, sign: sign(1) };
+    let refutation = DetectorMessage::Refutation { target: ME, stamp: sign(1) };
     assert_eq!(watcher.sent(), [1, 2, 3].map(|number| (peer(number), refutation)));
 }
 
 #[test]
 fn refuted_accusation_is_answered_to_the_accuser_only() {
     let mut watcher = Watcher::of(3);
-    watcher.hears(1, DetectorMessage::Accusation { target: ME, sign: sign(0) });
+    watcher.hears(1, DetectorMessage::Accusation { target: ME, stamp: sign(0) });
     watcher.sent();
 
-    watcher.hears(2, DetectorMessage::Accusation { target: ME, sign: sign(0) });
+    watcher.hears(2, DetectorMessage::Accusation { target: ME, stamp: sign(0) });
 
-    let refutation = DetectorMessage::Refutation { target: ME, sign: sign(1) };
+    let refutation = DetectorMessage::Refutation { target: ME, stamp: sign(1) };
     assert_eq!(watcher.sent(), [(peer(2), refutation)]);
 }
 
@@ -62,10 +62,10 @@ fn refutation_ends_suspicion_and_reaches_the_other_accusers() {
     let mut watcher = Watcher::of(3);
     watcher.hears_for(Duration::from_secs(3), &[2, 3]);
     assert_eq!(watcher.state(1), PeerState::Suspect);
-    watcher.hears(3, DetectorMessage::Accusation { target: peer(1), sign: sign(0) });
+    watcher.hears(3, DetectorMessage::Accusation { target: peer(1), stamp: sign(0) });
     watcher.sent();
 
-    let refutation = DetectorMessage::Refutation { target: peer(1), sign: sign(1) };
+    let refutation = DetectorMessage::Refutation { target: peer(1), stamp: sign(1) };
     watcher.hears(2, refutation);
 
     assert_eq!(watcher.state(1), PeerState::Alive);
@@ -78,7 +78,7 @@ fn suspicion_is_sent_to_the_suspect_and_broadcast() {
 
     watcher.hears_for(Duration::from_secs(3), &[2, 3, 4]);
 
-    let accusation = DetectorMessage::Accusation { target: peer(1), sign: sign(0) };
+    let accusation = DetectorMessage::Accusation { target: peer(1), stamp: sign(0) };
     let told: Vec<_> = watcher.sent().into_iter().filter(|(_, said)| *said == accusation).collect();
     for number in 1..=4 {
         assert!(told.contains(&(peer(number), accusation)), "{number}: {told:?}");
@@ -96,17 +96,17 @@ fn older_liveness_stamps_are_ignored() {
 
     for old in [sign(1), old_life] {
         watcher.heartbeat(1, old);
-        watcher.hears(2, DetectorMessage::Refutation { target: peer(1), sign: old });
-        watcher.hears(2, DetectorMessage::Accusation { target: peer(1), sign: old });
+        watcher.hears(2, DetectorMessage::Refutation { target: peer(1), stamp: old });
+        watcher.hears(2, DetectorMessage::Accusation { target: peer(1), stamp: old });
     }
     watcher.hears(1, DetectorMessage::Goodbye { incarnation: Incarnation(4) });
     watcher.hears(1, DetectorMessage::Sleep { incarnation: Incarnation(4), seq: 1_000 });
-    watcher.hears(2, DetectorMessage::Refutation { target: peer(1), sign: sign(2) });
+    watcher.hears(2, DetectorMessage::Refutation { target: peer(1), stamp: sign(2) });
 
     assert_eq!(watcher.state(1), PeerState::Suspect);
-    assert_eq!(watcher.node.peers[&peer(1)].sign, sign(2));
+    assert_eq!(watcher.node.peers[&peer(1)].stamp, sign(2));
     assert!(watcher.node.peers[&peer(1)].accusers.is_empty());
-    let answer = DetectorMessage::Refutation { target: peer(1), sign: sign(2) };
+    let answer = DetectorMessage::Refutation { target: peer(1), stamp: sign(2) };
     assert_eq!(watcher.sent(), [(peer(2), answer)], "to the accusation of this life alone");
 }
 
@@ -168,11 +168,11 @@ fn heartbeat_from_before_a_sleep_does_not_revive_the_peer() {
 
     watcher.hears(1, DetectorMessage::Sleep { incarnation, seq: 1_000 });
     for seq in 990..1_001 {
-        watcher.hears(1, DetectorMessage::Heartbeat { sign: sign(0), seq, waking: false });
+        watcher.hears(1, DetectorMessage::Heartbeat { stamp: sign(0), seq, resuming: false });
     }
     assert_eq!(watcher.state(1), PeerState::Sleeping);
     for seq in 1_001..1_003 {
-        watcher.hears(1, DetectorMessage::Heartbeat { sign: sign(0), seq, waking: true });
+        watcher.hears(1, DetectorMessage::Heartbeat { stamp: sign(0), seq, resuming: true });
     }
 
     assert_eq!(watcher.state(1), PeerState::Alive);

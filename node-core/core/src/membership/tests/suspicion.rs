@@ -48,7 +48,7 @@ fn falls_after(accusers: &[u8]) -> Duration {
     let others = [2, 3, 4, 5];
     watcher.hears_for(Duration::from_secs(3), &others);
     for accuser in accusers {
-        watcher.hears(*accuser, DetectorMessage::Accusation { target: peer(1), sign: sign(0) });
+        watcher.hears(*accuser, DetectorMessage::Accusation { target: peer(1), stamp: sign(0) });
     }
     while watcher.state(1) != PeerState::Down {
         watcher.hears_for(Duration::from_millis(100), &[]);

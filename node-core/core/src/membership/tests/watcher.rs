@@ -68,7 +68,10 @@ impl Watcher {
 
     pub(super) fn heartbeat(&mut self, from: u8, sign: LivenessStamp) {
         self.seq += 1;
-        self.hears(from, DetectorMessage::Heartbeat { sign, seq: self.seq, waking: false });
+        self.hears(
+            from,
+            DetectorMessage::Heartbeat { stamp: sign, seq: self.seq, resuming: false },
+        );
     }
 
     /// Advances the clock with punctual timers. Only the peers in `alive` send heartbeats.
@@ -85,7 +88,7 @@ impl Watcher {
             if self.now.at.since(beat) >= HEARTBEAT_INTERVAL {
                 beat = self.now.at;
                 for from in alive {
-                    let sign = self.node.peers[&peer(*from)].sign.max(sign(0));
+                    let sign = self.node.peers[&peer(*from)].stamp.max(sign(0));
                     self.heartbeat(*from, sign);
                 }
             }
@@ -108,7 +111,7 @@ impl Watcher {
         let effects = std::iter::from_fn(|| self.out.poll_effect());
         effects
             .filter_map(|effect| {
-                if let Effect::Send { to, message: Message::Detect(detect) } = effect {
+                if let Effect::Send { to, message: Message::Detector(detect) } = effect {
                     Some((to, detect))
                 } else {
                     None

@@ -14,7 +14,7 @@ use crate::{
     migration::transfer::{IncomingTransfer, send, transfer},
     outbox::{Effect, Outbox},
     records::SnapshotVersion,
-    supervision::{Tables, status_of},
+    supervision::{LocalView, status_of},
 };
 
 impl SnapshotCopies {
@@ -23,11 +23,11 @@ impl SnapshotCopies {
         &mut self,
         name: &Name,
         epoch: Epoch,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         self.fetching.remove(name);
-        self.find_snapshot(name, epoch, BTreeSet::new(), 0, tables, out);
+        self.find_snapshot(name, epoch, BTreeSet::new(), 0, view, out);
     }
 
     pub(super) fn find_snapshot(
@@ -36,17 +36,17 @@ impl SnapshotCopies {
         epoch: Epoch,
         failed: BTreeSet<NodeId>,
         timeouts: u32,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let now = tables.now;
-        let generation = status_of(tables.gossip, self.me, name).map(|status| status.generation);
-        let fits = |kept: &SnapshotVersion| Some(kept.generation) == generation;
-        let mut known = snapshot_holders(name, tables);
+        let now = view.now;
+        let generation = status_of(view.gossip, self.me, name).map(|status| status.generation);
+        let fits = |version: &SnapshotVersion| Some(version.generation) == generation;
+        let mut known = snapshot_holders(name, view);
         known.retain(|(kept, node)| fits(kept) && *node != self.me);
         known.retain(|(_, node)| !failed.contains(node));
         let own = self.snapshots.get(name).filter(|own| fits(&own.kept));
-        let present = known.iter().filter(|(_, node)| tables.membership.is_present(*node));
+        let present = known.iter().filter(|(_, node)| view.membership.is_present(*node));
         let best = present.max().copied();
         if let Some(own) = own
             && best.is_none_or(|(kept, _)| kept <= own.kept)
@@ -54,9 +54,10 @@ impl SnapshotCopies {
             return restore(name, epoch, self.me, own.state.clone(), out);
         }
         let Some((_, from)) = best else {
-            let keeper = known.iter().max().map(|(_, keeper)| keeper).or(failed.first());
-            if let Some(keeper) = keeper {
-                out.fact(EventKind::StateLost { name: name.clone(), keeper: *keeper });
+            let backup_node =
+                known.iter().max().map(|(_, backup_node)| backup_node).or(failed.first());
+            if let Some(backup_node) = backup_node {
+                out.event(EventKind::StateLost { name: name.clone(), keeper: *backup_node });
             }
             return out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: None });
         };
@@ -79,10 +80,10 @@ impl SnapshotCopies {
 pub(super) fn restore(
     name: &Name,
     epoch: Epoch,
-    keeper: NodeId,
+    backup_node: NodeId,
     state: AgentState,
     out: &mut Outbox,
 ) {
-    out.fact(EventKind::StateRestored { name: name.clone(), keeper });
+    out.event(EventKind::StateRestored { name: name.clone(), keeper: backup_node });
     out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: Some(state) });
 }

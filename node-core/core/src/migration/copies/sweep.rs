@@ -10,22 +10,22 @@ use crate::{
     migration::backup_nodes::backup_node,
     outbox::Outbox,
     records::SnapshotVersion,
-    supervision::{Tables, desired_state, status_of},
+    supervision::{LocalView, desired_state, status_of},
 };
 
 impl SnapshotCopies {
-    pub(super) fn sweep(&mut self, tables: Tables<'_>, out: &mut Outbox) {
-        self.backup_nodes.expire(tables.now.at);
+    pub(super) fn sweep(&mut self, view: LocalView<'_>, out: &mut Outbox) {
+        self.backup_nodes.expire(view.now.at);
         let names: Vec<(Name, SnapshotVersion)> =
             self.snapshots.iter().map(|(name, snapshot)| (name.clone(), snapshot.kept)).collect();
         for (name, kept) in names {
-            let wanted = desired_state(tables.gossip, &name);
-            let current = wanted.is_some_and(|wanted| {
+            let desired = desired_state(view.gossip, &name);
+            let current = desired.is_some_and(|wanted| {
                 wanted.spec.handoff.state && kept.generation >= wanted.intent.generation
             });
-            let mine = status_of(tables.gossip, self.me, &name)
+            let mine = status_of(view.gossip, self.me, &name)
                 .is_some_and(|status| status.epoch == kept.epoch);
-            if !current || (!mine && self.is_evictable(&name, kept, tables)) {
+            if !current || (!mine && self.is_evictable(&name, kept, view)) {
                 self.drop_copy(&name, out);
             } else if mine {
                 if let Some(copy) = self.uploads.get_mut(&name) {
@@ -35,26 +35,26 @@ impl SnapshotCopies {
                         self.uploads.remove(&name);
                     }
                 }
-                self.send_copy(&name, tables, out);
+                self.send_copy(&name, view, out);
             }
         }
     }
 
     /// Returns `true` if two other live nodes store a snapshot as new as this one, and this node is
     /// not the backup node.
-    fn is_evictable(&self, name: &Name, kept: SnapshotVersion, tables: Tables<'_>) -> bool {
+    fn is_evictable(&self, name: &Name, version: SnapshotVersion, view: LocalView<'_>) -> bool {
         let holds = |(node, _): &(NodeId, Role)| {
-            tables.membership.is_present(*node)
-                && status_of(tables.gossip, *node, name)
-                    .is_some_and(|status| status.epoch == kept.epoch)
+            view.membership.is_present(*node)
+                && status_of(view.gossip, *node, name)
+                    .is_some_and(|status| status.epoch == version.epoch)
         };
-        let holder = tables.roster.iter().find(holds).map(|(node, _)| node);
-        let backup_node = holder.and_then(|holder| backup_node(name, holder, tables));
+        let holder = view.roster.iter().find(holds).map(|(node, _)| node);
+        let backup_node = holder.and_then(|holder| backup_node(name, holder, view));
         if backup_node == Some(self.me) && !self.backup_nodes.has_refused(name, self.me) {
             return false;
         }
-        let others = snapshot_holders(name, tables).into_iter().filter(|(other, node)| {
-            *other >= kept && *node != self.me && tables.membership.is_present(*node)
+        let others = snapshot_holders(name, view).into_iter().filter(|(other, node)| {
+            *other >= version && *node != self.me && view.membership.is_present(*node)
         });
         others.count() >= 2
     }

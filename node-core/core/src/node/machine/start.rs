@@ -13,7 +13,7 @@ use covey_types::{
 };
 use ed25519_dalek::SigningKey;
 
-use super::tables;
+use super::local_view;
 use crate::{
     crdt::CrdtState,
     data::DataService,
@@ -49,7 +49,7 @@ impl Node {
         let roster = Roster::new(&profile.certificate, gossip.shared(), now.wall);
         let alone = roster.iter().all(|(node, _)| node == me);
         let seed = out.seed();
-        let extents = stored.event_extents;
+        let ranges = stored.event_extents;
         let events = stored.events;
         let mut node = Self {
             me,
@@ -77,7 +77,7 @@ impl Node {
             crdt: CrdtState::new(me, stored.writes_since, stored.locals),
             monitor: AlertMonitor::new(me),
             secrets: Secrets::new(me),
-            events: EventStore::new(now, me, extents, events, restore.retention)
+            events: EventStore::new(now, me, ranges, events, restore.retention)
                 .with_next_number(now, stored.events_from),
             out,
             now,
@@ -108,7 +108,7 @@ impl Node {
         if self.gossip.shared().get(&SharedKey::Member(self.me)).is_none() {
             self.share_own_certificate(now);
         }
-        self.out.fact(EventKind::NodeStarted { version: self.machine.version.clone() });
+        self.out.event(EventKind::NodeStarted { version: self.machine.version.clone() });
         self.data.begin(&mut self.out);
         self.supervision.schedule_all_evaluations(&self.gossip);
         self.registry.apply_all_backends(&self.gossip, &mut self.out);
@@ -116,8 +116,8 @@ impl Node {
         self.on_roster(now);
         // The battery may have been removed meanwhile.
         self.relocate(|_, _| {});
-        let tables = tables!(self);
-        self.migration.begin(now, tables, &mut self.out);
+        let view = local_view!(self);
+        self.migration.begin(now, view, &mut self.out);
         self.finish(now);
     }
 

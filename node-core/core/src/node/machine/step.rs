@@ -2,7 +2,7 @@
 
 use covey_types::time::Now;
 
-use super::{migration_context, tables};
+use super::{local_view, migration_context};
 use crate::{
     event_store::StoreContext,
     node::Node,
@@ -48,7 +48,7 @@ impl Node {
         let me = self.me;
         let roster = &self.roster;
         let membership = &self.membership;
-        let standing = || {
+        let context = || {
             let mut others = roster.iter().filter(|(node, _)| *node != me).peekable();
             if others.peek().is_none() {
                 StoreContext::Single
@@ -58,7 +58,7 @@ impl Node {
                 StoreContext::Lonely
             }
         };
-        self.events.finish_step(now, standing, &mut self.out);
+        self.events.finish_step(now, context, &mut self.out);
     }
 
     pub(super) fn process_events(&mut self, now: Now) {
@@ -70,17 +70,17 @@ impl Node {
                 self.offer(now, event);
             }
             self.take_pairing_outputs(now);
-            let tables = tables!(self);
-            self.supervision.reconcile(now, tables, &mut self.out);
+            let view = local_view!(self);
+            self.supervision.reconcile(now, view, &mut self.out);
             // The data service reads the published status of the agents here.
             if self.out.is_settled() {
-                self.data.advance(&self.supervision, tables, &mut self.out);
+                self.data.advance(&self.supervision, view, &mut self.out);
             }
             if self.supervision.is_settled() {
-                self.secrets.distribute(&self.key, tables, &mut self.out);
+                self.secrets.distribute(&self.key, view, &mut self.out);
             }
-            let sight = migration_context!(self);
-            self.migration.advance(now, sight, &mut self.out);
+            let context = migration_context!(self);
+            self.migration.advance(now, context, &mut self.out);
             if self.out.is_settled() {
                 return;
             }
@@ -97,9 +97,9 @@ impl Node {
             InternalEvent::PublishRecord(..) | InternalEvent::WriteShared(..) => {
                 return self.write(now, event);
             }
-            InternalEvent::Fact(None, fact) if !self.is_witness_of(fact) => return,
-            InternalEvent::Fact(actor, fact) => {
-                return self.events.append(now, *actor, fact.clone(), &mut self.out);
+            InternalEvent::Event(None, kind) if !self.is_witness_of(kind) => return,
+            InternalEvent::Event(actor, kind) => {
+                return self.events.append(now, *actor, kind.clone(), &mut self.out);
             }
             InternalEvent::SharedChanged(SharedKey::Member(_) | SharedKey::Revoked(_)) => {
                 self.on_roster(now);
@@ -114,8 +114,8 @@ impl Node {
             InternalEvent::RecordChanged(node, NodeRecordKey::Summary) => {
                 self.on_member_seen(*node);
             }
-            InternalEvent::IncarnationSeen(node, life) => {
-                self.gossip.fence_incarnation(*node, *life, &mut self.out);
+            InternalEvent::IncarnationSeen(node, incarnation) => {
+                self.gossip.fence_incarnation(*node, *incarnation, &mut self.out);
             }
             InternalEvent::Synced(node) => {
                 self.imported.clear();
@@ -123,7 +123,7 @@ impl Node {
                 self.on_leave_synced(now, *node);
             }
             InternalEvent::Outdated(peer) => {
-                self.gossip.schedule_sync(now, *peer, self.events.extents(), &mut self.out);
+                self.gossip.schedule_sync(now, *peer, self.events.ranges(), &mut self.out);
             }
             InternalEvent::LivenessChanged(node, liveness) => {
                 self.stop_awaiting(now, *node, *liveness);
@@ -138,12 +138,12 @@ impl Node {
             _ => {}
         }
         self.registry.on_internal_event(now, &event, &self.gossip, &mut self.out);
-        let tables = tables!(self);
-        self.supervision.on_internal_event(now, &event, tables, &mut self.out);
-        self.data.on_internal_event(&event, tables, &mut self.out);
-        self.migration.on_internal_event(now, &event, tables, &mut self.out);
+        let view = local_view!(self);
+        self.supervision.on_internal_event(now, &event, view, &mut self.out);
+        self.data.on_internal_event(&event, view, &mut self.out);
+        self.migration.on_internal_event(now, &event, view, &mut self.out);
         self.crdt.on_internal_event(now, &event, &self.gossip, &mut self.out);
-        self.secrets.on_internal_event(&event, tables);
+        self.secrets.on_internal_event(&event, view);
         RoutePublisher::on_internal_event(&event, &mut self.out);
     }
 
@@ -166,7 +166,7 @@ impl Node {
     /// Compares digests with every connected peer after a resume from sleep.
     fn compare_digests(&mut self, now: Now) {
         for peer in self.membership.connected() {
-            self.gossip.on_connected(now, peer, self.events.extents(), &mut self.out);
+            self.gossip.on_connected(now, peer, self.events.ranges(), &mut self.out);
         }
     }
 

@@ -29,15 +29,15 @@ const EXIT_MEMORY: Duration = Duration::from_mins(15);
 impl Node {
     /// Returns the problems of the agents that should run.
     pub(super) fn agent_problems(&self) -> Vec<ProblemView> {
-        let candidates = self.supervision.candidates(self.tables());
-        let inputs = self.supervision.decision_inputs(self.tables(), &candidates);
+        let candidates = self.supervision.candidates(self.local_view());
+        let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
         let specs = self.gossip.shared().iter().filter_map(|(_, value)| {
             if let SharedValue::Spec(spec) = value { Some(spec) } else { None }
         });
         specs
             .flat_map(|spec| spec.instances())
             .filter_map(|name| desired_state(&self.gossip, &name))
-            .filter(|wanted| wanted.intent.run)
+            .filter(|desired| desired.intent.run)
             .filter_map(|wanted| match inputs.holder(&wanted.name) {
                 Some((_, status)) => crashing(&wanted.name, status, self.now.wall),
                 // The agents that this computer left at home may run there.
@@ -87,7 +87,7 @@ fn cause(exit: &AgentExit) -> String {
 }
 
 /// Returns the problem of an agent without a node, unless the agent starts without a person.
-fn unplaced(wanted: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> Option<ProblemView> {
+fn unplaced(desired: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> Option<ProblemView> {
     let is_lasting = |hold: &&HoldReason| {
         matches!(
             hold,
@@ -99,11 +99,11 @@ fn unplaced(wanted: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> Option<Pro
                 | HoldReason::Minority(_)
         )
     };
-    let detail = match inputs.failure(wanted) {
+    let detail = match inputs.failure(desired) {
         Some((_, exit)) => exit.reason.to_string(),
-        None => inputs.sentence(inputs.waiting_reasons(wanted, true).iter().find(is_lasting)?),
+        None => inputs.sentence(inputs.waiting_reasons(desired, true).iter().find(is_lasting)?),
     };
-    let name = &wanted.name;
+    let name = &desired.name;
     let text = format!("No node can run {name}");
     let problem = ProblemView::new(ProblemKind::AgentUnplaced, Subject::Agent(name.clone()), text);
     Some(problem.detail(detail).remedy(Remedy::view_placement(name)))

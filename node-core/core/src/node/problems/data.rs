@@ -30,8 +30,8 @@ impl Node {
     }
 
     fn waiting(&self, name: &Name, wait: &DataWait, nodes: &[NodeView]) -> ProblemView {
-        let candidates = self.supervision.candidates(self.tables());
-        let inputs = self.supervision.decision_inputs(self.tables(), &candidates);
+        let candidates = self.supervision.candidates(self.local_view());
+        let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
         let target = match desired_state(&self.gossip, name).map(|it| inputs.choose(&it, false)) {
             Some(TargetChoice::Node(node)) if node != wait.holder => Some(name_of(node, nodes)),
             Some(_) | None => None,

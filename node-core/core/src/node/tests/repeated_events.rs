@@ -19,7 +19,7 @@ fn events_of_a_flapping_breaker_are_limited_per_minute() {
     let turn = EventKind::BreakerChanged { name: name("adder"), to: BreakerTransition::Opened };
 
     for _ in 0..EventBudget::MAX_PER_NAME + 5 {
-        node.command(Command::NoteGuard { facts: vec![(name("adder"), turn.clone())] });
+        node.command(Command::NoteGuard { events: vec![(name("adder"), turn.clone())] });
     }
     let within = node.told();
     node.run_for_ms(61_000);
@@ -36,7 +36,7 @@ fn changes_without_consensus_are_recorded_where_they_are_made() {
     let mut node = Alone::start();
     node.command(Command::Merged(CrdtCommand::Count { counter: name("hits"), by: -3 }));
     let write = |variable, reach, act| {
-        Command::Merged(CrdtCommand::Variable { variable: name(variable), reach, act })
+        Command::Merged(CrdtCommand::Variable { variable: name(variable), reach, command: act })
     };
     let value = |text: &str| VariableCommand::Write { value: text.to_owned(), expected: None };
     let erase = || VariableCommand::Erase { expected: None };

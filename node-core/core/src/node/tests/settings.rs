@@ -108,7 +108,7 @@ fn setting_change_is_recorded_before_the_response() {
         version: Some(7),
     };
 
-    node.command(Command::NoteSettings { facts: vec![fact.clone()] });
+    node.command(Command::NoteSettings { events: vec![fact.clone()] });
 
     assert!(node.replies.is_empty());
     node.sync();

@@ -294,7 +294,7 @@ impl World {
                 self.update_identity(node);
             }
             PairingOutput::MemberMet { node: member, .. } => self.nodes[node].met.push(member),
-            PairingOutput::Fact(fact) => self.nodes[node].facts.push(fact),
+            PairingOutput::Event(fact) => self.nodes[node].facts.push(fact),
             PairingOutput::Reply { result, .. } => self.nodes[node].replies.push(result),
         }
     }

@@ -243,8 +243,10 @@ fn name_is_not_held_once_its_release_is_proposed() {
         .unwrap();
     world.settle();
     let meanwhile = world.owner();
-    let Some(Effect::Agree { ticket, .. }) = world.group.held_back.pop() else { panic!("asked") };
-    world.hear(Input::NamesAgreed { ticket, result: Err(NameCommandError::NoLeader) });
+    let Some(Effect::ProposeNameLease { ticket, .. }) = world.group.held_back.pop() else {
+        panic!("asked")
+    };
+    world.hear(Input::NameLeaseResponse { ticket, result: Err(NameCommandError::NoLeader) });
 
     assert_eq!(meanwhile, None);
     assert_eq!(world.owner().and_then(|owner| owner.token), token, "nothing came of it");
@@ -315,8 +317,10 @@ pub(super) struct Group {
 impl Group {
     /// Executes an effect, and returns the resulting inputs.
     pub(super) fn execute(&mut self, now: Now, effect: Effect) -> Vec<Input> {
-        let asks =
-            matches!(effect, Effect::Claim { .. } | Effect::Release { .. } | Effect::Agree { .. });
+        let asks = matches!(
+            effect,
+            Effect::Claim { .. } | Effect::Release { .. } | Effect::ProposeNameLease { .. }
+        );
         if self.slow && asks {
             self.held_back.push(effect);
             return Vec::new();
@@ -337,9 +341,9 @@ impl Group {
                 self.end_lease(ME);
                 None
             }
-            Effect::Agree { ticket, act } => {
+            Effect::ProposeNameLease { ticket, command: act } => {
                 let result = self.act(ME, act).map_err(NameCommandError::Refused);
-                Some(Input::NamesAgreed { ticket, result })
+                Some(Input::NameLeaseResponse { ticket, result })
             }
             _ => None,
         };
@@ -353,8 +357,8 @@ impl Group {
             Effect::Claim { lock, claim, .. } => {
                 Some(Input::Lease { lock, claim, lease_update: LeaseUpdate::Over { holder: None } })
             }
-            Effect::Agree { ticket, .. } => {
-                Some(Input::NamesAgreed { ticket, result: Err(NameCommandError::Unknown) })
+            Effect::ProposeNameLease { ticket, .. } => {
+                Some(Input::NameLeaseResponse { ticket, result: Err(NameCommandError::Unknown) })
             }
             _ => None,
         };

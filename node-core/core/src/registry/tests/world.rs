@@ -286,7 +286,7 @@ impl World {
             Input::NamesHeld { index, whole, names } => {
                 registry.on_grants(now, index, whole, names, gossip, out);
             }
-            Input::NamesAgreed { ticket, result } => {
+            Input::NameLeaseResponse { ticket, result } => {
                 registry.on_name_response(now, ticket, result, gossip, out);
             }
             Input::Voters(voters) => registry.on_voters(now, voters, out),
@@ -301,7 +301,7 @@ impl World {
                 self.gossip.write_record(self.now, key, value, &mut self.out);
             } else if let InternalEvent::WriteShared(key, value) = event {
                 self.gossip.share(self.now, key, value, &mut self.out);
-            } else if let InternalEvent::Fact(_, fact) = event {
+            } else if let InternalEvent::Event(_, fact) = event {
                 self.facts.push(fact);
             } else {
                 self.registry.on_internal_event(self.now, &event, &self.gossip, &mut self.out);

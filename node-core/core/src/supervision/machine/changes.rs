@@ -17,7 +17,7 @@ use crate::{
     outbox::Outbox,
     records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     supervision::{
-        HostedAgent, PartitionSide, Relations, Supervision, Tables, desired_state, spec_of,
+        HostedAgent, LocalView, PartitionSide, Relations, Supervision, desired_state, spec_of,
     },
 };
 
@@ -46,37 +46,37 @@ impl Supervision {
         self.synced.clear();
     }
 
-    pub(super) fn settle_if_heard(&mut self, tables: Tables<'_>) {
+    pub(super) fn settle_if_heard(&mut self, view: LocalView<'_>) {
         // The record of a member counts only once the member is considered up.
-        let up = |node: &NodeId| tables.membership.state(*node) != PeerState::Unseen;
-        if tables.membership.covers_all_members(&self.synced) && self.synced.iter().all(up) {
+        let up = |node: &NodeId| view.membership.state(*node) != PeerState::Unseen;
+        if view.membership.covers_all_members(&self.synced) && self.synced.iter().all(up) {
             self.settles_at = None;
             self.synced.clear();
-            self.schedule_all_evaluations(tables.gossip);
+            self.schedule_all_evaluations(view.gossip);
         }
     }
 
     /// Ends the wait for members that are down; the wait for present members continues up to
     /// `SETTLE_LONGEST`.
-    pub(super) fn settle_in_time(&mut self, tables: Tables<'_>) {
-        let now = tables.now.at;
+    pub(super) fn settle_in_time(&mut self, view: LocalView<'_>) {
+        let now = view.now.at;
         let unheard = |node: NodeId| {
-            node != self.me && tables.membership.is_present(node) && !self.synced.contains(&node)
+            node != self.me && view.membership.is_present(node) && !self.synced.contains(&node)
         };
-        let waits = tables.roster.iter().any(|(node, _)| unheard(node));
+        let waits = view.roster.iter().any(|(node, _)| unheard(node));
         if waits && now.since(self.waiting_since) < SETTLE_LONGEST {
             self.settles_at = Some(now + Self::SWEEP_INTERVAL);
             return;
         }
         self.settles_at = None;
         self.synced.clear();
-        self.schedule_all_evaluations(tables.gossip);
+        self.schedule_all_evaluations(view.gossip);
     }
 
-    pub(super) fn on_record(&mut self, origin: NodeId, key: &NodeRecordKey, tables: Tables<'_>) {
+    pub(super) fn on_record(&mut self, origin: NodeId, key: &NodeRecordKey, view: LocalView<'_>) {
         match key {
-            NodeRecordKey::Agent(name) => self.on_status(origin, name, tables),
-            NodeRecordKey::Moved(name) => self.holders.record_target(origin, name, tables),
+            NodeRecordKey::Agent(name) => self.on_status(origin, name, view),
+            NodeRecordKey::Moved(name) => self.holders.record_target(origin, name, view),
             NodeRecordKey::Summary => {
                 self.assignments.sampled(origin);
                 self.dirty.append(&mut self.waiting);
@@ -95,10 +95,10 @@ impl Supervision {
     }
 
     /// Handles a new or withdrawn status of an agent.
-    fn on_status(&mut self, origin: NodeId, name: &Name, tables: Tables<'_>) {
-        let said = tables.gossip.record_of(origin, &NodeRecordKey::Agent(name.clone()));
-        let holds = said.is_some();
-        if let Some(NodeRecord::Agent(status)) = said
+    fn on_status(&mut self, origin: NodeId, name: &Name, view: LocalView<'_>) {
+        let record = view.gossip.record_of(origin, &NodeRecordKey::Agent(name.clone()));
+        let holds = record.is_some();
+        if let Some(NodeRecord::Agent(status)) = record
             && status.last_exit.is_some()
             && self.ended_agents.get(name).is_none_or(|past| past.epoch <= status.epoch)
         {
@@ -108,11 +108,11 @@ impl Supervision {
         if holds {
             self.assignments.remove(name);
         }
-        let most = summary_of(tables.gossip, origin).map_or(0, |summary| summary.max_agents);
+        let most = summary_of(view.gossip, origin).map_or(0, |summary| summary.max_agents);
         if (before >= most) != (after >= most) {
             self.dirty.append(&mut self.waiting);
         }
-        self.schedule_related_evaluations(name, tables.gossip);
+        self.schedule_related_evaluations(name, view.gossip);
         self.dirty.insert(name.clone());
     }
 
@@ -132,7 +132,7 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         let uses = |name: &Name| {
-            desired_state(gossip, name).is_some_and(|wanted| wanted.spec.secrets.contains(secret))
+            desired_state(gossip, name).is_some_and(|desired| desired.spec.secrets.contains(secret))
         };
         self.clear_start_failures(|failed, _| uses(failed), out);
     }
@@ -183,20 +183,20 @@ impl Supervision {
 
     /// Handles a change of the reachable members: waiting agents may be placed, and agents that
     /// require a majority may have to stop.
-    pub(super) fn on_partition_change(&mut self, now: Now, tables: Tables<'_>) {
+    pub(super) fn on_partition_change(&mut self, now: Now, view: LocalView<'_>) {
         self.dirty.append(&mut self.waiting);
-        self.record_majority(now, tables, false);
+        self.record_majority(now, view, false);
         if self.relations.any_requires_majority() {
             let majority =
                 |hosted: &&HostedAgent| hosted.spec.class == PartitionClass::MajorityOnly;
-            let lives = self.hosted.values().filter(majority);
-            self.dirty.extend(lives.map(|hosted| hosted.spec.name.clone()));
+            let instances = self.hosted.values().filter(majority);
+            self.dirty.extend(instances.map(|hosted| hosted.spec.name.clone()));
         }
     }
 
-    pub(super) fn record_majority(&mut self, now: Now, tables: Tables<'_>, first: bool) {
+    pub(super) fn record_majority(&mut self, now: Now, view: LocalView<'_>, first: bool) {
         if self.relations.any_requires_majority() {
-            let members = tables.roster.iter().map(|(node, _)| reachability(tables, node));
+            let members = view.roster.iter().map(|(node, _)| reachability(view, node));
             self.partition.record_majority(now, PartitionSide::of(members), first);
         }
     }

@@ -16,7 +16,7 @@ use covey_types::{
 use crate::{
     outbox::{Effect, HandOffStep, HostReport, InternalEvent, Outbox},
     records::{NodeRecord, NodeRecordKey, StartFailure},
-    supervision::{HostedAgent, MigrationStage, Supervision, Tables, desired_state},
+    supervision::{HostedAgent, LocalView, MigrationStage, Supervision, desired_state},
 };
 
 impl Supervision {
@@ -48,7 +48,7 @@ impl Supervision {
                 hosted.migration = MigrationStage::None;
                 set_phase(now, hosted, AgentPhase::Running, out);
                 out.internal_event(InternalEvent::AgentRunning(Arc::clone(&hosted.spec), epoch));
-                out.fact(EventKind::AgentStarted { name: name.clone() });
+                out.event(EventKind::AgentStarted { name: name.clone() });
             }
             HostReport::Started => {}
             HostReport::Exited(exit) => self.on_exit(now, name, exit, out),
@@ -71,18 +71,18 @@ impl Supervision {
             if let reason @ ExitReason::StopTimeout { .. } = exit.reason {
                 let name = name.clone();
                 let next = AgentPhase::Stopping;
-                out.fact(EventKind::AgentExited { name, reason, next });
+                out.event(EventKind::AgentExited { name, reason, next });
             }
             self.forget(name, out);
             return self.report_all_stopped(out);
         }
         if hosted.status.phase == AgentPhase::Stopping {
-            let fact = EventKind::AgentExited {
+            let kind = EventKind::AgentExited {
                 name: name.clone(),
                 reason: exit.reason,
                 next: AgentPhase::Stopping,
             };
-            out.fact(fact);
+            out.event(kind);
             if let Some(reason) = hosted.restart_reason
                 && !self.leaving
             {
@@ -97,7 +97,7 @@ impl Supervision {
             let name = name.clone();
             let reason = exit.reason;
             self.forget(&name, out);
-            out.fact(EventKind::AgentExited { name, reason, next: AgentPhase::Failed });
+            out.event(EventKind::AgentExited { name, reason, next: AgentPhase::Failed });
             return;
         }
         let AgentStatus { ends, .. } = &mut hosted.status;
@@ -118,7 +118,7 @@ impl Supervision {
         if let Some(wait) = wait {
             self.due.insert((now.at + with_jitter(wait, out), name.clone()));
         }
-        out.fact(EventKind::AgentExited { name: name.clone(), reason: exit.reason.clone(), next });
+        out.event(EventKind::AgentExited { name: name.clone(), reason: exit.reason.clone(), next });
         if verdict != ExitConsequence::Finish {
             hosted.status.fell = out.epoch(now);
         }
@@ -165,11 +165,11 @@ impl Supervision {
         &mut self,
         now: Now,
         name: &Name,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         let Some(epoch) = self.hosted.get(name).map(|hosted| hosted.status.epoch) else { return };
-        if self.holder(name, tables).is_some_and(|(node, _)| node == self.me) {
+        if self.holder(name, view).is_some_and(|(node, _)| node == self.me) {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Fails));
         } else {
             self.stop(now, name, None, out);
@@ -238,7 +238,7 @@ impl Supervision {
         }
         hosted.restart_reason = None;
         hosted.status.epoch = out.epoch(now);
-        out.fact(EventKind::AgentPlaced { name: name.clone(), reason });
+        out.event(EventKind::AgentPlaced { name: name.clone(), reason });
         let epoch = hosted.status.epoch;
         self.tcp_ports.close(&hosted.spec, out);
         out.effect(Effect::StartAgent { spec: Arc::clone(&hosted.spec), epoch, token });
@@ -409,11 +409,11 @@ impl Supervision {
         name: &Name,
         epoch: Epoch,
         generation: u64,
-        tables: Tables<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let wanted = desired_state(tables.gossip, name);
-        let (Some(wanted), false) = (wanted, self.hosted.contains_key(name)) else {
+        let desired = desired_state(view.gossip, name);
+        let (Some(wanted), false) = (desired, self.hosted.contains_key(name)) else {
             out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
             return;
         };

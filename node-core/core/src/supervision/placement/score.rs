@@ -28,13 +28,14 @@ pub fn score(name: &str, node: NodeId, weight: u8) -> u32 {
     u32::MAX - u32::try_from(penalty).unwrap_or(u32::MAX)
 }
 
-/// Returns the node responsible for `key` among `able`.
+/// Returns the node responsible for `key` among `eligible`.
 ///
 /// Nodes with the same view select the same steward. Weights are ignored: they determine the number
 /// of agents per node, not the number of decisions.
 #[must_use]
-pub fn steward(key: &str, able: impl IntoIterator<Item = NodeId>) -> Option<NodeId> {
-    let scored = able.into_iter().map(|node| (score(key, node, NodeSummary::DEFAULT_WEIGHT), node));
+pub fn steward(key: &str, eligible: impl IntoIterator<Item = NodeId>) -> Option<NodeId> {
+    let scored =
+        eligible.into_iter().map(|node| (score(key, node, NodeSummary::DEFAULT_WEIGHT), node));
     scored.max().map(|(_, node)| node)
 }
 

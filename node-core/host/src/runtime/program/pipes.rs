@@ -104,9 +104,9 @@ pub(crate) async fn read(
                 counter.serve(id, method, params);
                 continue;
             }
-            ProgramMessage::Unreadable { id, why } => {
-                let why = format!("the request cannot be read: {why}");
-                mailbox.send_line(message::answer(&id, Err(NodeApiError::invalid_params(&why))));
+            ProgramMessage::Unreadable { id, why: reason } => {
+                let reason = format!("the request cannot be read: {reason}");
+                mailbox.send_line(message::answer(&id, Err(NodeApiError::invalid_params(&reason))));
                 continue;
             }
             // An agent may send notifications of a later version.

@@ -85,7 +85,7 @@ pub(crate) async fn live(
             part.log.write(LogStream::Host, format!("started as process {}", running.group));
             let end = ended(&mut running.child, running.end.as_ref());
             let verdict = running.supervisor.follow(part, orders, &mut started, end).await;
-            let told = match verdict {
+            let reported = match verdict {
                 Verdict::Ended => None,
                 Verdict::Kill(reason) => Some(reason),
                 Verdict::Stop(grace, reason) => {
@@ -100,7 +100,7 @@ pub(crate) async fn live(
                 }
             };
             let has_started = running.supervisor.has_started();
-            let reason = running.clean_up(programs, part, told).await;
+            let reason = running.clean_up(programs, part, reported).await;
             if has_started { reason } else { classify_early_exit(reason, part.log) }
         }
         Err(reason) => reason,
@@ -356,7 +356,7 @@ impl RunningProgram {
         mut self,
         programs: &Programs,
         part: ProgramParts<'_>,
-        told: Option<ExitReason>,
+        reported: Option<ExitReason>,
     ) -> ExitReason {
         tree::kill(self.group).await;
         programs.unwatch(self.group.as_raw_pid());
@@ -375,14 +375,14 @@ impl RunningProgram {
             }
         }
         // The last output may be more specific than the exit code.
-        while told.is_none()
+        while reported.is_none()
             && let Ok(signal) = self.supervisor.signals.try_recv()
         {
             if let Signal::Over(reason) = signal {
                 return reason;
             }
         }
-        told.unwrap_or_else(|| match status {
+        reported.unwrap_or_else(|| match status {
             Ok(status) => reason_of(status),
             Err(error) => {
                 tracing::warn!(agent = %part.spec.name, %error, "exit code is lost");

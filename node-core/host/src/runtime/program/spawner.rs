@@ -75,7 +75,7 @@ impl Spawner {
             while let Some(job) = queue.blocking_recv() {
                 match job {
                     SpawnJob::Start { command, until, reply } => {
-                        let _life_gone = reply.send(watch.start(*command, until));
+                        let _instance_gone = reply.send(watch.start(*command, until));
                     }
                     SpawnJob::Prolong { group, until } => watch.extend_lease(group, until),
                     SpawnJob::Ended { group } => watch.forget(group),

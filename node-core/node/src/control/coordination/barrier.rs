@@ -46,23 +46,23 @@ pub struct BreakBarrier {
 
 pub(crate) async fn wait_at_barrier(
     caller: &Caller,
-    asked: WaitAtBarrier,
+    request: WaitAtBarrier,
 ) -> ApiResult<BarrierPassed> {
-    let WaitAtBarrier { barrier, parties, .. } = asked;
-    let session = session(caller.name(asked.session)?, asked.key.as_ref())?;
-    let wait = check_wait(Some(asked.wait_ms))?;
-    let key = key(asked.key)?;
+    let WaitAtBarrier { barrier, parties, .. } = request;
+    let session = session(caller.name(request.session)?, request.key.as_ref())?;
+    let wait = check_wait(Some(request.wait_ms))?;
+    let key = key(request.key)?;
     let arrive = Arrive { barrier, session, parties, wait, key };
     let (generation, outcome) = caller.primitives.consensus.arrive(arrive).await?;
     Ok(BarrierPassed { generation, outcome })
 }
 
-pub(crate) async fn break_barrier(control: &Control, asked: BreakBarrier) -> ApiResult<()> {
-    let BreakBarrier { barrier, generation } = asked;
+pub(crate) async fn break_barrier(control: &Control, request: BreakBarrier) -> ApiResult<()> {
+    let BreakBarrier { barrier, generation } = request;
     let operator = Name::new("operator");
     let operator =
         operator.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
     let by = LeaseHolder::session(control.node.id(), operator);
-    let act = CoordinationCommand::Break { barrier, generation, by };
-    propose(&control.caller, act, None).await.map(drop)
+    let command = CoordinationCommand::Break { barrier, generation, by };
+    propose(&control.caller, command, None).await.map(drop)
 }

@@ -68,8 +68,8 @@ pub struct RemoveCounter {
     pub counter: Name,
 }
 
-pub(crate) async fn add(caller: &Caller, asked: AddToCounter) -> ApiResult<Counted> {
-    let AddToCounter { counter, by, scope, fence, key } = asked;
+pub(crate) async fn add(caller: &Caller, request: AddToCounter) -> ApiResult<Counted> {
+    let AddToCounter { counter, by, scope, fence, key } = request;
     let value = match scope::resolve_path(caller, Named::Counter, &counter, scope).await? {
         AccessPath::Agree => {
             let done =
@@ -90,12 +90,12 @@ pub(crate) async fn add(caller: &Caller, asked: AddToCounter) -> ApiResult<Count
     Ok(Counted { value: value.to_string() })
 }
 
-pub(crate) async fn counter(caller: &Caller, asked: ReadCounter) -> ApiResult<CounterRead> {
-    let ReadCounter { counter, scope, stale } = asked;
+pub(crate) async fn counter(caller: &Caller, request: ReadCounter) -> ApiResult<CounterRead> {
+    let ReadCounter { counter, scope, stale } = request;
     match scope::resolve_path(caller, Named::Counter, &counter, scope).await? {
         AccessPath::Agree => {
-            let agreed = &caller.primitives.consensus;
-            let (found, index) = agreed.counter(&counter, freshness(stale)).await?;
+            let consensus = &caller.primitives.consensus;
+            let (found, index) = consensus.counter(&counter, freshness(stale)).await?;
             Ok(CounterRead { found: CounterView::new(&counter, found), index: Some(index) })
         }
         AccessPath::Alone(_) => {
@@ -106,9 +106,9 @@ pub(crate) async fn counter(caller: &Caller, asked: ReadCounter) -> ApiResult<Co
     }
 }
 
-pub(crate) async fn discard(control: &Control, asked: RemoveCounter) -> ApiResult<()> {
+pub(crate) async fn discard(control: &Control, request: RemoveCounter) -> ApiResult<()> {
     let caller = &control.caller;
-    let RemoveCounter { counter } = asked;
+    let RemoveCounter { counter } = request;
     match scope::resolve_path(caller, Named::Counter, &counter, None).await? {
         AccessPath::Agree => {
             propose(caller, CoordinationCommand::Discard { counter }, None).await.map(drop)

@@ -93,36 +93,36 @@ pub struct LockRead {
     pub index: u64,
 }
 
-pub(crate) async fn acquire(caller: &Caller, asked: AcquireLease) -> ApiResult<LeaseHeld> {
+pub(crate) async fn acquire(caller: &Caller, request: AcquireLease) -> ApiResult<LeaseHeld> {
     let acquire = Acquire {
-        lock: asked.lock,
-        session: session(caller.name(asked.session)?, asked.key.as_ref())?,
-        permits: asked.permits.unwrap_or(1),
-        lease: asked.lease_ms.map_or(caller.settings.values().lock_lease, Duration::from_millis),
-        wait: check_wait(asked.wait_ms)?,
-        key: key(asked.key)?,
+        lock: request.lock,
+        session: session(caller.name(request.session)?, request.key.as_ref())?,
+        permits: request.permits.unwrap_or(1),
+        lease: request.lease_ms.map_or(caller.settings.values().lock_lease, Duration::from_millis),
+        wait: check_wait(request.wait_ms)?,
+        key: key(request.key)?,
     };
     Ok(LeaseHeld { token: caller.primitives.consensus.acquire(acquire).await? })
 }
 
-pub(crate) async fn renew(caller: &Caller, asked: RenewLease) -> ApiResult<()> {
-    let RenewLease { lock, token } = asked;
+pub(crate) async fn renew(caller: &Caller, request: RenewLease) -> ApiResult<()> {
+    let RenewLease { lock, token } = request;
     propose(caller, CoordinationCommand::Renew { lock, token }, None).await.map(drop)
 }
 
-pub(crate) async fn release(caller: &Caller, asked: ReleaseLease) -> ApiResult<()> {
-    let ReleaseLease { lock, token, key } = asked;
+pub(crate) async fn release(caller: &Caller, request: ReleaseLease) -> ApiResult<()> {
+    let ReleaseLease { lock, token, key } = request;
     propose(caller, CoordinationCommand::Release { lock, token }, key).await.map(drop)
 }
 
-pub(crate) async fn revoke(control: &Control, asked: RevokeLease) -> ApiResult<()> {
-    let RevokeLease { lock, token } = asked;
+pub(crate) async fn revoke(control: &Control, request: RevokeLease) -> ApiResult<()> {
+    let RevokeLease { lock, token } = request;
     propose(&control.caller, CoordinationCommand::Revoke { lock, token }, None).await.map(drop)
 }
 
-pub(crate) async fn watch_lease(caller: &Caller, asked: WatchLease) -> ApiResult<LockRead> {
-    let WatchLease { lock, known, wait_ms } = asked;
+pub(crate) async fn watch_lease(caller: &Caller, request: WatchLease) -> ApiResult<LockRead> {
+    let WatchLease { lock, known, wait_ms } = request;
     let wait = check_wait(wait_ms)?;
     let (found, index) = caller.primitives.consensus.watch_lock(&lock, known, wait).await?;
-    Ok(LockRead { found: found.map(|seats| LockView::new(&lock, &seats)), index })
+    Ok(LockRead { found: found.map(|lock_state| LockView::new(&lock, &lock_state)), index })
 }

@@ -24,15 +24,15 @@ pub(super) async fn resolve_path(
     caller: &Caller,
     named: Named,
     name: &Name,
-    said: Option<ReplicationScope>,
+    requested: Option<ReplicationScope>,
 ) -> ApiResult<AccessPath> {
-    if named == Named::Counter && said == Some(ReplicationScope::Local) {
+    if named == Named::Counter && requested == Some(ReplicationScope::Local) {
         return Err(ErrorCode::bad_value("scope", ReplicationScope::Local.to_string()).into());
     }
     let there = caller.primitives.scopes(named, name.clone()).await?;
-    let scope = match (said, there.as_slice()) {
-        (Some(said), []) => said,
-        (Some(said), there) if there.contains(&said) => said,
+    let scope = match (requested, there.as_slice()) {
+        (Some(requested), []) => requested,
+        (Some(requested), there) if there.contains(&requested) => requested,
         (Some(_), [scope, ..]) => {
             return Err(CoordinationError::OtherScope { name: name.clone(), scope: *scope }.into());
         }
@@ -49,20 +49,20 @@ pub(super) async fn resolve_path(
 
 /// Rejects options that require consensus.
 pub(super) fn reject_consensus_options(
-    reach: CrdtScope,
+    scope: CrdtScope,
     fence: Option<&Fence>,
     key: Option<&String>,
 ) -> ApiResult<()> {
     match (fence, key) {
-        (Some(_), _) => Err(needs_consensus(reach, "a fence")),
-        (None, Some(_)) => Err(needs_consensus(reach, "a key")),
+        (Some(_), _) => Err(needs_consensus(scope, "a fence")),
+        (None, Some(_)) => Err(needs_consensus(scope, "a key")),
         (None, None) => Ok(()),
     }
 }
 
 /// Returns the error for a request that requires consensus in a scope without consensus.
-pub(super) fn needs_consensus(reach: CrdtScope, what: &str) -> ApiError {
-    let scope = match reach {
+pub(super) fn needs_consensus(scope: CrdtScope, what: &str) -> ApiError {
+    let scope = match scope {
         CrdtScope::Local => ReplicationScope::Local,
         CrdtScope::Global => ReplicationScope::Global,
     };

@@ -140,8 +140,8 @@ pub struct RemoveVariable {
     pub key: Option<String>,
 }
 
-pub(crate) async fn register(caller: &Caller, asked: RegisterVariable) -> ApiResult<VariableSet> {
-    let RegisterVariable { variable, value, scope, strategy, rule, writers, key } = asked;
+pub(crate) async fn register(caller: &Caller, request: RegisterVariable) -> ApiResult<VariableSet> {
+    let RegisterVariable { variable, value, scope, strategy, rule, writers, key } = request;
     let terms = VariableTerms { rule, writers };
     match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
         AccessPath::Agree => {
@@ -163,12 +163,12 @@ pub(crate) async fn register(caller: &Caller, asked: RegisterVariable) -> ApiRes
     }
 }
 
-pub(crate) async fn set(caller: &Caller, asked: SetVariable) -> ApiResult<VariableSet> {
-    let SetVariable { variable, scope, value, expected, fence, key } = asked;
+pub(crate) async fn set(caller: &Caller, request: SetVariable) -> ApiResult<VariableSet> {
+    let SetVariable { variable, scope, value, expected, fence, key } = request;
     match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
         AccessPath::Agree => {
-            let act = fenced(fence, CoordinationCommand::Write { variable, value, expected });
-            variable_set(&propose(caller, act, key).await?)
+            let command = fenced(fence, CoordinationCommand::Write { variable, value, expected });
+            variable_set(&propose(caller, command, key).await?)
         }
         AccessPath::Alone(reach) => {
             scope::reject_consensus_options(reach, fence.as_ref(), key.as_ref())?;
@@ -177,12 +177,12 @@ pub(crate) async fn set(caller: &Caller, asked: SetVariable) -> ApiResult<Variab
     }
 }
 
-pub(crate) async fn variable(caller: &Caller, asked: ReadVariable) -> ApiResult<VariableRead> {
-    let ReadVariable { variable, scope, stale } = asked;
+pub(crate) async fn variable(caller: &Caller, request: ReadVariable) -> ApiResult<VariableRead> {
+    let ReadVariable { variable, scope, stale } = request;
     match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
         AccessPath::Agree => {
-            let agreed = &caller.primitives.consensus;
-            let (found, index) = agreed.variable(&variable, freshness(stale)).await?;
+            let consensus = &caller.primitives.consensus;
+            let (found, index) = consensus.variable(&variable, freshness(stale)).await?;
             let found = found.map(|found| VariableView::new(&variable, &found));
             Ok(VariableRead { found, index: Some(index) })
         }
@@ -195,9 +195,9 @@ pub(crate) async fn variable(caller: &Caller, asked: ReadVariable) -> ApiResult<
 
 pub(crate) async fn watch_variable(
     caller: &Caller,
-    asked: WatchVariable,
+    request: WatchVariable,
 ) -> ApiResult<VariableChanges> {
-    let WatchVariable { variable, scope, known, wait_ms } = asked;
+    let WatchVariable { variable, scope, known, wait_ms } = request;
     let wait = check_wait(Some(wait_ms))?;
     // Merged writes have no total order.
     if let AccessPath::Alone(reach) =
@@ -211,16 +211,16 @@ pub(crate) async fn watch_variable(
     Ok(VariableChanges { writes: writes.iter().map(WrittenView::new).collect(), complete })
 }
 
-pub(crate) async fn remove(caller: &Caller, asked: RemoveVariable) -> ApiResult<()> {
-    let RemoveVariable { variable, scope, expected, key } = asked;
+pub(crate) async fn remove(caller: &Caller, request: RemoveVariable) -> ApiResult<()> {
+    let RemoveVariable { variable, scope, expected, key } = request;
     match scope::resolve_path(caller, Named::Variable, &variable, scope).await? {
         AccessPath::Agree => {
             propose(caller, CoordinationCommand::Erase { variable, expected }, key).await.map(drop)
         }
         AccessPath::Alone(reach) => {
             scope::reject_consensus_options(reach, None, key.as_ref())?;
-            let act = VariableCommand::Erase { expected };
-            let command = CrdtCommand::Variable { variable, reach, act };
+            let command = VariableCommand::Erase { expected };
+            let command = CrdtCommand::Variable { variable, reach, command };
             caller.primitives.change(command).await?;
             Ok(())
         }
@@ -230,10 +230,10 @@ pub(crate) async fn remove(caller: &Caller, asked: RemoveVariable) -> ApiResult<
 async fn write_crdt(
     caller: &Caller,
     variable: Name,
-    reach: CrdtScope,
-    act: VariableCommand,
+    scope: CrdtScope,
+    command: VariableCommand,
 ) -> ApiResult<VariableSet> {
-    let command = CrdtCommand::Variable { variable, reach, act };
+    let command = CrdtCommand::Variable { variable, reach: scope, command };
     let done = caller.primitives.change(command).await?;
     let CrdtOutcome::Wrote { version } = done else { return Err(unexpected(&done)) };
     Ok(VariableSet { version })
@@ -249,7 +249,9 @@ fn check_strategy(strategy: Option<MergeStrategy>, has: &[MergeStrategy]) -> Api
     }
 }
 
-fn variable_set(done: &CoordinationResponse) -> ApiResult<VariableSet> {
-    let CoordinationResponse::Wrote { version } = done else { return Err(unexpected(done)) };
+fn variable_set(response: &CoordinationResponse) -> ApiResult<VariableSet> {
+    let CoordinationResponse::Wrote { version } = response else {
+        return Err(unexpected(response));
+    };
     Ok(VariableSet { version: *version })
 }

@@ -36,10 +36,10 @@ const ROLE: Role = Role::Operator;
 const PIPE_LEN: usize = 64 << 10;
 /// Time for which new files are kept without an owner: a client submits their jobs meanwhile, and the node
 /// compares the owners with the open jobs twice.
-const KEPT: Duration = Duration::from_secs(10);
+const UNOWNED_TTL: Duration = Duration::from_secs(10);
 /// Time without progress that ends a transfer: nothing that it has used is evicted meanwhile, and a person
 /// may have suspended the client for hours.
-const STANDSTILL: Duration = Duration::from_secs(30);
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Files that a client has sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,7 +58,7 @@ struct ClientPipe {
 impl Write for ClientPipe {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let Self { pipe, runtime } = self;
-        let written = async { timeout(STANDSTILL, pipe.write(bytes)).await };
+        let written = async { timeout(STALL_TIMEOUT, pipe.write(bytes)).await };
         runtime.block_on(written).map_err(|_late| stood_still())?
     }
 
@@ -86,7 +86,7 @@ pub(super) async fn put(State(shared): HttpContext, body: Body) -> ApiResult<Jso
     let stored = stored.await?;
     content.provide(stored.id);
     shared.control.node.parts.tasks.spawn(async move {
-        sleep(KEPT).await;
+        sleep(UNOWNED_TTL).await;
         drop(guard);
     });
     Ok(Json(stored))
@@ -124,7 +124,7 @@ fn moving<E: Into<axum::BoxError>>(
     parts: impl Stream<Item = Result<Bytes, E>> + Unpin,
 ) -> impl Stream<Item = io::Result<Bytes>> {
     stream::try_unfold(parts, |mut parts| async move {
-        let next = timeout(STANDSTILL, parts.next()).await.map_err(|_late| stood_still())?;
+        let next = timeout(STALL_TIMEOUT, parts.next()).await.map_err(|_late| stood_still())?;
         let next = next.transpose().map_err(io::Error::other)?;
         Ok::<_, io::Error>(next.map(|part| (part, parts)))
     })

@@ -69,7 +69,9 @@ async fn serve(shared: Arc<HttpState>, socket: WebSocket) {
 impl ClientJobs {
     /// Serves the socket until the client closes it.
     async fn run(&mut self, mut socket: WebSocket, mut queue: mpsc::Receiver<Message>) {
-        let Ok(mut changes) = self.shared.control.caller.workload.changes().await else { return };
+        let Ok(mut changes) = self.shared.control.caller.task_client.changes().await else {
+            return;
+        };
         let mut next_check = Instant::now();
         loop {
             let messages = tokio::select! {
@@ -130,7 +132,8 @@ impl ClientJobs {
     /// Returns messages about the jobs that have ended since the last ones.
     fn ended(&mut self) -> Vec<Message> {
         while self.tasks.try_join_next().is_some() {}
-        let ended = self.shared.control.caller.workload.ended_jobs(&self.open).unwrap_or_default();
+        let ended =
+            self.shared.control.caller.task_client.ended_jobs(&self.open).unwrap_or_default();
         for (id, _) in &ended {
             self.open.remove(id);
         }
@@ -156,7 +159,7 @@ impl ClientJobs {
         let (attempts, pause) = CANCEL_ATTEMPTS;
         for jobs in open.chunks(Tasks::MAX_SUBMISSION) {
             for _ in 0..attempts {
-                match shared.control.caller.workload.cancel(jobs.to_vec()).await {
+                match shared.control.caller.task_client.cancel(jobs.to_vec()).await {
                     Ok(_) | Err(ProposeError::Refused(_)) => break,
                     Err(error) => tracing::debug!(%error, "jobs of a former client go on"),
                 }

@@ -46,7 +46,7 @@ use crate::serve::mcp::{McpError, McpResult, read_answer};
 const REVISION: &str = "mcp-protocol-version";
 const SESSION: &str = "mcp-session-id";
 /// Messages that wait for a slow client, which slows down its own requests alone.
-const MESSAGES: usize = 16;
+const MESSAGE_CAPACITY: usize = 16;
 /// Requests of one socket at a time: more than an assistant makes. Further ones are refused, as the socket
 /// must be read: it reports cancellations, and the end of the client.
 const MAX_CALLS: usize = 256;
@@ -94,7 +94,7 @@ pub(super) async fn serve(
         (Method::POST, Ok(body)) => post(&shared, server, &headers, &body).await,
         (Method::POST, Err(error)) => error.into_response(),
         (Method::GET, _) => {
-            let (to, messages) = mpsc::channel(MESSAGES);
+            let (to, messages) = mpsc::channel(MESSAGE_CAPACITY);
             let mut tasks = JoinSet::new();
             tasks.spawn(async move { server.notify_changes(None, &[], &to).await });
             events(&shared, None, messages, tasks)
@@ -130,7 +130,7 @@ async fn post(
         Err(error) => return json(id, Err(error), 400),
     };
     if matches!(&**method, "tools/call" | "subscriptions/listen") {
-        let (to, mut messages) = mpsc::channel(MESSAGES);
+        let (to, mut messages) = mpsc::channel(MESSAGE_CAPACITY);
         let mut tasks = JoinSet::new();
         let key = (session, id.get().to_owned());
         let call = tasks.spawn(run(server, lifecycle, (id.clone(), method.clone(), params), to));
@@ -209,7 +209,7 @@ pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiRes
 
 /// Serves a socket until the client closes it, which ends its requests.
 async fn serve_socket(server: ClusterServer, mut socket: WebSocket) {
-    let (to, mut messages) = mpsc::channel(MESSAGES);
+    let (to, mut messages) = mpsc::channel(MESSAGE_CAPACITY);
     let mut calls = SocketCalls::default();
     loop {
         let message = tokio::select! {

@@ -32,7 +32,7 @@ const MAX_MESSAGE_LEN: usize = 32 << 10;
 const QUEUE_CAPACITY: usize = 16;
 /// Time to collect frames for one message: topics change together, and a page redraws once for each
 /// message.
-const MOMENT: Duration = Duration::from_millis(20);
+const BATCH_DELAY: Duration = Duration::from_millis(20);
 
 /// Message of a client.
 #[derive(Debug, Deserialize)]
@@ -119,7 +119,7 @@ async fn run_socket(shared: Arc<HttpState>, mut socket: WebSocket) {
         };
         let Some(frame) = frame else { continue };
         let mut frames = vec![frame];
-        sleep(MOMENT).await;
+        sleep(BATCH_DELAY).await;
         frames.extend(std::iter::from_fn(|| queue.try_recv().ok()));
         let text = to_json(&frames).to_string();
         if socket.send(Message::Text(text.into())).await.is_err() {

@@ -168,27 +168,28 @@ pub struct GetAuction {
     pub stale: bool,
 }
 
-pub(crate) async fn create(caller: &Caller, asked: CreateAuction) -> ApiResult<AuctionOpened> {
-    let CreateAuction { kind, lot, duration_ms, options, capability, bidders, solicit, .. } = asked;
+pub(crate) async fn create(caller: &Caller, request: CreateAuction) -> ApiResult<AuctionOpened> {
+    let CreateAuction { kind, lot, duration_ms, options, capability, bidders, solicit, .. } =
+        request;
     let duration = Duration::from_millis(duration_ms);
     let qualification = AuctionQualification { capability, bidders };
     let terms = AuctionTerms { kind, lot, duration, options, qualification, solicits: solicit };
-    let act = AuctionCommand::Create { seller: caller.party.party(), terms };
-    let done = caller.market.propose(act, key(asked.key)?).await?;
+    let command = AuctionCommand::Create { seller: caller.party.party(), terms };
+    let done = caller.market.propose(command, key(request.key)?).await?;
     let EconomicsResponse::Auction(AuctionResponse::Opened { auction }) = done else {
         return Err(unexpected(&done));
     };
     Ok(AuctionOpened { auction })
 }
 
-pub(crate) async fn bid(caller: &Caller, asked: BidInAuction) -> ApiResult<BidTaken> {
-    let BidInAuction { auction, amount, agent, key } = asked;
+pub(crate) async fn bid(caller: &Caller, request: BidInAuction) -> ApiResult<BidTaken> {
+    let BidInAuction { auction, amount, agent, key } = request;
     let party = bidder(caller, agent).await?;
     offer(caller, &party, auction, AuctionOffer::Bid(amount), key).await
 }
 
-pub(crate) async fn accept(caller: &Caller, asked: AcceptPrice) -> ApiResult<BidTaken> {
-    let AcceptPrice { auction, max_price, agent, key } = asked;
+pub(crate) async fn accept(caller: &Caller, request: AcceptPrice) -> ApiResult<BidTaken> {
+    let AcceptPrice { auction, max_price, agent, key } = request;
     let party = bidder(caller, agent).await?;
     offer(caller, &party, auction, AuctionOffer::Accept(max_price), key).await
 }
@@ -215,8 +216,8 @@ pub(crate) async fn commit(caller: &Caller, request: CommitBid) -> ApiResult<Bid
     Ok(BidTaken { outcome })
 }
 
-pub(crate) async fn reveal(caller: &Caller, asked: RevealBid) -> ApiResult<BidTaken> {
-    let RevealBid { auction, amount, nonce, key } = asked;
+pub(crate) async fn reveal(caller: &Caller, request: RevealBid) -> ApiResult<BidTaken> {
+    let RevealBid { auction, amount, nonce, key } = request;
     let nonce = digits("nonce", &nonce)?;
     offer(caller, &caller.party, auction, AuctionOffer::Reveal { amount, nonce }, key).await
 }
@@ -247,32 +248,32 @@ async fn bidder(caller: &Caller, agent: Option<Name>) -> ApiResult<TradingParty>
     Ok(TradingParty::Agent(agent))
 }
 
-pub(crate) async fn close(caller: &Caller, asked: CloseAuction) -> ApiResult<AuctionPhaseNow> {
-    let act = AuctionCommand::Close { auction: asked.auction, seller: caller.party.party() };
-    phase_after(&caller.market.propose(act, None).await?)
+pub(crate) async fn close(caller: &Caller, request: CloseAuction) -> ApiResult<AuctionPhaseNow> {
+    let command = AuctionCommand::Close { auction: request.auction, seller: caller.party.party() };
+    phase_after(&caller.market.propose(command, None).await?)
 }
 
-pub(crate) async fn cancel(caller: &Caller, asked: CancelAuction) -> ApiResult<AuctionPhaseNow> {
-    let CancelAuction { auction, reason } = asked;
-    let act = AuctionCommand::Cancel { auction, seller: caller.party.party(), reason };
-    phase_after(&caller.market.propose(act, None).await?)
+pub(crate) async fn cancel(caller: &Caller, request: CancelAuction) -> ApiResult<AuctionPhaseNow> {
+    let CancelAuction { auction, reason } = request;
+    let command = AuctionCommand::Cancel { auction, seller: caller.party.party(), reason };
+    phase_after(&caller.market.propose(command, None).await?)
 }
 
-pub(crate) async fn list(caller: &Caller, asked: ListAuctions) -> ApiResult<Vec<AuctionView>> {
+pub(crate) async fn list(caller: &Caller, request: ListAuctions) -> ApiResult<Vec<AuctionView>> {
     /// Default number of closed auctions: a few screens.
-    const OVER: u32 = 50;
+    const DEFAULT_CLOSED: u32 = 50;
 
-    let limit = usize::try_from(asked.limit.unwrap_or(OVER)).unwrap_or(usize::MAX);
+    let limit = usize::try_from(request.limit.unwrap_or(DEFAULT_CLOSED)).unwrap_or(usize::MAX);
     let look = |economics: &Economics, clock| {
         let auctions = economics.auctions();
         let all = auctions.open().rev().chain(auctions.closed().rev().take(limit));
         all.map(|(number, it)| it.view(number, clock, false)).collect()
     };
-    Ok(caller.market.read(freshness(asked.stale), look).await?)
+    Ok(caller.market.read(freshness(request.stale), look).await?)
 }
 
-pub(crate) async fn get(caller: &Caller, asked: GetAuction) -> ApiResult<AuctionView> {
-    let GetAuction { auction, stale } = asked;
+pub(crate) async fn get(caller: &Caller, request: GetAuction) -> ApiResult<AuctionView> {
+    let GetAuction { auction, stale } = request;
     let look = |economics: &Economics, clock| {
         economics.auctions().get(auction).map(|it| it.view(auction, clock, true))
     };
@@ -284,9 +285,9 @@ pub(crate) async fn kinds(_: &Caller, _: ListAuctionKinds) -> ApiResult<Vec<Auct
     Ok(AuctionKindView::all())
 }
 
-fn phase_after(done: &EconomicsResponse) -> ApiResult<AuctionPhaseNow> {
-    let EconomicsResponse::Auction(AuctionResponse::Proceeded { phase }) = done else {
-        return Err(unexpected(done));
+fn phase_after(response: &EconomicsResponse) -> ApiResult<AuctionPhaseNow> {
+    let EconomicsResponse::Auction(AuctionResponse::Proceeded { phase }) = response else {
+        return Err(unexpected(response));
     };
     Ok(AuctionPhaseNow { phase: *phase })
 }

@@ -150,51 +150,51 @@ pub struct PostingMade {
 
 pub(crate) async fn accounts(
     control: &Control,
-    asked: ListAccounts,
+    request: ListAccounts,
 ) -> ApiResult<Vec<AccountView>> {
     let look = |economics: &Economics, _| economics.ledger().account_views();
-    Ok(control.caller.market.read(freshness(asked.stale), look).await?)
+    Ok(control.caller.market.read(freshness(request.stale), look).await?)
 }
 
-pub(crate) async fn statement(caller: &Caller, asked: GetStatement) -> ApiResult<Statement> {
-    let GetStatement { account, limit, stale } = asked;
+pub(crate) async fn statement(caller: &Caller, request: GetStatement) -> ApiResult<Statement> {
+    let GetStatement { account, limit, stale } = request;
     let limit = usize::try_from(limit.unwrap_or(100)).unwrap_or(usize::MAX);
     let look = |economics: &Economics, clock| economics.ledger().statement(&account, limit, clock);
     Ok(caller.market.read(freshness(stale), look).await?)
 }
 
-pub(crate) async fn issue(control: &Control, asked: IssueCredits) -> ApiResult<PostingMade> {
-    let IssueCredits { to, amount, key } = asked;
+pub(crate) async fn issue(control: &Control, request: IssueCredits) -> ApiResult<PostingMade> {
+    let IssueCredits { to, amount, key } = request;
     propose_posting(&control.caller, LedgerCommand::Issue { to, amount }, key).await
 }
 
-pub(crate) async fn transfer(caller: &Caller, asked: TransferCredits) -> ApiResult<PostingMade> {
-    let TransferCredits { to, amount, key } = asked;
+pub(crate) async fn transfer(caller: &Caller, request: TransferCredits) -> ApiResult<PostingMade> {
+    let TransferCredits { to, amount, key } = request;
     let from = caller.party.party();
     propose_posting(caller, LedgerCommand::Transfer { from, to, amount }, key).await
 }
 
-pub(crate) async fn hold(caller: &Caller, asked: HoldCredits) -> ApiResult<CreditsHeld> {
-    let HoldCredits { to, amount, duration_ms, key: text } = asked;
+pub(crate) async fn hold(caller: &Caller, request: HoldCredits) -> ApiResult<CreditsHeld> {
+    let HoldCredits { to, amount, duration_ms, key: text } = request;
     let from = caller.party.party();
     let span = Duration::from_millis(duration_ms);
-    let act = LedgerCommand::Hold { from, to, amount, span };
-    let done = caller.market.propose(act, key(text)?).await?;
+    let command = LedgerCommand::Hold { from, to, amount, span };
+    let done = caller.market.propose(command, key(text)?).await?;
     let EconomicsResponse::Ledger(LedgerResponse::Held { hold, .. }) = done else {
         return Err(unexpected(&done));
     };
     Ok(CreditsHeld { hold })
 }
 
-pub(crate) async fn capture(caller: &Caller, asked: CaptureHold) -> ApiResult<PostingMade> {
-    let CaptureHold { hold, amount, key } = asked;
+pub(crate) async fn capture(caller: &Caller, request: CaptureHold) -> ApiResult<PostingMade> {
+    let CaptureHold { hold, amount, key } = request;
     let by = caller.party.party();
     propose_posting(caller, LedgerCommand::Capture { hold, by, amount }, key).await
 }
 
-pub(crate) async fn release(caller: &Caller, asked: ReleaseHold) -> ApiResult<PostingMade> {
+pub(crate) async fn release(caller: &Caller, request: ReleaseHold) -> ApiResult<PostingMade> {
     let by = caller.party.party();
-    propose_posting(caller, LedgerCommand::Release { hold: asked.hold, by }, None).await
+    propose_posting(caller, LedgerCommand::Release { hold: request.hold, by }, None).await
 }
 
 pub(crate) async fn holds(control: &Control, _: ListHolds) -> ApiResult<Vec<CreditHoldView>> {
@@ -206,38 +206,41 @@ pub(crate) async fn holds(control: &Control, _: ListHolds) -> ApiResult<Vec<Cred
 }
 
 pub(crate) async fn audit(control: &Control, _: AuditLedger) -> ApiResult<LedgerAudit> {
-    let audit = |agreed: &ClusterState, _| agreed.audit();
+    let audit = |state: &ClusterState, _| state.audit();
     Ok(control.caller.market.read_all(Freshness::Linearizable, audit).await?)
 }
 
-pub(crate) async fn export(control: &Control, asked: ExportLedger) -> ApiResult<Vec<PostingView>> {
+pub(crate) async fn export(
+    control: &Control,
+    request: ExportLedger,
+) -> ApiResult<Vec<PostingView>> {
     /// Maximum number of postings: about a megabyte of JSON.
-    const MOST: u32 = 5_000;
+    const MAX_POSTINGS: u32 = 5_000;
 
-    let limit = asked.limit.unwrap_or(1_000).min(MOST);
+    let limit = request.limit.unwrap_or(1_000).min(MAX_POSTINGS);
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let look = |economics: &Economics, _| {
-        let later = economics.ledger().postings().filter(|it| it.number > asked.after);
+        let later = economics.ledger().postings().filter(|it| it.number > request.after);
         later.take(limit).map(PostingView::from).collect()
     };
     Ok(control.caller.market.read(Freshness::Linearizable, look).await?)
 }
 
-pub(crate) async fn costs(control: &Control, asked: GetCosts) -> ApiResult<Vec<CostView>> {
+pub(crate) async fn costs(control: &Control, request: GetCosts) -> ApiResult<Vec<CostView>> {
     const DAY_S: u32 = 24 * 60 * 60;
 
-    let span_ms = u64::from(asked.span_s.unwrap_or(DAY_S)).saturating_mul(1_000);
+    let span_ms = u64::from(request.span_s.unwrap_or(DAY_S)).saturating_mul(1_000);
     let since = Wall(clock::wall().0.saturating_sub(span_ms));
     let look = |economics: &Economics, _| economics.ledger().costs(since);
-    Ok(control.caller.market.read(freshness(asked.stale), look).await?)
+    Ok(control.caller.market.read(freshness(request.stale), look).await?)
 }
 
 async fn propose_posting(
     caller: &Caller,
-    act: LedgerCommand,
+    command: LedgerCommand,
     text: Option<String>,
 ) -> ApiResult<PostingMade> {
-    let done = caller.market.propose(act, key(text)?).await?;
+    let done = caller.market.propose(command, key(text)?).await?;
     let EconomicsResponse::Ledger(LedgerResponse::Posted { posting }) = done else {
         return Err(unexpected(&done));
     };

@@ -146,10 +146,10 @@ impl ClusterServer {
         let is_wanted =
             |name: &&str| filter.get(*name).is_some_and(|wanted| wanted.get() == "true");
         let wanted: Vec<&str> = CHANGES.iter().map(|(.., name)| *name).filter(is_wanted).collect();
-        let agreed: BTreeMap<&str, bool> = wanted.iter().map(|name| (*name, true)).collect();
-        let agreed = ("notifications", encode(&agreed));
+        let accepted: BTreeMap<&str, bool> = wanted.iter().map(|name| (*name, true)).collect();
+        let accepted = ("notifications", encode(&accepted));
         let method = "notifications/subscriptions/acknowledged";
-        if to.send(notification(method, Some(id), Some(agreed))).await.is_ok() {
+        if to.send(notification(method, Some(id), Some(accepted))).await.is_ok() {
             self.notify_changes(Some(id), &wanted, to).await;
         }
     }

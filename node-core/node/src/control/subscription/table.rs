@@ -38,11 +38,11 @@ impl TableFeed {
         id: u64,
         topic: Topic,
         views: watch::Receiver<Arc<Views>>,
-        sight: DeferredChanges,
+        deferred: DeferredChanges,
     ) -> Self {
         let frames = FrameWriter::new(id, &topic);
         let due = Instant::now();
-        Self { frames, topic, views, sent: None, deferred: sight, changed: true, due }
+        Self { frames, topic, views, sent: None, deferred, changed: true, due }
     }
 
     /// Returns `true` before the snapshot.

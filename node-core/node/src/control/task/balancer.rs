@@ -34,7 +34,7 @@ pub struct SetBalancer {
 }
 
 pub(crate) async fn balancer(control: &Control, _: GetBalancer) -> ApiResult<BalancerView> {
-    Ok(control.caller.workload.balance().await?)
+    Ok(control.caller.task_client.balance().await?)
 }
 
 /// Returns the result of the current strategy, then of the requested strategy.
@@ -48,10 +48,10 @@ pub(crate) async fn preview(
     let burst = up_to("burst", burst.unwrap_or(BURST), Tasks::MAX_BURST)?;
     let queue = super::queue(&capabilities)?;
     let strategies = vec![None, Some(strategy)];
-    Ok(control.caller.workload.preview(queue, strategies, burst).await?)
+    Ok(control.caller.task_client.preview(queue, strategies, burst).await?)
 }
 
 pub(crate) async fn set(control: &Control, request: SetBalancer) -> ApiResult<()> {
     let SetBalancer { queue, strategy } = request;
-    Ok(control.caller.workload.choose(queue, strategy).await?)
+    Ok(control.caller.task_client.choose(queue, strategy).await?)
 }

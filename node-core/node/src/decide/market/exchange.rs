@@ -88,12 +88,12 @@ impl Market {
     /// See [`ProposeError`].
     pub async fn propose(
         &self,
-        act: impl Into<EconomicsCommand>,
+        command: impl Into<EconomicsCommand>,
         key: Option<IdempotencyKey>,
     ) -> Result<EconomicsResponse, ProposeError> {
         let group = self.primitives.open_group().await?;
         let limit = PROPOSE_TIMEOUT;
-        let granted = group.propose(act.into(), key, limit).await?;
+        let granted = group.propose(command.into(), key, limit).await?;
         if let ApplyResponse::Economics(done) = granted {
             Ok(done)
         } else {
@@ -111,7 +111,7 @@ impl Market {
         freshness: Freshness,
         look: impl FnOnce(&Economics, u64) -> T,
     ) -> Result<T, ProposeError> {
-        self.read_all(freshness, |agreed, clock| look(agreed.economics(), clock)).await
+        self.read_all(freshness, |state, clock| look(state.economics(), clock)).await
     }
 
     /// Reads the full replicated state and the Raft clock.
@@ -121,7 +121,7 @@ impl Market {
         look: impl FnOnce(&ClusterState, u64) -> T,
     ) -> Result<T, ProposeError> {
         let clock = self.primitives.open_group().await?.raft_clock();
-        let look = |agreed: &ClusterState| look(agreed, clock.max(agreed.clock()));
+        let look = |state: &ClusterState| look(state, clock.max(state.clock()));
         Ok(self.primitives.read_all(freshness, look).await?.0)
     }
 
@@ -129,7 +129,7 @@ impl Market {
     pub(super) fn read_local<T>(&self, look: impl FnOnce(&Economics, u64) -> T) -> Option<T> {
         let group = self.primitives.group().ok()?;
         let clock = group.raft_clock();
-        Some(group.read_local(|agreed| look(agreed.economics(), clock.max(agreed.clock()))).0)
+        Some(group.read_local(|state| look(state.economics(), clock.max(state.clock()))).0)
     }
 
     /// Subscribes to applied market entries; returns `None` without a Raft group.
@@ -149,13 +149,13 @@ impl Market {
     /// node sees the offer.
     pub(crate) async fn offer(
         &self,
-        trader: &TradingParty,
+        party: &TradingParty,
         number: u64,
         offer: AuctionOffer,
         key: Option<IdempotencyKey>,
     ) -> Result<OfferTaken, MarketError> {
-        self.may_offer(trader, number, &offer)?;
-        let offers = vec![(trader.party(), offer)];
+        self.may_offer(party, number, &offer)?;
+        let offers = vec![(party.party(), offer)];
         let done =
             self.propose(auction::AuctionCommand::Offer { auction: number, offers }, key).await?;
         let EconomicsResponse::Auction(auction::AuctionResponse::Offered(mut results)) = done
@@ -168,7 +168,7 @@ impl Market {
     /// Commits to a sealed bid, after storing its opening, if given.
     pub(crate) async fn commit(
         &self,
-        trader: &TradingParty,
+        party: &TradingParty,
         number: u64,
         commitment: [u8; 32],
         opening: Option<BidOpening>,
@@ -178,20 +178,20 @@ impl Market {
             let cluster = self.cluster().ok_or(ProposeError::NoLeader)?;
             self.sealed_bids.store(cluster, number, &commitment, &opening).await?;
         }
-        self.offer(trader, number, AuctionOffer::Commit(commitment), key).await
+        self.offer(party, number, AuctionOffer::Commit(commitment), key).await
     }
 
     fn may_offer(
         &self,
-        trader: &TradingParty,
+        party: &TradingParty,
         number: u64,
         offer: &AuctionOffer,
     ) -> Result<(), MarketError> {
         let refused = self.read_local(|economics, _| {
             let auction = economics.auctions().get(number)?;
             let capability = auction.qualification.capability.as_ref();
-            if let Some(capability) = capability.filter(|it| !trader.is_capable(it)) {
-                let account: Account = trader.party().account(self.node());
+            if let Some(capability) = capability.filter(|it| !party.is_capable(it)) {
+                let account: Account = party.party().account(self.node());
                 let capability = capability.clone();
                 return Some(auction::AuctionError::NotCapable { account, capability });
             }

@@ -53,29 +53,31 @@ async fn run(mut stewardship: Stewardship, market: Market, host: Host) {
 /// Makes the due proposals, and returns the time until the next check.
 async fn propose_due(stewardship: &Stewardship) -> Duration {
     /// Maximum time between checks.
-    const LATER: Duration = Duration::from_secs(60);
+    const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
     let clock = stewardship.clock();
-    let due = stewardship.read_local(|agreed| agreed.economics().due(clock)).unwrap_or_default();
+    let due = stewardship.read_local(|state| state.economics().due(clock)).unwrap_or_default();
     let mine = due.acts.into_iter().filter(|(key, _)| stewardship.is_steward(key));
     let failed = stream::iter(mine)
-        .map(|(_, act)| propose(stewardship, act))
+        .map(|(_, command)| propose(stewardship, command))
         .buffer_unordered(MAX_CONCURRENT)
-        .any(|said| async move { !said })
+        .any(|answer| async move { !answer })
         .await;
     if failed {
         return RETRY;
     }
-    due.next.map_or(LATER, |at| Duration::from_nanos(at.saturating_sub(clock)).min(LATER))
+    due.next.map_or(MAX_CHECK_INTERVAL, |at| {
+        Duration::from_nanos(at.saturating_sub(clock)).min(MAX_CHECK_INTERVAL)
+    })
 }
 
 /// Returns `false` if the proposal must be repeated.
-async fn propose(stewardship: &Stewardship, act: EconomicsCommand) -> bool {
-    let told = format!("{act:?}");
-    match stewardship.propose(Proposal::Economics(act), None).await {
+async fn propose(stewardship: &Stewardship, command: EconomicsCommand) -> bool {
+    let description = format!("{command:?}");
+    match stewardship.propose(Proposal::Economics(command), None).await {
         Ok(_) => true,
         Err(ProposeError::Refused(ApplyError::Economics(refused))) => {
-            tracing::debug!(act = told, %refused, "what was due is refused");
+            tracing::debug!(act = description, %refused, "what was due is refused");
             !matches!(
                 refused,
                 EconomicsError::Auction(auction::AuctionError::TooEarly { .. })
@@ -83,7 +85,7 @@ async fn propose(stewardship: &Stewardship, act: EconomicsCommand) -> bool {
             )
         }
         Err(error) => {
-            tracing::debug!(act = told, %error, "what is due cannot be agreed on");
+            tracing::debug!(act = description, %error, "what is due cannot be agreed on");
             false
         }
     }

@@ -85,7 +85,7 @@ impl SessionFollower {
             self.group = group;
         }
         let Some(group) = self.group.clone() else { return };
-        let (step, _) = group.read_local(|agreed| agreed.sessions().revision());
+        let (step, _) = group.read_local(|state| state.sessions().revision());
         let fresh = |(seen, at): (u64, Instant)| seen == step && at.elapsed() < CHECK_INTERVAL;
         if self.last_check.is_some_and(fresh) {
             return;
@@ -93,7 +93,7 @@ impl SessionFollower {
         self.last_check = Some((step, Instant::now()));
         let steps = |session: &Session| (session.id, session.step);
         let (running, _): (BTreeMap<u64, u64>, _) =
-            group.read_local(|agreed| agreed.sessions().iter_running().map(steps).collect());
+            group.read_local(|state| state.sessions().iter_running().map(steps).collect());
         self.jobs.retain(|id, job| {
             // The steward of a finished session ends after it has notified the participants.
             job.step.send_if_modified(|now| match running.get(id) {

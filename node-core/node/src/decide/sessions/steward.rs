@@ -63,16 +63,16 @@ struct SessionProgress {
 type PendingQuestion = BoxFuture<'static, (u32, ParticipantResponse)>;
 
 /// Runs a session from its current state to the end.
-pub(super) async fn run_session(conduct: SessionContext, mut changes: watch::Receiver<u64>) {
+pub(super) async fn run_session(context: SessionContext, mut changes: watch::Receiver<u64>) {
     let mut calls: FuturesUnordered<PendingQuestion> = FuturesUnordered::new();
     let mut asked = BTreeSet::new();
     let mut round = 0;
     let mut heard = Vec::new();
     loop {
         changes.mark_unchanged();
-        let Some(stand) = conduct.progress() else { return };
+        let Some(stand) = context.progress() else { return };
         if stand.is_over {
-            return conduct.notify_participants().await;
+            return context.notify_participants().await;
         }
         if round != stand.round {
             calls.clear();
@@ -82,7 +82,7 @@ pub(super) async fn run_session(conduct: SessionContext, mut changes: watch::Rec
         let until = Instant::now() + stand.left;
         for (agent, latest) in &stand.pending {
             if asked.insert((round, agent.clone())) {
-                calls.push(conduct.call_participant(&stand, agent.clone(), *latest, until));
+                calls.push(context.call_participant(&stand, agent.clone(), *latest, until));
             }
         }
         tokio::select! {
@@ -92,14 +92,14 @@ pub(super) async fn run_session(conduct: SessionContext, mut changes: watch::Rec
                     heard.push(one);
                 }
                 collect_responses(&mut calls, round, &mut heard).await;
-                if !conduct.submit_responses(round, &mut heard).await {
+                if !context.submit_responses(round, &mut heard).await {
                     pause().await;
                 }
             }
-            () = sleep_until(until) => conduct.time(round).await,
+            () = sleep_until(until) => context.time(round).await,
             () = pause(), if !heard.is_empty() => {}
         }
-        if !heard.is_empty() && !conduct.submit_responses(round, &mut heard).await {
+        if !heard.is_empty() && !context.submit_responses(round, &mut heard).await {
             pause().await;
         }
     }
@@ -109,12 +109,12 @@ pub(super) async fn run_session(conduct: SessionContext, mut changes: watch::Rec
 async fn collect_responses(
     calls: &mut FuturesUnordered<PendingQuestion>,
     round: u32,
-    heard: &mut Vec<ParticipantResponse>,
+    responses: &mut Vec<ParticipantResponse>,
 ) {
     let end = Instant::now() + BATCH_DELAY;
     while let Ok(Some((of, one))) = timeout_at(end, calls.next()).await {
         if of == round {
-            heard.push(one);
+            responses.push(one);
         }
     }
 }
@@ -142,47 +142,47 @@ impl SessionContext {
                 is_over: session.end.is_some(),
             }
         };
-        self.group.read_local(|agreed| agreed.sessions().get(self.id).map(look)).0
+        self.group.read_local(|state| state.sessions().get(self.id).map(look)).0
     }
 
     fn call_participant(
         &self,
-        stand: &SessionProgress,
+        progress: &SessionProgress,
         agent: Name,
         latest: Option<Epoch>,
         until: Instant,
     ) -> PendingQuestion {
         let asking = RepeatedCall {
             rpc: self.rpc.clone(),
-            key: Arc::clone(&stand.key),
-            method: stand.method,
-            params: stand.params.to_string().into(),
-            max_answer: stand.max_answer,
+            key: Arc::clone(&progress.key),
+            method: progress.method,
+            params: progress.params.to_string().into(),
+            max_answer: progress.max_answer,
             latest,
-            has_budget: stand.has_budget,
+            has_budget: progress.has_budget,
             until,
         };
-        let round = stand.round;
+        let round = progress.round;
         Box::pin(async move {
-            let said = asking.answer(&agent).await;
-            (round, ParticipantResponse { agent, said })
+            let answer = asking.answer(&agent).await;
+            (round, ParticipantResponse { agent, answer })
         })
     }
 
     /// Proposes the collected answers, and removes those that were applied or rejected; returns
     /// `true` if none is left.
-    async fn submit_responses(&self, round: u32, heard: &mut Vec<ParticipantResponse>) -> bool {
-        if heard.is_empty() {
+    async fn submit_responses(&self, round: u32, responses: &mut Vec<ParticipantResponse>) -> bool {
+        if responses.is_empty() {
             return true;
         }
-        match self.propose_answers(round, heard.clone()).await {
-            Ok(()) => heard.clear(),
+        match self.propose_answers(round, responses.clone()).await {
+            Ok(()) => responses.clear(),
             // The leader may not know the node of one of the agents yet, which delays no other
             // answer.
-            Err(ProposeError::Forbidden) if heard.len() > 1 => {
-                for one in std::mem::take(heard) {
+            Err(ProposeError::Forbidden) if responses.len() > 1 => {
+                for one in std::mem::take(responses) {
                     if self.propose_answers(round, vec![one.clone()]).await.is_err() {
-                        heard.push(one);
+                        responses.push(one);
                     }
                 }
             }
@@ -190,16 +190,17 @@ impl SessionContext {
                 tracing::debug!(session = self.id, %error, "answers not handed in yet");
             }
         }
-        heard.is_empty()
+        responses.is_empty()
     }
 
     /// Proposes answers; a final rejection counts as success.
     async fn propose_answers(
         &self,
         round: u32,
-        heard: Vec<ParticipantResponse>,
+        responses: Vec<ParticipantResponse>,
     ) -> Result<(), ProposeError> {
-        match self.propose(SessionCommand::Hear { session: self.id, round, heard }).await {
+        match self.propose(SessionCommand::Hear { session: self.id, round, heard: responses }).await
+        {
             Ok(_) | Err(ProposeError::Refused(_)) => Ok(()),
             Err(error) => Err(error),
         }
@@ -207,8 +208,8 @@ impl SessionContext {
 
     /// Proposes the end of a round. The leader may refuse, since its clock decides.
     async fn time(&self, round: u32) {
-        let said = self.propose(SessionCommand::Time { session: self.id, round }).await;
-        match said {
+        let proposal = self.propose(SessionCommand::Time { session: self.id, round }).await;
+        match proposal {
             Ok(_) => {}
             Err(ProposeError::Refused(ApplyError::Sessions(SessionError::TooEarly))) => {
                 pause().await;
@@ -220,8 +221,8 @@ impl SessionContext {
         }
     }
 
-    async fn propose(&self, act: SessionCommand) -> Result<ApplyResponse, ProposeError> {
-        self.group.propose(act, None, PROPOSE_TIMEOUT).await
+    async fn propose(&self, command: SessionCommand) -> Result<ApplyResponse, ProposeError> {
+        self.group.propose(command, None, PROPOSE_TIMEOUT).await
     }
 
     /// Notifies the participants of the result, if the protocol requires it. Delivery is best
@@ -240,16 +241,16 @@ impl SessionContext {
             let names: Vec<_> = session.places.iter().map(|place| place.agent.clone()).collect();
             described.tells.then(|| (names, params.to_string(), session.call_key("end")))
         };
-        let (told, _) =
-            self.group.read_local(|agreed| agreed.sessions().get(self.id).and_then(look));
-        let Some((names, params, key)) = told else { return };
+        let (notified, _) =
+            self.group.read_local(|state| state.sessions().get(self.id).and_then(look));
+        let Some((names, params, key)) = notified else { return };
         let key: Arc<str> = key.into();
         let notice = |name: Name| {
             let call = RpcCall::new(name, "session.ended", params.clone().into(), NOTIFY_TIMEOUT);
             self.rpc.call(RpcCall { key: Some(Arc::clone(&key)), answered: false, ..call })
         };
-        let told = join_all(names.into_iter().map(notice)).await;
-        let lost = told.iter().filter(|told| told.is_err()).count();
+        let notified = join_all(names.into_iter().map(notice)).await;
+        let lost = notified.iter().filter(|notified| notified.is_err()).count();
         if lost > 0 {
             tracing::debug!(session = self.id, lost, "participants not told what came out");
         }

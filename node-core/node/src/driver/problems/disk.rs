@@ -28,9 +28,11 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
     });
     let group = parts.consensus.fault().borrow().clone();
     let group = group.map(|fault| match fault {
-        RaftStoreFault::Filling { aside } => {
-            let detail =
-                format!("Other nodes send the data. The damaged files are in {}.", aside.display());
+        RaftStoreFault::Filling { aside: quarantine_path } => {
+            let detail = format!(
+                "Other nodes send the data. The damaged files are in {}.",
+                quarantine_path.display()
+            );
             problem(ProblemKind::GroupFilling, "Restoring damaged cluster data".to_owned())
                 .detail(detail)
                 .remedy(Remedy::view_consensus())

@@ -18,22 +18,22 @@ pub(super) struct LeaderWatch {
 
 impl LeaderWatch {
     /// Time in office that makes a leader lasting: twice the timeout of a proposal.
-    const LASTING: Duration = Duration::from_secs(10);
+    const STABLE_AFTER: Duration = Duration::from_secs(10);
     /// Time without a lasting leader that is a problem: dozens of elections.
-    const PATIENCE: Duration = Duration::from_secs(30);
+    const UNSTABLE_TIMEOUT: Duration = Duration::from_secs(30);
 
     /// Records the present state of the group, and returns the problem, if any.
     pub(super) fn problem(&mut self, now: Instant, group: &GroupView) -> Option<ProblemView> {
         self.led = group
             .leader
             .map(|_| self.led.filter(|(term, _)| *term == group.term).unwrap_or((group.term, now)));
-        let is_lasting = self.led.is_some_and(|(_, since)| now - since >= Self::LASTING);
+        let is_lasting = self.led.is_some_and(|(_, since)| now - since >= Self::STABLE_AFTER);
         // A lost majority and a stopped store are problems of their own.
         let could_elect = group.role != RaftRole::Outside
             && group.stopped.is_none()
             && group.voters_reachable >= group.voters_needed;
         self.unled = (could_elect && !is_lasting).then(|| self.unled.unwrap_or(now));
-        self.unled.filter(|since| now - *since >= Self::PATIENCE)?;
+        self.unled.filter(|since| now - *since >= Self::UNSTABLE_TIMEOUT)?;
         let text = "No Raft leader: the voters are reachable, but elect none that lasts";
         let problem =
             ProblemView::new(ProblemKind::NoLeader, Subject::Cluster(group.cluster), text).detail(

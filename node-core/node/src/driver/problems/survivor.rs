@@ -17,7 +17,7 @@ pub(super) struct SurvivorWatch {
 
 impl SurvivorWatch {
     /// Absence after which a recovery is offered: an update or a power cut ends sooner.
-    const PATIENCE: Duration = Duration::from_hours(1);
+    const RECOVERY_OFFER_DELAY: Duration = Duration::from_hours(1);
 
     /// Records the cluster in which this node continues alone, and returns the problem, if any.
     pub(super) fn problem(
@@ -30,7 +30,7 @@ impl SurvivorWatch {
         let problem = ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(alone?), text);
         let waiting =
             "Locks, exclusive agents, payments, sessions and settings wait for the other computer.";
-        if now - self.since? < Self::PATIENCE {
+        if now - self.since? < Self::RECOVERY_OFFER_DELAY {
             return Some(problem.detail(waiting).quiet());
         }
         let problem = problem

@@ -72,15 +72,16 @@ pub(super) fn versions(facts: &DoctorFacts<'_>) -> CheckView {
     apart.extend(unread.map(|peer| peer.node));
     apart.sort_unstable();
     apart.dedup();
-    let mut told = BTreeMap::new();
+    let mut reported = BTreeMap::new();
     for peer in &facts.evidence.peers {
         if let Ok(answer) = &peer.result {
-            told.insert(peer.node, &answer.version);
+            reported.insert(peer.node, &answer.version);
         }
     }
-    told.extend(facts.views.pairing.nearby.iter().map(|near| (near.node, &near.version)));
-    told.extend(facts.views.nodes.iter().filter(|row| !row.this).map(|row| (row.id, &row.version)));
-    let differs = told.iter().filter(|(_, version)| !version.is_empty() && *version != &ours);
+    reported.extend(facts.views.pairing.nearby.iter().map(|near| (near.node, &near.version)));
+    reported
+        .extend(facts.views.nodes.iter().filter(|row| !row.this).map(|row| (row.id, &row.version)));
+    let differs = reported.iter().filter(|(_, version)| !version.is_empty() && *version != &ours);
     let differing: Vec<_> = differs
         .map(|(node, version)| format!("{} has version {version}.", facts.name(*node)))
         .collect();
@@ -97,7 +98,7 @@ pub(super) fn versions(facts: &DoctorFacts<'_>) -> CheckView {
             .with_evidence(differing.into_iter().chain([own]))
             .with_fix("The versions are compatible; update the older nodes when convenient.");
     }
-    if told.is_empty() {
+    if reported.is_empty() {
         return CheckView::new(kind, Verdict::Unknown, "No other version to compare")
             .with_evidence([own]);
     }

@@ -31,17 +31,17 @@ pub(crate) struct MachineEvidence {
     pub(crate) sources: BTreeMap<IpAddr, IpAddr>,
 }
 
-/// Collects the evidence; reads files, so it must not run on a runtime thread. `deaf`: another
+/// Collects the evidence; reads files, so it must not run on a runtime thread. `cannot_receive`: another
 /// program holds the multicast port.
 pub(crate) fn collect_evidence(
     ports: &[PortReport],
     peers: &[IpAddr],
-    deaf: bool,
+    cannot_receive: bool,
 ) -> MachineEvidence {
     let taken = ports.iter().filter(|port| port.wanted != 0 && port.has != Some(port.wanted));
     let holders = taken.filter_map(|port| Some((port.wanted, holder(TCP, port.wanted)?)));
     let holders = holders.collect();
-    let multicast_holder = if deaf { holder(UDP, MULTICAST_PORT) } else { None };
+    let multicast_holder = if cannot_receive { holder(UDP, MULTICAST_PORT) } else { None };
     let sources = peers.iter().filter_map(|peer| Some((*peer, source(*peer)?))).collect();
     MachineEvidence { firewall: firewall(), holders, multicast_holder, sources }
 }

@@ -129,9 +129,8 @@ fn multicast_off(facts: &DoctorFacts<'_>) -> CheckView {
 
 /// Describes the failure of multicast on an interface.
 fn describe_multicast_failure(check: &MulticastCheck, facts: &DoctorFacts<'_>) -> String {
-    let MulticastCheck { interface, ip, group, send_error: unsent, receive_error: deaf, .. } =
-        check;
-    let reason = match (deaf, unsent) {
+    let MulticastCheck { interface, ip, group, send_error: unsent, receive_error, .. } = check;
+    let reason = match (receive_error, unsent) {
         (Some(MulticastFailure::PortTaken), _) => {
             let holder = facts.machine.multicast_holder.as_deref().unwrap_or("another program");
             format!("{holder} holds UDP port 5353 and does not share it")

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::rpc::{NodeRpc, PeerQuery};
 
 /// Number of nodes queried in parallel.
-const ASKED: usize = 8;
+const MAX_PARALLEL_QUERIES: usize = 8;
 
 /// Query for the wall clock of a node.
 #[derive(Debug, Serialize, Deserialize)]
@@ -31,7 +31,7 @@ impl PeerQuery for ClockQuery {
 /// `None` without a response.
 pub(super) async fn offset(rpc: &NodeRpc, turn: usize) -> Option<i64> {
     let peers = rpc.peers();
-    let some = peers.iter().cycle().skip(turn).take(ASKED.min(peers.len()));
+    let some = peers.iter().cycle().skip(turn).take(MAX_PARALLEL_QUERIES.min(peers.len()));
     let asked = some.map(|peer| measure_offset(rpc, *peer));
     let mut offsets: Vec<i64> = join_all(asked).await.into_iter().flatten().collect();
     median(&mut offsets)

@@ -94,9 +94,9 @@ impl PrometheusText {
 
     pub(crate) fn line(&mut self, name: &str, labels: &[(&str, &str)], value: f64) {
         self.write(format_args!("{name}"));
-        for (place, (label, said)) in labels.iter().enumerate() {
+        for (place, (label, pairs)) in labels.iter().enumerate() {
             let open = if place == 0 { '{' } else { ',' };
-            self.write(format_args!("{open}{label}=\"{}\"", escaped(said, true)));
+            self.write(format_args!("{open}{label}=\"{}\"", escaped(pairs, true)));
         }
         let close = if labels.is_empty() { "" } else { "}" };
         self.write(format_args!("{close} {value}\n"));

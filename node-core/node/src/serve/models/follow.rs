@@ -15,9 +15,9 @@ use crate::{
 /// Interval between two reports of a member: the choice of a server depends on the requests in flight.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Number of reports between two looks at the servers of the agents on this node.
-const LOOK_TURN: usize = 3;
+const REPORTS_PER_PROBE: usize = 3;
 /// Members that are asked for a report at a time. In a larger cluster, members take turns.
-const ASKED: usize = 32;
+const MAX_POLLED_MEMBERS: usize = 32;
 
 /// Query for the models of a node's servers, and for its requests to all servers.
 #[derive(Debug, Serialize, Deserialize)]
@@ -49,7 +49,7 @@ async fn follow(base: Base, models: Models, rpc: NodeRpc) {
     let mut is_shared = false;
     let mut ticks = Ticks::new(INTERVAL, &inputs);
     while ticks.next().await {
-        if turn.is_multiple_of(LOOK_TURN) {
+        if turn.is_multiple_of(REPORTS_PER_PROBE) {
             let Ok(budgets) = requests.read(budgets_of_servers).await else { return };
             is_shared = !budgets.is_empty();
             let limited = budgets.into_iter().filter_map(|(agent, tokens)| Some((agent, tokens?)));
@@ -78,9 +78,14 @@ fn budgets_of_servers(node: &Node) -> BTreeMap<Name, Option<u64>> {
 /// Requests the reports of some members.
 async fn exchange(models: &Models, rpc: &NodeRpc, turn: usize) {
     let peers = rpc.peers();
-    let first = turn.wrapping_mul(ASKED).checked_rem(peers.len()).unwrap_or_default();
-    let asked: Vec<NodeId> =
-        peers.iter().copied().cycle().skip(first).take(ASKED.min(peers.len())).collect();
+    let first = turn.wrapping_mul(MAX_POLLED_MEMBERS).checked_rem(peers.len()).unwrap_or_default();
+    let asked: Vec<NodeId> = peers
+        .iter()
+        .copied()
+        .cycle()
+        .skip(first)
+        .take(MAX_POLLED_MEMBERS.min(peers.len()))
+        .collect();
     for (peer, report) in rpc.query_all(&asked, &ModelsQuery).await {
         if let Some(report) = report {
             models.set_report(peer, report);

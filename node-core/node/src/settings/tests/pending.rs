@@ -67,7 +67,7 @@ async fn each_change_is_one_event() {
     node.ask("setting.override", here).await.unwrap();
 
     let facts = eventually("all is told", async || {
-        let facts = node.facts().await;
+        let facts = node.events().await;
         (facts.len() >= 4).then_some(facts)
     })
     .await;
@@ -91,7 +91,7 @@ async fn each_change_is_one_event() {
     ];
     assert_eq!(facts, expected);
     let node = node.restart().await;
-    assert_eq!(node.facts().await.len(), expected.len(), "told once");
+    assert_eq!(node.events().await.len(), expected.len(), "told once");
     node.node.stop("test").await;
 }
 
@@ -141,7 +141,7 @@ async fn pending_changes_survive_a_restart_in_order() {
     let expected: Vec<_> = (0..3).map(|to| format!("roll back to version {to}")).collect();
     let changes: Vec<_> = waiting.iter().take(3).map(|there| there.change.clone()).collect();
     assert_eq!(changes, expected);
-    let age = u64::try_from(PendingChange::AGE.as_millis()).unwrap();
+    let age = u64::try_from(PendingChange::MAX_AGE.as_millis()).unwrap();
     assert_eq!(waiting[0].expires, Wall(waiting[0].requested.0 + age));
     assert!(settings.withdraw(&waiting[0].id).await.unwrap());
     assert!(!settings.withdraw(&waiting[0].id).await.unwrap());

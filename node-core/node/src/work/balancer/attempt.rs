@@ -41,7 +41,7 @@ async fn checked(end: AttemptEnd, check: Option<String>) -> AttemptEnd {
     });
     match fits.await.unwrap_or_else(|error| Err(error.to_string())) {
         Ok(()) => end,
-        Err(why) => AttemptEnd::Misfit { reason: format!("the answer does not fit: {why}") },
+        Err(error) => AttemptEnd::Misfit { reason: format!("the answer does not fit: {error}") },
     }
 }
 

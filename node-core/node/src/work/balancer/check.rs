@@ -59,8 +59,8 @@ mod tests {
         let check = Check::new(&json!({ "properties": { "page": { "const": 7 } } })).unwrap();
 
         assert_eq!(check.fits(r#"{"page": 7}"#), Ok(()));
-        let why = check.fits(r#"{"page": 8}"#).unwrap_err();
-        assert!(why.contains('7'), "{why}");
+        let reason = check.fits(r#"{"page": 8}"#).unwrap_err();
+        assert!(reason.contains('7'), "{reason}");
         assert!(check.fits("no json").is_err());
     }
 

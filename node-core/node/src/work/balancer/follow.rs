@@ -37,11 +37,11 @@ const CANDIDATE_TTL: Duration = Duration::from_millis(100);
 /// Interval between checks while a task waits for an agent.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// Minimum pause: the leader may have to observe a deadline first.
-const SHORTEST: Duration = Duration::from_millis(10);
+const MIN_PAUSE: Duration = Duration::from_millis(10);
 /// Pause after a failed proposal.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Capacity of the channel for results.
-const ENDS: usize = 1_024;
+const RESULT_CAPACITY: usize = 1_024;
 
 /// Handles of the node that the steward uses.
 #[derive(Debug)]
@@ -80,7 +80,7 @@ pub(crate) fn start(base: &Base, messages: Messages, settings: NodeSettings) {
 async fn follow(reach: StewardHandles) {
     // Randomness spreads the assignments; without entropy, a constant seed is sufficient.
     let seed = entropy::bytes().map_or(0, u64::from_be_bytes);
-    let (ends, results) = mpsc::channel(ENDS);
+    let (ends, results) = mpsc::channel(RESULT_CAPACITY);
     let mut proposer =
         Task::spawn(propose_results(reach.consensus.clone(), results, Duration::ZERO));
     let mut steward = TaskSteward {
@@ -116,17 +116,18 @@ impl TaskSteward {
             return None;
         }
         let lost = self.lost_jobs(&queues);
-        let mut able = self.candidates(queues).await;
+        let mut candidates = self.candidates(queues).await;
         if self.handles.stewardship.has_overlay() {
             let me = self.handles.stewardship.node();
-            for candidates in able.values_mut() {
+            for candidates in candidates.values_mut() {
                 candidates.retain(|candidate| candidate.node == me);
             }
         }
         let clock = self.handles.stewardship.clock();
         let limits = LoadLimits::from(&*self.handles.settings.values());
         let dispatcher = &mut self.dispatcher;
-        let round = |agreed: &ClusterState| dispatcher.round(agreed.tasks(), clock, &able, limits);
+        let round =
+            |state: &ClusterState| dispatcher.round(state.tasks(), clock, &candidates, limits);
         let round = self.handles.stewardship.read_local(round)?;
         let waits = !round.stuck.is_empty();
         let until = round.again.map(|at| Duration::from_nanos(at.saturating_sub(clock)));
@@ -134,15 +135,15 @@ impl TaskSteward {
             return Some(RETRY_INTERVAL);
         }
         let look = waits.then_some(CHECK_INTERVAL);
-        until.into_iter().chain(look).min().map(|pause| pause.max(SHORTEST))
+        until.into_iter().chain(look).min().map(|pause| pause.max(MIN_PAUSE))
     }
 
     /// Returns the queues with open tasks of which this node is the steward.
     fn queues(&self) -> Vec<Queue> {
         let stewardship = &self.handles.stewardship;
         let mine = |queue: &&Queue| stewardship.is_steward(&format!("tasks/{queue}"));
-        let lines = |agreed: &ClusterState| {
-            agreed.tasks().lines().map(|(queue, _)| queue).filter(mine).cloned().collect()
+        let lines = |state: &ClusterState| {
+            state.tasks().lines().map(|(queue, _)| queue).filter(mine).cloned().collect()
         };
         stewardship.read_local(lines).unwrap_or_default()
     }
@@ -151,8 +152,8 @@ impl TaskSteward {
     /// node that was down may return, and still run them.
     fn lost_jobs(&self, queues: &[Queue]) -> Vec<Settlement> {
         let stewardship = &self.handles.stewardship;
-        let lost = |agreed: &ClusterState| {
-            let tasks = agreed.tasks();
+        let lost = |state: &ClusterState| {
+            let tasks = state.tasks();
             let queues = queues.iter().filter(|queue| queue.is_job());
             let jobs = queues.filter_map(|queue| tasks.line(queue)).flat_map(OpenTasks::running);
             let end = |id| {
@@ -180,9 +181,13 @@ impl TaskSteward {
         if !asked.is_empty() {
             // A stopping node returns no candidates.
             let found = self.handles.messages.task_candidates(asked).await.unwrap_or_default();
-            self.candidates.extend(found.into_iter().map(|(queue, able)| (queue, (now, able))));
+            self.candidates
+                .extend(found.into_iter().map(|(queue, candidates)| (queue, (now, candidates))));
         }
-        self.candidates.iter().map(|(queue, (_, able))| (queue.clone(), able.clone())).collect()
+        self.candidates
+            .iter()
+            .map(|(queue, (_, candidates))| (queue.clone(), candidates.clone()))
+            .collect()
     }
 
     /// Starts and aborts calls, and proposes assignments and lost attempts; returns `false` if a
@@ -211,18 +216,18 @@ impl TaskSteward {
             });
             self.calls.insert(task, call);
         }
-        let mut acts = Vec::new();
+        let mut commands = Vec::new();
         if !choices.is_empty() {
-            acts.push(TaskCommand::Assign { choices, most: limits.in_flight });
+            commands.push(TaskCommand::Assign { choices, most: limits.in_flight });
         }
         if !expired.is_empty() {
-            acts.push(TaskCommand::Expire(expired));
+            commands.push(TaskCommand::Expire(expired));
         }
         if !lost.is_empty() {
-            acts.push(TaskCommand::Settle(lost));
+            commands.push(TaskCommand::Settle(lost));
         }
-        for act in acts {
-            if let Err(error) = self.handles.stewardship.propose(act, None).await {
+        for command in commands {
+            if let Err(error) = self.handles.stewardship.propose(command, None).await {
                 tracing::debug!(%error, "a step of tasks is tried again");
                 return false;
             }

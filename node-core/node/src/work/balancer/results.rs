@@ -87,7 +87,7 @@ async fn propose_batch(
 async fn propose_as_former_steward(consensus: ConsensusHandle, ends: Vec<Settlement>) {
     let began = Instant::now();
     while propose(&consensus, &ends).await.is_err() {
-        let counts = |agreed: &ClusterState| ends.iter().any(|end| is_pending(agreed.tasks(), end));
+        let counts = |state: &ClusterState| ends.iter().any(|end| is_pending(state.tasks(), end));
         if consensus.group().is_some_and(|group| !group.read_tasks(counts)) {
             return;
         }
@@ -130,14 +130,14 @@ fn by_queue(
 }
 
 fn queue_of(consensus: &ConsensusHandle, task: u64) -> Option<Queue> {
-    let find = |agreed: &ClusterState| Some(agreed.tasks().get(task)?.wanted.queue.clone());
+    let find = |state: &ClusterState| Some(state.tasks().get(task)?.wanted.queue.clone());
     consensus.group()?.read_tasks(find)
 }
 
 /// Returns the approximate size in the log, in bytes.
 fn size(settlement: &Settlement) -> usize {
     /// Size of the numbers and the agent name.
-    const OTHERS: usize = 96;
+    const OVERHEAD_BYTES: usize = 96;
     let text = match &settlement.end {
         AttemptEnd::Done { value, .. } => value.size(),
         AttemptEnd::TooLong => 0,
@@ -148,7 +148,7 @@ fn size(settlement: &Settlement) -> usize {
         | AttemptEnd::Untaken { reason: text }
         | AttemptEnd::Unable { reason: text } => text.len(),
     };
-    text + OTHERS
+    text + OVERHEAD_BYTES
 }
 
 #[cfg(test)]
@@ -174,8 +174,8 @@ mod tests {
             TaskCommand::Settle(vec![lost.clone()]),
             TaskCommand::Settle(vec![done.clone()]),
         ]
-        .map(|act| {
-            tasks.apply(mark, act, &mut Vec::new()).unwrap();
+        .map(|command| {
+            tasks.apply(mark, command, &mut Vec::new()).unwrap();
             (is_pending(&tasks, &done), is_pending(&tasks, &lost))
         });
 

@@ -19,7 +19,7 @@ struct ResultFiles {
 /// Trees in one request to a node: their ids have 32 KiB, half the maximum of a message.
 const BATCH: usize = 1_000;
 /// Concurrent requests: an unreachable node delays the others little.
-const CONCURRENT: usize = 16;
+const MAX_CONCURRENT: usize = 16;
 
 impl Jobs {
     /// Returns those of `jobs` whose results have files that neither this node nor the nodes of the job
@@ -37,7 +37,8 @@ impl Jobs {
             }
         }
         let found = stream::iter(elsewhere).map(|(node, ids)| self.find(node, ids));
-        let found: Vec<BTreeSet<ContentId>> = found.buffer_unordered(CONCURRENT).collect().await;
+        let found: Vec<BTreeSet<ContentId>> =
+            found.buffer_unordered(MAX_CONCURRENT).collect().await;
         files.retain(|file| !found.iter().any(|ids| ids.contains(&file.id)));
         files.into_iter().map(|file| file.job).collect()
     }

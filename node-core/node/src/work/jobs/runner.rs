@@ -21,7 +21,7 @@ use super::execution::JobExecution;
 use crate::{base::stewardship::Stewardship, work::balancer::propose_results};
 
 /// Capacity of the queue of ends: a burst of short jobs.
-const ENDS: usize = 1_024;
+const EXIT_CAPACITY: usize = 1_024;
 /// Minimum interval between two proposals of ends: many short jobs share an entry of the Raft log. This
 /// node runs others meanwhile, since the steward assigns enough short jobs for 250 ms.
 const REPORT_INTERVAL: Duration = Duration::from_millis(20);
@@ -67,7 +67,7 @@ impl JobRunner {
         cluster: Stewardship,
         consensus: ConsensusHandle,
     ) -> Self {
-        let (ends, reported) = mpsc::channel(ENDS);
+        let (ends, reported) = mpsc::channel(EXIT_CAPACITY);
         let proposer = Task::spawn(propose_results(consensus, reported, REPORT_INTERVAL));
         let (jobs, running) = Default::default();
         Self { name, execution, cluster, jobs, running, interrupted, ends, proposer }

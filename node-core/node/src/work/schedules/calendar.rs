@@ -13,7 +13,7 @@ use croner::{
 
 /// Delay after which a run counts as missed. The restart of a node, a new steward and a new leader
 /// take less.
-const LATE: Duration = Duration::from_mins(2);
+const MISSED_AFTER: Duration = Duration::from_mins(2);
 /// Lead of the latest decided time over the clocks that a schedule waits out. Stewards whose clocks
 /// differ by less repeat no planned time.
 const MAX_LEAD: Duration = Duration::from_secs(30);
@@ -94,7 +94,7 @@ impl Calendar {
         let Some(latest) = self.previous(now, true).filter(is_open) else {
             return self.next(now.max(last)).map(Due::Later);
         };
-        let is_late = Duration::from_millis(now.0.saturating_sub(latest.0)) > LATE;
+        let is_late = Duration::from_millis(now.0.saturating_sub(latest.0)) > MISSED_AFTER;
         let missed = if is_late && rule == MissedRule::Skip {
             Some(latest)
         } else {
@@ -119,7 +119,7 @@ impl Calendar {
         let recorded = schedule.runs.iter().map(|run| run.planned);
         let passed = recorded.filter(|time| last < *time && *time <= now);
         let passed = passed.filter(|time| self.previous(*time, true) == Some(*time)).max()?;
-        (now.since(self.next(last).ok()?) > LATE).then_some(passed)
+        (now.since(self.next(last).ok()?) > MISSED_AFTER).then_some(passed)
     }
 
     /// Returns the latest planned time before `time`, or `time` itself if `inclusive`.

@@ -35,7 +35,7 @@ async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
     let mut seen = None;
     let mut next = Instant::now();
     loop {
-        let changes = stewardship.read_local(|agreed| agreed.schedules().changes());
+        let changes = stewardship.read_local(|state| state.schedules().changes());
         let state = changes.filter(|_| stewardship.is_steward(Schedules::STEWARD_KEY));
         if state != seen || next <= Instant::now() {
             seen = state;
@@ -65,11 +65,12 @@ async fn realign(stewardship: &Stewardship, monitor: &Monitor) {
         let last = calendar.realigned(schedule, now)?;
         Some(ScheduleCommand::Realign { name: name.clone(), after: schedule.last, last })
     };
-    let corrections = |agreed: &ClusterState| -> Vec<ScheduleCommand> {
-        agreed.schedules().iter().filter_map(correction).collect()
+    let corrections = |state: &ClusterState| -> Vec<ScheduleCommand> {
+        state.schedules().iter().filter_map(correction).collect()
     };
     let corrections = stewardship.read_local(corrections).unwrap_or_default();
-    for result in join_all(corrections.into_iter().map(|act| stewardship.propose(act, None))).await
+    for result in
+        join_all(corrections.into_iter().map(|command| stewardship.propose(command, None))).await
     {
         if let Err(error) = result {
             tracing::debug!(%error, "a schedule was not realigned");
@@ -79,7 +80,7 @@ async fn realign(stewardship: &Stewardship, monitor: &Monitor) {
 
 /// Proposes what is due at `now`, and returns the time from `now` to the next round.
 async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
-    let steps = |agreed: &ClusterState| -> Vec<(Name, Wall, Due)> {
+    let steps = |state: &ClusterState| -> Vec<(Name, Wall, Due)> {
         let step = |(name, schedule): (&Name, &Schedule)| {
             let plan = &schedule.plan;
             let last = schedule.last;
@@ -88,12 +89,12 @@ async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
             // Only a later version of Covey stores a plan that this version cannot read.
             Some((name.clone(), last, due.ok()?))
         };
-        agreed.schedules().iter().filter_map(step).collect()
+        state.schedules().iter().filter_map(step).collect()
     };
     let mut pause = CHECK_INTERVAL;
     let mut proposals = Vec::new();
     for (name, after, due) in stewardship.read_local(steps).unwrap_or_default() {
-        let act = match due {
+        let command = match due {
             Due::Run(planned) => ScheduleCommand::Run { name: name.clone(), after, planned },
             Due::Missed { planned, count } => {
                 ScheduleCommand::Miss { name: name.clone(), after, planned, count }
@@ -104,19 +105,19 @@ async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
             }
         };
         pause = pause.min(RETRY_INTERVAL);
-        proposals.push(propose(stewardship, name, act));
+        proposals.push(propose(stewardship, name, command));
     }
     join_all(proposals).await;
     pause
 }
 
 /// Proposes the decision on a planned time, unless the other member of two may make it.
-async fn propose(stewardship: &Stewardship, name: Name, act: ScheduleCommand) {
+async fn propose(stewardship: &Stewardship, name: Name, command: ScheduleCommand) {
     let Some(group) = stewardship.group() else { return };
-    let plan = group.read_tasks(|agreed| Some(agreed.schedules().get(&name)?.plan.clone()));
+    let plan = group.read_tasks(|state| Some(state.schedules().get(&name)?.plan.clone()));
     let Some(plan) = plan else { return };
     if group.may_start_runs(|node| plan.runs_alone_on(node)).await
-        && let Err(error) = stewardship.propose(act, None).await
+        && let Err(error) = stewardship.propose(command, None).await
     {
         tracing::debug!(%error, "a planned run was not accepted");
     }

@@ -37,9 +37,9 @@ impl Journal {
         };
         let mut rest = bytes.as_slice();
         let Some(mut overlay) = read::<Overlay>(&mut rest) else {
-            let aside = path.with_extension(format!("damaged-{}", clock::wall().0));
-            fs::rename(path, &aside)?;
-            tracing::error!(path = %aside.display(), "records of jobs are damaged");
+            let quarantine_path = path.with_extension(format!("damaged-{}", clock::wall().0));
+            fs::rename(path, &quarantine_path)?;
+            tracing::error!(path = %quarantine_path.display(), "records of jobs are damaged");
             return Ok((empty, None));
         };
         let state_len = (bytes.len() - rest.len()) as u64;

@@ -120,10 +120,10 @@ impl Drive {
                 LogWrite::Truncate(from) => {
                     rules.truncated(self.machine, kept.entries.range(from..));
                 }
-                LogWrite::Fact(key, bytes) if *key == LogDisk::VOTE => {
+                LogWrite::Meta(key, bytes) if *key == LogDisk::VOTE => {
                     rules.voted(self.machine, wire::from_bytes(bytes).unwrap());
                 }
-                LogWrite::Purge(_) | LogWrite::Fact(..) => {}
+                LogWrite::Purge(_) | LogWrite::Meta(..) => {}
             }
             kept.write(write);
         }
@@ -164,7 +164,7 @@ impl Kept {
             LogWrite::Entry(index, bytes) => drop(self.entries.insert(index, bytes)),
             LogWrite::Truncate(from) => drop(self.entries.split_off(&from)),
             LogWrite::Purge(upto) => self.entries = self.entries.split_off(&(upto + 1)),
-            LogWrite::Fact(key, bytes) => drop(self.facts.insert(key, bytes)),
+            LogWrite::Meta(key, bytes) => drop(self.facts.insert(key, bytes)),
         }
     }
 }

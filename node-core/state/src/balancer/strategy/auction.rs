@@ -50,7 +50,7 @@ impl TaskStrategy for Chooser {
         self.untried.remove(slot);
     }
 
-    fn choose(&mut self, _chance: &mut RandomSource) -> Option<PoolSlot> {
+    fn choose(&mut self, _random: &mut RandomSource) -> Option<PoolSlot> {
         let lowest = self.asks.first().map(|(_, slot)| slot);
         self.idle().or(lowest).or_else(|| self.untried.first().map(|(_, slot)| slot))
     }

@@ -19,7 +19,7 @@ impl TaskStrategy for Chooser {
         self.order.remove(slot);
     }
 
-    fn choose(&mut self, _chance: &mut RandomSource) -> Option<PoolSlot> {
+    fn choose(&mut self, _random: &mut RandomSource) -> Option<PoolSlot> {
         self.order.first().map(|(_, slot)| slot)
     }
 }

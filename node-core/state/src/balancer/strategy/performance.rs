@@ -46,7 +46,7 @@ impl TaskStrategy for Chooser {
         self.latencies.remove(slot);
     }
 
-    fn choose(&mut self, _chance: &mut RandomSource) -> Option<PoolSlot> {
+    fn choose(&mut self, _random: &mut RandomSource) -> Option<PoolSlot> {
         let ((_, pass, _), slot) = self.order.first()?;
         self.now = self.now.max(pass);
         let slowest = self.latencies.last().map_or(1, |(latency, _)| latency);

@@ -27,8 +27,8 @@ pub(super) struct Chooser {
 type LoadRank = (u64, u64, u64);
 
 impl TaskStrategy for Chooser {
-    fn offer(&mut self, slot: PoolSlot, standing: CandidateState<'_>) {
-        let CandidateState { worker, assigned, turn, .. } = standing;
+    fn offer(&mut self, slot: PoolSlot, candidate: CandidateState<'_>) {
+        let CandidateState { worker, assigned, turn, .. } = candidate;
         let waiting = u64::from(worker.in_flight);
         let cost = match worker.latency_us {
             Some(latency) => latency.saturating_mul(waiting + 1),
@@ -59,9 +59,9 @@ impl TaskStrategy for Chooser {
         }
     }
 
-    fn choose(&mut self, chance: &mut RandomSource) -> Option<PoolSlot> {
-        let one = self.draw_available(chance)?;
-        let other = self.draw_other(one, chance).unwrap_or(one);
+    fn choose(&mut self, random: &mut RandomSource) -> Option<PoolSlot> {
+        let one = self.draw_available(random)?;
+        let other = self.draw_other(one, random).unwrap_or(one);
         let rank = |slot: PoolSlot| self.known.get(slot.0).copied().flatten().map(|(_, rank)| rank);
         Some(if rank(other) < rank(one) { other } else { one })
     }
@@ -69,17 +69,17 @@ impl TaskStrategy for Chooser {
 
 impl Chooser {
     /// Draws the next candidate other than `one`.
-    fn draw_other(&mut self, one: PoolSlot, chance: &mut RandomSource) -> Option<PoolSlot> {
+    fn draw_other(&mut self, one: PoolSlot, random: &mut RandomSource) -> Option<PoolSlot> {
         if self.here.len() < 2 {
             return None;
         }
         // The first card of a new deck may equal the last card of the previous deck.
-        let first = self.draw_available(chance)?;
-        if first == one { self.draw_available(chance) } else { Some(first) }
+        let first = self.draw_available(random)?;
+        if first == one { self.draw_available(random) } else { Some(first) }
     }
 
     /// Draws the next available agent.
-    fn draw_available(&mut self, chance: &mut RandomSource) -> Option<PoolSlot> {
+    fn draw_available(&mut self, random: &mut RandomSource) -> Option<PoolSlot> {
         if self.here.is_empty() {
             return None;
         }
@@ -92,7 +92,7 @@ impl Chooser {
             self.deck.clone_from(&self.here);
             // Fisher–Yates shuffle, as in Knuth, volume 2, section 3.4.2, algorithm P.
             for last in (1..self.deck.len()).rev() {
-                self.deck.swap(last, chance.below(last + 1));
+                self.deck.swap(last, random.below(last + 1));
             }
         }
     }

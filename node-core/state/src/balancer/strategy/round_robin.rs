@@ -21,10 +21,10 @@ pub(super) struct Chooser {
 }
 
 impl TaskStrategy for Chooser {
-    fn offer(&mut self, slot: PoolSlot, standing: CandidateState<'_>) {
+    fn offer(&mut self, slot: PoolSlot, candidate: CandidateState<'_>) {
         if let Entry::Vacant(vacant) = self.names.entry(slot) {
-            vacant.insert(standing.name.clone());
-            self.turns.insert(standing.name.clone(), slot);
+            vacant.insert(candidate.name.clone());
+            self.turns.insert(candidate.name.clone(), slot);
         }
     }
 
@@ -34,7 +34,7 @@ impl TaskStrategy for Chooser {
         }
     }
 
-    fn choose(&mut self, _chance: &mut RandomSource) -> Option<PoolSlot> {
+    fn choose(&mut self, _random: &mut RandomSource) -> Option<PoolSlot> {
         let after = self.last.as_ref().map_or(Unbounded, Excluded);
         let next = self.turns.range::<Name, _>((after, Unbounded)).next();
         let (name, slot) = next.or_else(|| self.turns.first_key_value())?;

@@ -202,14 +202,14 @@ fn submission_is_accepted_whole_or_not_at_all() {
 fn finished_tasks_are_retained_for_a_while() {
     let mut tasks = Tasks::default();
     let mut ids = Vec::new();
-    for _ in 0..=Tasks::KEPT / Tasks::MAX_SUBMISSION {
+    for _ in 0..=Tasks::MAX_ENDED / Tasks::MAX_SUBMISSION {
         ids.extend(accept(&mut tasks, vec![new_task("a"); Tasks::MAX_SUBMISSION]));
     }
     for some in ids.chunks(Tasks::MAX_SUBMISSION) {
         apply(&mut tasks, mark(0), TaskCommand::Cancel(some.to_vec())).unwrap();
     }
 
-    assert_eq!(tasks.iter().count(), Tasks::KEPT);
+    assert_eq!(tasks.iter().count(), Tasks::MAX_ENDED);
     assert!(tasks.get(ids[0]).is_none());
     assert_eq!(tasks.open_count(), 0);
 }
@@ -288,14 +288,14 @@ fn total_of_all_results_is_bounded_and_shared_equally() {
 #[test]
 fn ended_tasks_evict_no_task_of_another_queue() {
     let mut tasks = Tasks::default();
-    let full = std::iter::repeat_n("a", Tasks::KEPT / Tasks::MAX_SUBMISSION);
+    let full = std::iter::repeat_n("a", Tasks::MAX_ENDED / Tasks::MAX_SUBMISSION);
 
     for capability in full.chain(["b"]) {
         let ids = accept(&mut tasks, vec![new_task(capability); Tasks::MAX_SUBMISSION]);
         apply(&mut tasks, mark(0), TaskCommand::Cancel(ids)).unwrap();
     }
 
-    assert_eq!(tasks.iter().count(), Tasks::KEPT + Tasks::MAX_SUBMISSION);
+    assert_eq!(tasks.iter().count(), Tasks::MAX_ENDED + Tasks::MAX_SUBMISSION);
 }
 
 /// Completes new tasks of one queue, `count` with results of `bytes` bytes each; returns their ids.

@@ -63,7 +63,7 @@ fn variable_events_report_bounded_old_and_new_values() {
     log.act(write("slow", Some(9))).unwrap_err();
     let act = Box::new(write(&long, Some(1)));
     log.act(acquire("a")).unwrap();
-    log.act(CoordinationCommand::Fenced { lock: lock(), token: 3, act }).unwrap();
+    log.act(CoordinationCommand::Fenced { lock: lock(), token: 3, command: act }).unwrap();
     log.act(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
 
     let changed = |old: Option<&str>, new: Option<&str>, old_version, version| {
@@ -160,7 +160,7 @@ fn flood_of_one_name_is_cut_and_counted_and_hides_no_other() {
 #[test]
 fn flood_of_many_names_is_cut_and_counted() {
     let mut log = Log::default();
-    let most = u64::from(EventBudget::MOST);
+    let most = u64::from(EventBudget::MAX_EVENTS);
     for number in 0..most + 7 {
         log.write(&format!("v{number}"), number);
     }
@@ -168,7 +168,7 @@ fn flood_of_many_names_is_cut_and_counted() {
     log.act(CoordinationCommand::Renew { lock: lock(), token: 1 }).unwrap_err();
 
     let told = log.facts();
-    assert_eq!(told.len(), ChangeLog::KEPT, "the oldest are forgotten");
+    assert_eq!(told.len(), ChangeLog::MAX_CHANGES, "the oldest are forgotten");
     assert_eq!(told[told.len() - 2..], [omitted(None, None), omitted(None, Some(7))]);
     assert_eq!(log.told().pop().unwrap().seq, most + 2);
 }

@@ -19,15 +19,15 @@ fn task_key_is_kept_for_ten_minutes_regardless_of_other_submissions() {
     let mut log = Log::default();
     let first = log.submit_keyed("invoice").unwrap();
     log.tasks(TaskCommand::Cancel(vec![first])).unwrap();
-    for _ in 0..=Tasks::KEPT / Tasks::MAX_SUBMISSION {
+    for _ in 0..=Tasks::MAX_ENDED / Tasks::MAX_SUBMISSION {
         let ids = log.tasks(TaskCommand::Submit(vec![task(); Tasks::MAX_SUBMISSION])).unwrap();
         log.tasks(TaskCommand::Cancel(ids)).unwrap();
     }
     assert!(log.value.tasks().get(first).is_none(), "the task itself is forgotten");
 
-    log.clock = KeyedResponses::KEPT - 1;
+    log.clock = KeyedResponses::KEY_TTL - 1;
     assert_eq!(log.submit_keyed("invoice"), Ok(first));
-    log.clock = KeyedResponses::KEPT;
+    log.clock = KeyedResponses::KEY_TTL;
     assert_ne!(log.submit_keyed("invoice"), Ok(first));
 }
 
@@ -37,11 +37,11 @@ fn key_of_a_task_is_kept_while_the_task_is_open() {
     let first = log.submit_keyed("invoice").unwrap();
 
     for _ in 0..3 {
-        log.clock += KeyedResponses::KEPT;
+        log.clock += KeyedResponses::KEY_TTL;
         assert_eq!(log.submit_keyed("invoice"), Ok(first));
     }
     log.tasks(TaskCommand::Cancel(vec![first])).unwrap();
-    log.clock += KeyedResponses::KEPT;
+    log.clock += KeyedResponses::KEY_TTL;
 
     assert_ne!(log.submit_keyed("invoice"), Ok(first));
 }

@@ -38,7 +38,7 @@ fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
             offers: vec![(Party::Owner, bid.clone()), (party(), bid)],
         }),
         balancer::TaskCommand::Submit(vec![task(), NewTask { pay, ..task() }]).into(),
-        sessions::SessionCommand::Say {
+        sessions::SessionCommand::Answer {
             session: 1,
             round: None,
             agent: agent.clone(),

@@ -57,7 +57,7 @@ fn barrier_breaks_for_all_and_names_the_party_that_left() {
 fn outcomes_of_recent_generations_are_remembered() {
     let mut log = Log::default();
     let generations: Vec<_> =
-        (0..=Barrier::REMEMBERED).map(|_| log.generation(arrive("a", 1))).collect();
+        (0..=Barrier::MAX_PAST_GENERATIONS).map(|_| log.generation(arrive("a", 1))).collect();
 
     assert_eq!(log.fate(generations[0]), None);
     assert!(generations[1..].iter().all(|ended| log.fate(*ended) == Some(&BarrierOutcome::Opened)));

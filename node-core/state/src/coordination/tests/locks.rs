@@ -68,7 +68,7 @@ fn revoked_holder_is_fenced_and_the_next_waiter_is_granted() {
 
     let fenced = Err(CoordinationError::Fenced { lock: lock(), token });
     let act = Box::new(write("late", None));
-    assert_eq!(log.act(CoordinationCommand::Fenced { lock: lock(), token, act }), fenced);
+    assert_eq!(log.act(CoordinationCommand::Fenced { lock: lock(), token, command: act }), fenced);
     assert_eq!(
         log.act(CoordinationCommand::Revoke { lock: lock(), token }),
         fenced,
@@ -125,7 +125,7 @@ fn cancelled_waiter_is_skipped() {
     let asked = log.index;
     log.act(acquire("c", true)).unwrap();
 
-    log.act(CoordinationCommand::StepBack { lock: lock(), holder: holder("b"), asked, gone: true })
+    log.act(CoordinationCommand::Withdraw { lock: lock(), holder: holder("b"), asked, gone: true })
         .unwrap();
     log.act(CoordinationCommand::Release { lock: lock(), token }).unwrap();
 
@@ -141,7 +141,7 @@ fn cancelling_one_of_two_waits_keeps_the_other() {
     let second = log.index;
     let holder = holder("b");
 
-    let withdraw_request = CoordinationCommand::StepBack {
+    let withdraw_request = CoordinationCommand::Withdraw {
         lock: lock(),
         holder: holder.clone(),
         asked: second,
@@ -161,7 +161,7 @@ fn cancelled_wait_releases_its_unobserved_grant() {
         log.act(acquire("b", true)).unwrap();
         let asked = log.index;
         log.act(CoordinationCommand::Release { lock: lock(), token }).unwrap();
-        CoordinationCommand::StepBack { lock: lock(), holder: holder("b"), asked, gone: true }
+        CoordinationCommand::Withdraw { lock: lock(), holder: holder("b"), asked, gone: true }
     };
     let mut log = Log::default();
     let withdraw_request = waits(&mut log);
@@ -223,7 +223,7 @@ fn no_member_waits_or_holds_in_the_name_of_another() {
     let own = NODE;
     let other = NodeId([2; 32]);
     let withdraw_request =
-        CoordinationCommand::StepBack { lock: lock(), holder: holder("a"), asked: 1, gone: true };
+        CoordinationCommand::Withdraw { lock: lock(), holder: holder("a"), asked: 1, gone: true };
 
     for act in [acquire("a", true), withdraw_request, arrive("a", 2)] {
         assert!(act.is_allowed_for(own) && !act.is_allowed_for(other), "{act:?}");
@@ -311,7 +311,7 @@ fn waiters_of_a_lost_node_are_removed() {
 fn fenced_command_applies_only_during_the_lease() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
-    let fenced = |act| CoordinationCommand::Fenced { lock: lock(), token, act: Box::new(act) };
+    let fenced = |act| CoordinationCommand::Fenced { lock: lock(), token, command: Box::new(act) };
     assert!(matches!(log.act(fenced(write("mine", None))), Ok(CoordinationResponse::Wrote { .. })));
     assert_eq!(log.act(fenced(fenced(write("mine", None)))), Err(CoordinationError::NestedFence));
     let renewed = log.hold().renewed;

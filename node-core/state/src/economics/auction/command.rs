@@ -16,7 +16,7 @@ use crate::economics::{
 pub enum AuctionCommand {
     /// Opens an auction.
     Create { seller: Party, terms: AuctionTerms },
-    /// Submits offers, at most [`AuctionCommand::MOST`]; each succeeds or fails separately.
+    /// Submits offers, at most [`AuctionCommand::MAX_OFFERS`]; each succeeds or fails separately.
     Offer { auction: u64, offers: Vec<(Party, AuctionOffer)> },
     /// Ends `phase` at its deadline; proposed by the steward.
     Proceed {
@@ -40,7 +40,7 @@ pub enum AuctionCommand {
 impl AuctionCommand {
     /// Maximum number of offers in a command: a node asks some dozens of agents at a time, and log
     /// entries stay small.
-    pub const MOST: usize = 128;
+    pub const MAX_OFFERS: usize = 128;
 }
 
 /// Terms of an auction.

@@ -102,7 +102,7 @@ impl fmt::Display for AuctionPhase {
 
 impl AuctionQualification {
     /// Maximum number of listed accounts; larger groups are selected by a capability.
-    pub const MOST: usize = 100;
+    pub const MAX_ACCOUNTS: usize = 100;
 
     /// Returns `true` if the account may bid, as far as the log can verify.
     #[must_use]

@@ -35,18 +35,18 @@ impl Auctions {
     /// Maximum number of open auctions.
     pub const CAPACITY: usize = 10_000;
     /// Number of closed auctions that are kept; of older ones only the closing event remains.
-    pub const KEPT: usize = 1_000;
+    pub const MAX_CLOSED: usize = 1_000;
     /// Maximum length of a lot description or cancellation reason, in bytes.
     pub const MAX_TEXT: usize = 256;
     /// Minimum duration of the bidding.
-    pub const SHORTEST: Duration = Duration::from_millis(10);
+    pub const MIN_DURATION: Duration = Duration::from_millis(10);
     /// Maximum duration of the bidding.
-    pub const LONGEST: Duration = Duration::from_hours(30 * 24);
+    pub const MAX_DURATION: Duration = Duration::from_hours(30 * 24);
     /// Maximum number of recorded solicitations. `SILENT` bounds the timed-out agents of each.
     pub const TALLIES: usize = 1_000;
     const SILENT: usize = 32;
 
-    /// Applies a command, and appends its events to `facts`.
+    /// Applies a command, and appends its events to `events`.
     ///
     /// # Errors
     ///
@@ -54,44 +54,44 @@ impl Auctions {
     pub fn apply(
         &mut self,
         ledger: &mut Ledger,
-        wished: &ProposalOrigin,
-        act: AuctionCommand,
-        facts: &mut Vec<EventKind>,
+        origin: &ProposalOrigin,
+        command: AuctionCommand,
+        events: &mut Vec<EventKind>,
     ) -> Result<AuctionResponse, AuctionError> {
-        match act {
+        match command {
             AuctionCommand::Create { seller, terms } => {
-                self.create(ledger, wished, &seller, terms, facts)
+                self.create(ledger, origin, &seller, terms, events)
             }
             AuctionCommand::Offer { auction, offers } => {
-                if offers.len() > AuctionCommand::MOST {
-                    return Err(AuctionError::Full { capacity: AuctionCommand::MOST });
+                if offers.len() > AuctionCommand::MAX_OFFERS {
+                    return Err(AuctionError::Full { capacity: AuctionCommand::MAX_OFFERS });
                 }
                 let take = |(party, offer): (Party, AuctionOffer)| {
-                    self.offer(ledger, wished, auction, &party, &offer, facts)
+                    self.offer(ledger, origin, auction, &party, &offer, events)
                 };
                 Ok(AuctionResponse::Offered(offers.into_iter().map(take).collect()))
             }
             AuctionCommand::Proceed { auction, phase } => {
-                self.is_due(wished.clock, auction, phase)?;
+                self.is_due(origin.clock, auction, phase)?;
                 Ok(AuctionResponse::Proceeded {
-                    phase: self.end_phase(ledger, wished, auction, facts),
+                    phase: self.end_phase(ledger, origin, auction, events),
                 })
             }
             AuctionCommand::Close { auction, seller } => {
-                self.check_seller(ledger, wished, auction, &seller)?;
-                ledger.record_instance(wished.by, &seller);
+                self.check_seller(ledger, origin, auction, &seller)?;
+                ledger.record_instance(origin.by, &seller);
                 Ok(AuctionResponse::Proceeded {
-                    phase: self.end_phase(ledger, wished, auction, facts),
+                    phase: self.end_phase(ledger, origin, auction, events),
                 })
             }
             AuctionCommand::Cancel { auction, seller, reason } => {
                 check_count("a reason", reason.len(), Self::MAX_TEXT)?;
-                self.check_seller(ledger, wished, auction, &seller)?;
-                ledger.record_instance(wished.by, &seller);
-                self.cancel(ledger, wished, auction, reason, facts)
+                self.check_seller(ledger, origin, auction, &seller)?;
+                ledger.record_instance(origin.by, &seller);
+                self.cancel(ledger, origin, auction, reason, events)
             }
             AuctionCommand::Asked { auction, asked, silent } => {
-                self.record_solicitation(wished, auction, asked, silent)
+                self.record_solicitation(origin, auction, asked, silent)
             }
         }
     }
@@ -142,35 +142,35 @@ impl Auctions {
     fn create(
         &mut self,
         ledger: &mut Ledger,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         seller: &Party,
         terms: AuctionTerms,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) -> Result<AuctionResponse, AuctionError> {
         let kind = check(&terms)?;
-        let account = ledger.account_of(wished.by, seller)?;
+        let account = ledger.account_of(origin.by, seller)?;
         if self.open.len() >= Self::CAPACITY {
             return Err(AuctionError::Full { capacity: Self::CAPACITY });
         }
         let options = AuctionOptions::new(kind, &terms.options)?;
         let nanos = u64::try_from(terms.duration.as_nanos()).unwrap_or(u64::MAX);
-        let closes = wished.clock.saturating_add(nanos);
-        let rules = Rules::open(kind, &options, (wished.clock, closes))?;
+        let closes = origin.clock.saturating_add(nanos);
+        let rules = Rules::open(kind, &options, (origin.clock, closes))?;
         // The seller is paid unconditionally at the end, so the account must exist from the start.
         ledger.open(&account)?;
-        ledger.record_instance(wished.by, seller);
+        ledger.record_instance(origin.by, seller);
         self.last = self.last.saturating_add(1);
         let auction = self.last;
         let lot = Excerpt::of(&terms.lot);
         let kind = kind.name.to_owned();
         let seller = account.clone();
-        facts.push(EventKind::AuctionOpened { auction, auction_kind: kind, lot, seller });
+        events.push(EventKind::AuctionOpened { auction, auction_kind: kind, lot, seller });
         let opened = Auction {
             lot: terms.lot,
             seller: account,
-            by: wished.by,
-            opened: wished.clock,
-            at: wished.at,
+            by: origin.by,
+            opened: origin.clock,
+            at: origin.at,
             ended: 0,
             phase: AuctionPhase::Open,
             qualification: terms.qualification,
@@ -187,13 +187,13 @@ impl Auctions {
     fn offer(
         &mut self,
         ledger: &mut Ledger,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         number: u64,
         party: &Party,
         offer: &AuctionOffer,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) -> Result<OfferTaken, AuctionError> {
-        let bidder = ledger.account_of(wished.by, party)?;
+        let bidder = ledger.account_of(origin.by, party)?;
         let Some(auction) = self.open.get(number) else {
             return Err(self.offer_error(number, offer));
         };
@@ -204,18 +204,18 @@ impl Auctions {
             return Err(AuctionError::NotQualified { auction: number, account: bidder });
         }
         let rules = auction.rules.mechanism();
-        if rules.closes() <= wished.clock {
+        if rules.closes() <= origin.clock {
             return Err(late_offer_error(number, rules.phase(), offer));
         }
         let taken = self.open.update(number, |auction| {
             let Auction { seller, rules, .. } = auction;
-            let mut room = AuctionLedger { ledger, origin: wished, auction: number, seller };
-            rules.mechanism_mut().apply_offer(&mut room, &bidder, offer)
+            let mut ledger = AuctionLedger { ledger, origin, auction: number, seller };
+            rules.mechanism_mut().apply_offer(&mut ledger, &bidder, offer)
         });
         let (taken, outcome) = taken.ok_or(AuctionError::UnknownAuction { auction: number })??;
-        ledger.record_instance(wished.by, party);
+        ledger.record_instance(origin.by, party);
         if let Some(outcome) = outcome {
-            self.end(wished, number, outcome, facts);
+            self.end(origin, number, outcome, events);
         }
         Ok(taken)
     }
@@ -224,19 +224,19 @@ impl Auctions {
     fn end_phase(
         &mut self,
         ledger: &mut Ledger,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         number: u64,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) -> AuctionPhase {
         let outcome = self.open.update(number, |auction| {
             let Auction { seller, rules, phase, .. } = auction;
-            let mut room = AuctionLedger { ledger, origin: wished, auction: number, seller };
-            let outcome = rules.mechanism_mut().end_phase(&mut room);
+            let mut ledger = AuctionLedger { ledger, origin, auction: number, seller };
+            let outcome = rules.mechanism_mut().end_phase(&mut ledger);
             *phase = rules.mechanism().phase();
             outcome.ok_or(*phase)
         });
         match outcome {
-            Some(Ok(outcome)) => self.end(wished, number, outcome, facts),
+            Some(Ok(outcome)) => self.end(origin, number, outcome, events),
             Some(Err(phase)) => phase,
             None => AuctionPhase::Cancelled,
         }
@@ -245,27 +245,27 @@ impl Auctions {
     fn cancel(
         &mut self,
         ledger: &mut Ledger,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         number: u64,
         reason: String,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) -> Result<AuctionResponse, AuctionError> {
         let Some(mut auction) = self.open.remove(number) else {
             return Err(AuctionError::UnknownAuction { auction: number });
         };
         let account = auction.seller.clone();
-        let mut room = AuctionLedger { ledger, origin: wished, auction: number, seller: &account };
-        auction.outcome = Some(auction.rules.mechanism_mut().refund(&mut room));
+        let mut ledger = AuctionLedger { ledger, origin, auction: number, seller: &account };
+        auction.outcome = Some(auction.rules.mechanism_mut().refund(&mut ledger));
         auction.phase = AuctionPhase::Cancelled;
-        auction.ended = wished.clock;
+        auction.ended = origin.clock;
         let lot = Excerpt::of(&auction.lot);
         let kind = auction.rules.mechanism().kind().name.to_owned();
-        let why = Excerpt::of(&reason);
-        facts.push(EventKind::AuctionCancelled {
+        let cause = Excerpt::of(&reason);
+        events.push(EventKind::AuctionCancelled {
             auction: number,
             auction_kind: kind,
             lot,
-            reason: why,
+            reason: cause,
         });
         auction.reason = Some(reason);
         self.store_closed(number, auction);
@@ -274,7 +274,7 @@ impl Auctions {
 
     fn record_solicitation(
         &mut self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         number: u64,
         solicited: u32,
         mut silent: Vec<Name>,
@@ -282,12 +282,12 @@ impl Auctions {
         silent.truncate(Self::SILENT);
         let noted = self.open.update(number, |auction| {
             let others =
-                auction.solicitations.iter().filter(|tally| tally.node != wished.by).count();
+                auction.solicitations.iter().filter(|tally| tally.node != origin.by).count();
             if others >= Self::TALLIES {
                 return Err(AuctionError::Full { capacity: Self::TALLIES });
             }
-            auction.solicitations.retain(|tally| tally.node != wished.by);
-            auction.solicitations.push(AuctionTally { node: wished.by, solicited, silent });
+            auction.solicitations.retain(|tally| tally.node != origin.by);
+            auction.solicitations.push(AuctionTally { node: origin.by, solicited, silent });
             Ok(AuctionResponse::Noted)
         });
         noted.unwrap_or_else(|| Err(self.not_open_error(number)))
@@ -295,16 +295,16 @@ impl Auctions {
 
     fn end(
         &mut self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         number: u64,
         outcome: AuctionOutcome,
-        facts: &mut Vec<EventKind>,
+        events: &mut Vec<EventKind>,
     ) -> AuctionPhase {
         let Some(mut auction) = self.open.remove(number) else { return AuctionPhase::Cancelled };
         auction.phase =
             if outcome.sale.is_some() { AuctionPhase::Sold } else { AuctionPhase::Unsold };
-        auction.ended = wished.clock;
-        facts.push(EventKind::AuctionClosed {
+        auction.ended = origin.clock;
+        events.push(EventKind::AuctionClosed {
             auction: number,
             auction_kind: auction.rules.mechanism().kind().name.to_owned(),
             lot: Excerpt::of(&auction.lot),
@@ -321,7 +321,7 @@ impl Auctions {
     fn store_closed(&mut self, number: u64, auction: Auction) {
         self.over.insert(number, auction);
         self.ended.push_back(number);
-        if self.ended.len() > Self::KEPT
+        if self.ended.len() > Self::MAX_CLOSED
             && let Some(oldest) = self.ended.pop_front()
         {
             self.over.remove(&oldest);
@@ -344,11 +344,11 @@ impl Auctions {
     fn check_seller(
         &self,
         ledger: &Ledger,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         number: u64,
         seller: &Party,
     ) -> Result<(), AuctionError> {
-        let account = ledger.account_of(wished.by, seller)?;
+        let account = ledger.account_of(origin.by, seller)?;
         let auction = self.open.get(number).ok_or_else(|| self.not_open_error(number))?;
         if auction.seller != account {
             return Err(AuctionError::NotSeller { auction: number, account });
@@ -395,12 +395,12 @@ fn check(terms: &AuctionTerms) -> Result<&'static AuctionKind, AuctionError> {
     check_count(
         "the list of bidders",
         terms.qualification.bidders.len(),
-        AuctionQualification::MOST,
+        AuctionQualification::MAX_ACCOUNTS,
     )?;
-    if terms.duration < Auctions::SHORTEST || terms.duration > Auctions::LONGEST {
+    if terms.duration < Auctions::MIN_DURATION || terms.duration > Auctions::MAX_DURATION {
         let ms = |span: Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
-        let min_ms = ms(Auctions::SHORTEST);
-        let max_ms = ms(Auctions::LONGEST);
+        let min_ms = ms(Auctions::MIN_DURATION);
+        let max_ms = ms(Auctions::MAX_DURATION);
         return Err(AuctionError::Duration { min_ms, max_ms });
     }
     Ok(kind)

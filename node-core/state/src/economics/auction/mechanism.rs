@@ -52,7 +52,7 @@ pub trait Mechanism {
     /// See [`AuctionError`].
     fn apply_offer(
         &mut self,
-        room: &mut AuctionLedger<'_>,
+        ledger: &mut AuctionLedger<'_>,
         bidder: &Account,
         offer: &AuctionOffer,
     ) -> Result<(OfferTaken, Option<AuctionOutcome>), AuctionError>;
@@ -71,10 +71,10 @@ pub trait Mechanism {
 
     /// Ends the current phase. Returns the outcome if the auction is closed, or `None` if another
     /// phase follows.
-    fn end_phase(&mut self, room: &mut AuctionLedger<'_>) -> Option<AuctionOutcome>;
+    fn end_phase(&mut self, ledger: &mut AuctionLedger<'_>) -> Option<AuctionOutcome>;
 
     /// Releases all holds of a cancelled auction.
-    fn refund(&mut self, room: &mut AuctionLedger<'_>) -> AuctionOutcome;
+    fn refund(&mut self, ledger: &mut AuctionLedger<'_>) -> AuctionOutcome;
 
     /// Returns the minimum bid or the price at `clock`; `None` for sealed bids.
     fn current_price(&self, clock: u64) -> Option<Credits>;

@@ -89,7 +89,7 @@ impl Ledger {
                 faults.push(LedgerFault::Overdrawn { account: account.clone(), balance });
             }
         }
-        let balances = self.accounts.values().map(|standing| standing.balance);
+        let balances = self.accounts.values().map(|balance| balance.balance);
         let sum = balances.fold(0, i64::saturating_add);
         if sum != 0 {
             faults.push(LedgerFault::Sum { sum });

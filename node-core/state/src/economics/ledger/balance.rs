@@ -12,7 +12,7 @@ pub struct AccountBalance {
     /// Number of kept postings of this account.
     pub(super) kept: u32,
     /// Latest instance that acted for the agent.
-    pub(super) life: Option<AccountInstance>,
+    pub(super) instance: Option<AccountInstance>,
 }
 
 /// Instance of an agent, and its node.

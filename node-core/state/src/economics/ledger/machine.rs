@@ -36,7 +36,7 @@ impl Ledger {
     /// Maximum number of accounts. An empty account without kept postings is evicted for a new one.
     pub const ACCOUNTS: usize = 100_000;
     /// Maximum number of holds.
-    pub const HOLDS: usize = 100_000;
+    pub const MAX_HOLDS: usize = 100_000;
     /// Number of kept postings: 3 MB in a snapshot, at about 150 bytes each.
     pub const POSTINGS: usize = 20_000;
     /// Maximum duration of a hold with a deadline.
@@ -44,23 +44,23 @@ impl Ledger {
     /// Minimum duration of a hold with a deadline.
     pub const SHORTEST_HOLD: Duration = Duration::from_millis(1);
 
-    /// Applies a command, and appends its events to `facts`.
+    /// Applies a command, and appends its events to `events`.
     ///
     /// # Errors
     ///
     /// See [`LedgerError`].
     pub fn apply(
         &mut self,
-        wished: &ProposalOrigin,
-        act: LedgerCommand,
-        facts: &mut Vec<EventKind>,
+        origin: &ProposalOrigin,
+        command: LedgerCommand,
+        events: &mut Vec<EventKind>,
     ) -> Result<LedgerResponse, LedgerError> {
-        match act {
+        match command {
             LedgerCommand::Issue { to, amount } => {
                 self.may_issue(&to, amount)?;
-                facts.push(EventKind::CreditsIssued { to: to.clone(), amount });
+                events.push(EventKind::CreditsIssued { to: to.clone(), amount });
                 self.post(
-                    wished,
+                    origin,
                     Account::Issue,
                     to,
                     amount,
@@ -69,11 +69,11 @@ impl Ledger {
                 );
             }
             LedgerCommand::Transfer { from, to, amount } => {
-                let account = self.account_of(wished.by, &from)?;
+                let account = self.account_of(origin.by, &from)?;
                 self.may_pay(&account, &to, amount)?;
-                self.record_instance(wished.by, &from);
+                self.record_instance(origin.by, &from);
                 self.post(
-                    wished,
+                    origin,
                     account,
                     to,
                     amount,
@@ -82,19 +82,19 @@ impl Ledger {
                 );
             }
             LedgerCommand::Hold { from, to, amount, span } => {
-                return self.hold_for(wished, &from, to, amount, span);
+                return self.hold_for(origin, &from, to, amount, span);
             }
             LedgerCommand::Capture { hold, by, amount } => {
-                self.capture_for_party(wished, hold, &by, amount)?;
+                self.capture_for_party(origin, hold, &by, amount)?;
             }
             LedgerCommand::Release { hold, by } => {
-                self.for_party(wished, hold, &by)?;
-                self.record_instance(wished.by, &by);
-                self.release(wished, hold);
+                self.for_party(origin, hold, &by)?;
+                self.record_instance(origin.by, &by);
+                self.release(origin, hold);
             }
             LedgerCommand::Expire { hold } => {
-                self.is_over(wished.clock, hold)?;
-                self.release(wished, hold);
+                self.is_over(origin.clock, hold)?;
+                self.release(origin, hold);
             }
         }
         Ok(LedgerResponse::Posted { posting: self.posted })
@@ -108,13 +108,13 @@ impl Ledger {
     pub fn account_of(&self, node: NodeId, party: &Party) -> Result<Account, LedgerError> {
         let account = party.account(node);
         let Party::Agent { name, epoch } = party else { return Ok(account) };
-        let known = self.accounts.get(&account).and_then(|standing| standing.life);
+        let known = self.accounts.get(&account).and_then(|balance| balance.instance);
         match known {
-            Some(life) if life.epoch > *epoch => {
+            Some(instance) if instance.epoch > *epoch => {
                 Err(LedgerError::StaleInstance { agent: name.clone() })
             }
-            Some(life) if life.epoch == *epoch && life.node != node => {
-                Err(LedgerError::WrongNode { agent: name.clone(), node: life.node })
+            Some(instance) if instance.epoch == *epoch && instance.node != node => {
+                Err(LedgerError::WrongNode { agent: name.clone(), node: instance.node })
             }
             Some(_) | None => Ok(account),
         }
@@ -123,7 +123,7 @@ impl Ledger {
     /// Returns the balance of an account; zero for an unknown account.
     #[must_use]
     pub fn balance(&self, account: &Account) -> i64 {
-        self.accounts.get(account).map_or(0, |standing| standing.balance)
+        self.accounts.get(account).map_or(0, |balance| balance.balance)
     }
 
     /// Returns all accounts in order.
@@ -161,8 +161,8 @@ impl Ledger {
     /// Records the instance that acted for an agent: earlier instances and other nodes are fenced.
     pub(in crate::economics) fn record_instance(&mut self, node: NodeId, party: &Party) {
         if let Party::Agent { epoch, .. } = party {
-            let life = Some(AccountInstance { epoch: *epoch, node });
-            self.accounts.entry(party.account(node)).or_default().life = life;
+            let instance = Some(AccountInstance { epoch: *epoch, node });
+            self.accounts.entry(party.account(node)).or_default().instance = instance;
         }
     }
 
@@ -173,8 +173,8 @@ impl Ledger {
         amount: Credits,
     ) -> Result<(), LedgerError> {
         self.may_pay_any(from, amount)?;
-        if self.holds.len() >= Self::HOLDS {
-            return Err(LedgerError::Full { capacity: Self::HOLDS });
+        if self.holds.len() >= Self::MAX_HOLDS {
+            return Err(LedgerError::Full { capacity: Self::MAX_HOLDS });
         }
         Ok(())
     }
@@ -194,7 +194,7 @@ impl Ledger {
         if self.accounts.len() < Self::ACCOUNTS || self.accounts.contains_key(account) {
             return Ok(());
         }
-        self.accounts.retain(|_, standing| standing.balance != 0 || standing.kept > 0);
+        self.accounts.retain(|_, balance| balance.balance != 0 || balance.kept > 0);
         if self.accounts.len() < Self::ACCOUNTS {
             return Ok(());
         }
@@ -204,13 +204,13 @@ impl Ledger {
     /// Creates a hold that [`Self::may_hold`] has allowed, and returns its number.
     pub(in crate::economics) fn create_hold(
         &mut self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         hold: CreditHold,
     ) -> u64 {
         self.held = self.held.saturating_add(1);
         let debit = hold.from.clone();
         let reason = PostingReason::Held(self.held);
-        self.post(wished, debit, Account::Escrow, hold.amount, reason, hold.context());
+        self.post(origin, debit, Account::Escrow, hold.amount, reason, hold.context());
         if let CreditHoldEnd::At { clock, .. } = hold.end {
             self.schedule.insert((clock, self.held));
         }
@@ -229,7 +229,7 @@ impl Ledger {
     /// Closes an account: its balance, its holds and the holds in its favour pass to `heir`.
     pub(in crate::economics) fn close(
         &mut self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         account: &Account,
         heir: &Account,
     ) -> Result<(), LedgerError> {
@@ -247,7 +247,7 @@ impl Ledger {
         let balance = u64::try_from(self.balance(account)).unwrap_or_default();
         let balance = Credits::new(balance).unwrap_or_default();
         self.post(
-            wished,
+            origin,
             account.clone(),
             heir.clone(),
             balance,
@@ -260,12 +260,12 @@ impl Ledger {
     /// Releases a hold, and returns the payer and the amount.
     pub(in crate::economics) fn release(
         &mut self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         number: u64,
     ) -> Option<(Account, Credits)> {
         let hold = self.remove_hold(number)?;
         self.post(
-            wished,
+            origin,
             Account::Escrow,
             hold.from.clone(),
             hold.amount,
@@ -279,7 +279,7 @@ impl Ledger {
     /// amount.
     pub(in crate::economics) fn capture(
         &mut self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         number: u64,
         reason: fn(u64) -> PostingReason,
         to: Account,
@@ -288,10 +288,10 @@ impl Ledger {
         let Some(hold) = self.remove_hold(number) else { return Credits::ZERO };
         let paid = amount.min(hold.amount);
         let within = hold.context();
-        self.post(wished, Account::Escrow, to, paid, reason(number), within.clone());
+        self.post(origin, Account::Escrow, to, paid, reason(number), within.clone());
         let rest = hold.amount.saturating_sub(paid);
         self.post(
-            wished,
+            origin,
             Account::Escrow,
             hold.from,
             rest,
@@ -351,7 +351,7 @@ impl Ledger {
 
     fn hold_for(
         &mut self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         from: &Party,
         to: Account,
         amount: Credits,
@@ -363,25 +363,25 @@ impl Ledger {
             let max_ms = ms(Self::LONGEST_HOLD);
             return Err(LedgerError::Duration { min_ms, max_ms });
         }
-        let account = self.account_of(wished.by, from)?;
+        let account = self.account_of(origin.by, from)?;
         self.may_pay(&account, &to, amount)?;
         self.may_hold(&account, amount)?;
-        self.record_instance(wished.by, from);
+        self.record_instance(origin.by, from);
         let nanos = u64::try_from(span.as_nanos()).unwrap_or(u64::MAX);
-        let ends = wished.clock.saturating_add(nanos);
+        let ends = origin.clock.saturating_add(nanos);
         let end = CreditHoldEnd::At { clock: ends, to };
-        let hold = self.create_hold(wished, CreditHold { from: account, amount, end });
+        let hold = self.create_hold(origin, CreditHold { from: account, amount, end });
         Ok(LedgerResponse::Held { hold, ends })
     }
 
     fn capture_for_party(
         &mut self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         number: u64,
         by: &Party,
         amount: Option<Credits>,
     ) -> Result<(), LedgerError> {
-        let (held, to) = self.for_party(wished, number, by)?;
+        let (held, to) = self.for_party(origin, number, by)?;
         let amount = amount.unwrap_or(held);
         if amount.is_zero() {
             return Err(LedgerError::ZeroAmount);
@@ -390,24 +390,24 @@ impl Ledger {
             return Err(LedgerError::ExceedsHold { hold: number, held, amount });
         }
         self.ensure_capacity(&to)?;
-        self.record_instance(wished.by, by);
-        self.capture(wished, number, PostingReason::Captured, to, amount);
+        self.record_instance(origin.by, by);
+        self.capture(origin, number, PostingReason::Captured, to, amount);
         Ok(())
     }
 
     /// Returns the amount and the beneficiary of a hold that `by` may capture.
     fn for_party(
         &self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         number: u64,
         by: &Party,
     ) -> Result<(Credits, Account), LedgerError> {
-        let account = self.account_of(wished.by, by)?;
+        let account = self.account_of(origin.by, by)?;
         let (held, to, ends) = self.timed_hold(number)?;
         if *to != account {
             return Err(LedgerError::NotBeneficiary { hold: number, account });
         }
-        if ends <= wished.clock {
+        if ends <= origin.clock {
             return Err(LedgerError::HoldExpired { hold: number });
         }
         Ok((held, account))
@@ -437,7 +437,7 @@ impl Ledger {
     /// Posts an amount from `debit` to `credit`; the caller has checked the balance.
     fn post(
         &mut self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         debit: Account,
         credit: Account,
         amount: Credits,
@@ -451,9 +451,9 @@ impl Ledger {
         self.change(&credit, amount.signed());
         self.posted = self.posted.saturating_add(1);
         let number = self.posted;
-        let at = wished.at;
-        let proposal = wished.number;
-        let by = wished.by;
+        let at = origin.at;
+        let proposal = origin.number;
+        let by = origin.by;
         self.postings.push_back(Posting {
             number,
             at,
@@ -474,17 +474,17 @@ impl Ledger {
     }
 
     fn change(&mut self, account: &Account, by: i64) {
-        if let Some(standing) = self.accounts.get_mut(account) {
-            standing.change(by);
+        if let Some(balance) = self.accounts.get_mut(account) {
+            balance.change(by);
         } else {
             self.accounts.entry(account.clone()).or_default().change(by);
         }
     }
 
     fn fold(&mut self, account: &Account, by: i64) {
-        if let Some(standing) = self.accounts.get_mut(account) {
-            standing.forward = standing.forward.saturating_add(by);
-            standing.kept = standing.kept.saturating_sub(1);
+        if let Some(balance) = self.accounts.get_mut(account) {
+            balance.forward = balance.forward.saturating_add(by);
+            balance.kept = balance.kept.saturating_sub(1);
         }
     }
 }

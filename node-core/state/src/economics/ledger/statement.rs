@@ -86,13 +86,13 @@ impl Ledger {
             let sum = held.entry(&hold.from).or_default();
             *sum = sum.checked_add(hold.amount).unwrap_or(Credits::MAX);
         }
-        let view = |(account, standing): (&Account, &super::AccountBalance)| AccountView {
+        let view = |(account, balance): (&Account, &super::AccountBalance)| AccountView {
             account: account.clone(),
-            balance: standing.balance,
+            balance: balance.balance,
             held: held.get(account).copied().unwrap_or_default(),
             node: match account {
                 Account::Owner(node) => Some(*node),
-                Account::Agent(_) => standing.life.map(|life| life.node),
+                Account::Agent(_) => balance.instance.map(|instance| instance.node),
                 Account::Issue | Account::Fees | Account::Escrow => None,
             },
         };

@@ -18,20 +18,20 @@ impl Ledger {
     /// the sum of a party's claims, and [`LedgerError::Full`].
     pub(crate) fn may_hold_all(
         &self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         claims: &[(Party, Credits)],
     ) -> Result<(), LedgerError> {
         let mut sums: BTreeMap<Account, Credits> = BTreeMap::new();
         for (party, amount) in claims {
-            let sum = sums.entry(self.account_of(wished.by, party)?).or_default();
+            let sum = sums.entry(self.account_of(origin.by, party)?).or_default();
             // No balance exceeds `Credits::MAX`.
             *sum = sum.checked_add(*amount).unwrap_or(Credits::MAX);
         }
         for (account, sum) in &sums {
             self.may_pay_any(account, *sum)?;
         }
-        if self.holds.len().saturating_add(claims.len()) > Self::HOLDS {
-            return Err(LedgerError::Full { capacity: Self::HOLDS });
+        if self.holds.len().saturating_add(claims.len()) > Self::MAX_HOLDS {
+            return Err(LedgerError::Full { capacity: Self::MAX_HOLDS });
         }
         Ok(())
     }
@@ -39,35 +39,35 @@ impl Ledger {
     /// Creates the hold for a task that [`Self::may_hold_all`] has allowed.
     pub(crate) fn hold_price(
         &mut self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         task: u64,
         party: &Party,
         amount: Credits,
     ) {
-        self.record_instance(wished.by, party);
-        let from = party.account(wished.by);
+        self.record_instance(origin.by, party);
+        let from = party.account(origin.by);
         let hold =
-            self.create_hold(wished, CreditHold { from, amount, end: CreditHoldEnd::Task(task) });
+            self.create_hold(origin, CreditHold { from, amount, end: CreditHoldEnd::Task(task) });
         self.of_tasks.insert(task, hold);
     }
 
     /// Pays a completed task: `to` receives the price, and the rest of the hold is released.
     pub(crate) fn pay_task(
         &mut self,
-        wished: &ProposalOrigin,
+        origin: &ProposalOrigin,
         task: u64,
         to: Account,
         price: Credits,
     ) {
         if let Some(hold) = self.of_tasks.remove(&task) {
-            self.capture(wished, hold, PostingReason::Captured, to, price);
+            self.capture(origin, hold, PostingReason::Captured, to, price);
         }
     }
 
     /// Releases the hold of a task that failed or was cancelled.
-    pub(crate) fn release_task_hold(&mut self, wished: &ProposalOrigin, task: u64) {
+    pub(crate) fn release_task_hold(&mut self, origin: &ProposalOrigin, task: u64) {
         if let Some(hold) = self.of_tasks.remove(&task) {
-            self.release(wished, hold);
+            self.release(origin, hold);
         }
     }
 }

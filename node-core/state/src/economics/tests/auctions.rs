@@ -180,7 +180,7 @@ fn every_kind_accepts_only_its_declared_offers() {
 #[test]
 fn oldest_finished_auctions_are_evicted() {
     let mut log = Log::funded();
-    for _ in 0..=Auctions::KEPT {
+    for _ in 0..=Auctions::MAX_CLOSED {
         let it = log.open("english", &[]);
         log.auction(
             ADA,
@@ -193,7 +193,7 @@ fn oldest_finished_auctions_are_evicted() {
         log.proceed(1, AuctionPhase::Open),
         Err(AuctionError::UnknownAuction { auction: 1 })
     );
-    assert_eq!(log.value.auctions().closed().count(), Auctions::KEPT);
+    assert_eq!(log.value.auctions().closed().count(), Auctions::MAX_CLOSED);
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn failures_out_of_the_window_are_forgotten() {
 fn low_failure_rate_keeps_the_breaker_closed() {
     let mut breaker = Breaker::new(ME);
     for _ in 0..10 {
-        run(&mut breaker, 0, CallResult::Well);
+        run(&mut breaker, 0, CallResult::Succeeded);
     }
 
     for _ in 0..9 {
@@ -70,9 +70,9 @@ fn half_open_breaker_admits_limited_probes_and_closes_when_all_pass() {
     assert_eq!((turn, more), (Some(BreakerChange::Probing { lasts_ms: 5_000 }), None));
     assert!(matches!(breaker.phase(at(6_000)), BreakerState::HalfOpen(_)));
     assert!(third.is_err(), "two at a time");
-    assert_eq!(breaker.record_result(at(6_001), &RULE, (first, CallResult::Well)), None);
-    assert_eq!(breaker.record_result(at(6_001), &RULE, (second, CallResult::Well)), None);
-    assert_eq!(run(&mut breaker, 6_002, CallResult::Well), Some(BreakerChange::Closed));
+    assert_eq!(breaker.record_result(at(6_001), &RULE, (first, CallResult::Succeeded)), None);
+    assert_eq!(breaker.record_result(at(6_001), &RULE, (second, CallResult::Succeeded)), None);
+    assert_eq!(run(&mut breaker, 6_002, CallResult::Succeeded), Some(BreakerChange::Closed));
     assert_eq!(breaker.phase(at(6_002)), BreakerState::Closed);
     assert_eq!(breaker.counts(at(6_002)), (0, 0));
 }
@@ -199,7 +199,7 @@ fn open_breaker_admits_no_call_early_for_every_seed() {
                 },
                 2 | 3 if !going.is_empty() => {
                     let ended = usize::try_from(dice.below(going.len() as u64)).unwrap();
-                    let results = [CallResult::Well, CallResult::Failed, CallResult::Nothing];
+                    let results = [CallResult::Succeeded, CallResult::Failed, CallResult::Nothing];
                     let result = results[usize::try_from(dice.below(3)).unwrap()];
                     let pass = going.swap_remove(ended);
                     let turn = breaker.record_result(at(now), &RULE, (pass, result));

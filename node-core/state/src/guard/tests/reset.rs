@@ -69,7 +69,7 @@ fn recent_resets_are_kept_and_a_long_operation_is_refused() {
         assert_eq!(log.reset(reset(None)), Ok(number));
     }
 
-    assert_eq!(log.resets_after(0).count(), Quotas::RESETS);
+    assert_eq!(log.resets_after(0).count(), Quotas::MAX_RESETS);
     assert_eq!(log.resets_after(148).count(), 2);
     let operation = "a".repeat(Quotas::MAX_KEY + 1);
     assert!(log.reset(RateReset { operation, actor: None }).is_err());

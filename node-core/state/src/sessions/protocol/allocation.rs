@@ -36,9 +36,9 @@ impl Protocol for Allocation {
     const VERSION: u32 = 1;
     const DOC: &'static str = "Participants request amounts of limited resources, which \
         are divided by weighted max-min fairness.";
-    const PLACES: (usize, usize) = (1, 50);
+    const PARTICIPANT_RANGE: (usize, usize) = (1, 50);
     const QUORUM: u8 = 0;
-    const TELLS: bool = true;
+    const NOTIFIES: bool = true;
     const OPTIONS: &'static [ProtocolOption] = &[
         ProtocolOption {
             name: "resources",
@@ -87,8 +87,8 @@ impl Protocol for Allocation {
         }
     }
 
-    fn accept_answer(&mut self, place: usize, word: &str) -> Result<(), InvalidOption> {
-        let AllocationAnswer { mut demands } = read(word)?;
+    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption> {
+        let AllocationAnswer { mut demands } = read(answer)?;
         let wanted = |(name, _): &(String, u64)| demands.remove(name).unwrap_or(0);
         let wanted = self.resources.iter().map(wanted).collect();
         if let Some(choices) = (!demands.is_empty())

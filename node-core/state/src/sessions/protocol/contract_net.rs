@@ -62,9 +62,9 @@ impl Protocol for ContractNet {
     const VERSION: u32 = 1;
     const DOC: &'static str = "A task is announced, and participants bid a price and terms. The \
         best bidder gets the award and may refuse it; the next best follows.";
-    const PLACES: (usize, usize) = (1, 50);
+    const PARTICIPANT_RANGE: (usize, usize) = (1, 50);
     const QUORUM: u8 = 0;
-    const TELLS: bool = true;
+    const NOTIFIES: bool = true;
     const OPTIONS: &'static [ProtocolOption] = &[
         ProtocolOption {
             name: "award",
@@ -110,9 +110,9 @@ impl Protocol for ContractNet {
         }
     }
 
-    fn accept_answer(&mut self, place: usize, word: &str) -> Result<(), InvalidOption> {
+    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption> {
         if self.ranking.is_empty() {
-            let answer = match read(word)? {
+            let answer = match read(answer)? {
                 BidAnswer::Bid { price, terms } => ContractAnswer::Bid { price, terms },
                 BidAnswer::Declined { decline } => ContractAnswer::Declined(decline),
             };
@@ -121,7 +121,7 @@ impl Protocol for ContractNet {
             }
             return Ok(());
         }
-        let AcceptAnswer { accept, reason } = read(word)?;
+        let AcceptAnswer { accept, reason } = read(answer)?;
         if accept {
             self.accepted = true;
         } else {

@@ -59,9 +59,9 @@ impl Protocol for Panel {
     const VERSION: u32 = 1;
     const DOC: &'static str = "Participants answer the subject independently, the others or \
         separate judges score each answer from 0 to 100, and the best one wins.";
-    const PLACES: (usize, usize) = (2, MAX_AUTHORS);
+    const PARTICIPANT_RANGE: (usize, usize) = (2, MAX_AUTHORS);
     const QUORUM: u8 = 50;
-    const TELLS: bool = true;
+    const NOTIFIES: bool = true;
     const MAX_ANSWER: usize = MAX_ANSWER;
     const OPTIONS: &'static [ProtocolOption] = &[
         ProtocolOption {
@@ -112,9 +112,9 @@ impl Protocol for Panel {
         Question { phase: "judging", method: "session.judge", whom, body }
     }
 
-    fn accept_answer(&mut self, place: usize, word: &str) -> Result<(), InvalidOption> {
+    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption> {
         if !self.is_judging {
-            let SolverAnswer { answer, tokens } = read(word)?;
+            let SolverAnswer { answer, tokens } = read(answer)?;
             if answer.is_empty() {
                 return Err(InvalidOption::Missing);
             }
@@ -124,7 +124,7 @@ impl Protocol for Panel {
             self.tokens.add(place, tokens);
             return Ok(());
         }
-        let JudgeAnswer { mut scores, reason, tokens } = read(word)?;
+        let JudgeAnswer { mut scores, reason, tokens } = read(answer)?;
         let mut points = BTreeMap::new();
         for (other, _) in self.answered() {
             match scores.remove(&label(other)) {

@@ -65,9 +65,9 @@ impl Protocol for Review {
     const VERSION: u32 = 1;
     const DOC: &'static str = "The participant listed first proposes a text, the others criticise \
         it, and the proposer revises until all accept or the rounds are used up.";
-    const PLACES: (usize, usize) = (2, MAX_AUTHORS);
+    const PARTICIPANT_RANGE: (usize, usize) = (2, MAX_AUTHORS);
     const QUORUM: u8 = 50;
-    const TELLS: bool = true;
+    const NOTIFIES: bool = true;
     const MAX_ANSWER: usize = MAX_ANSWER;
     const OPTIONS: &'static [ProtocolOption] = &[
         ProtocolOption {
@@ -115,9 +115,9 @@ impl Protocol for Review {
         }
     }
 
-    fn accept_answer(&mut self, place: usize, word: &str) -> Result<(), InvalidOption> {
+    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption> {
         if !self.is_reviewing {
-            let ProposerAnswer { proposal, tokens } = read(word)?;
+            let ProposerAnswer { proposal, tokens } = read(answer)?;
             if proposal.is_empty() {
                 return Err(InvalidOption::Missing);
             }
@@ -125,7 +125,7 @@ impl Protocol for Review {
             self.tokens.add(place, tokens);
             return Ok(());
         }
-        let ReviewerAnswer { accept, critique, tokens } = read(word)?;
+        let ReviewerAnswer { accept, critique, tokens } = read(answer)?;
         if !accept && critique.is_empty() {
             return Err(InvalidOption::Missing);
         }

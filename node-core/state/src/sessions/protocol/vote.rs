@@ -58,9 +58,9 @@ impl Protocol for Vote {
     const VERSION: u32 = 1;
     const DOC: &'static str = "Each participant has one ballot, and an option wins by the chosen \
         rule. With the rule `unanimous`, any dissent or absence blocks.";
-    const PLACES: (usize, usize) = (1, 50);
+    const PARTICIPANT_RANGE: (usize, usize) = (1, 50);
     const QUORUM: u8 = 50;
-    const TELLS: bool = false;
+    const NOTIFIES: bool = false;
     const OPTIONS: &'static [ProtocolOption] = &[
         ProtocolOption {
             name: "options",
@@ -135,8 +135,8 @@ impl Protocol for Vote {
         }
     }
 
-    fn accept_answer(&mut self, place: usize, word: &str) -> Result<(), InvalidOption> {
-        let VoteAnswer { option, abstain, reason } = read(word)?;
+    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption> {
+        let VoteAnswer { option, abstain, reason } = read(answer)?;
         let index = |wanted: &str| self.options.iter().position(|option| option == wanted);
         let option =
             match option.as_deref() {

@@ -22,7 +22,7 @@ use crate::sessions::{
 pub(in crate::sessions) struct Weighted {
     threshold: u64,
     early: bool,
-    seats: Vec<WeightedVoter>,
+    voters: Vec<WeightedVoter>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,9 +67,9 @@ impl Protocol for Weighted {
     const VERSION: u32 = 1;
     const DOC: &'static str = "Participants state their approval and confidence. Answers are \
         weighted by earlier performance, and no participant has more than half of all weight.";
-    const PLACES: (usize, usize) = (1, 50);
+    const PARTICIPANT_RANGE: (usize, usize) = (1, 50);
     const QUORUM: u8 = 50;
-    const TELLS: bool = false;
+    const NOTIFIES: bool = false;
     const OPTIONS: &'static [ProtocolOption] = &[
         ProtocolOption {
             name: "weights",
@@ -92,13 +92,13 @@ impl Protocol for Weighted {
     ];
 
     fn begin(options: &SessionOptions, table: &ParticipantTable<'_>) -> Result<Self, SessionError> {
-        let mut seats: Vec<WeightedVoter> =
+        let mut voters: Vec<WeightedVoter> =
             table.agents.iter().map(|agent| WeightedVoter::new(agent, options, table)).collect();
-        cap(&mut seats);
+        cap(&mut voters);
         Ok(Self {
             threshold: options.number("threshold").unwrap_or(60),
             early: options.text("early") == "yes",
-            seats,
+            voters,
         })
     }
 
@@ -106,16 +106,16 @@ impl Protocol for Weighted {
         Question {
             phase: "voting",
             method: "session.weigh",
-            whom: (0..self.seats.len()).collect(),
+            whom: (0..self.voters.len()).collect(),
             body: json!({ "threshold": self.threshold }),
         }
     }
 
-    fn accept_answer(&mut self, place: usize, word: &str) -> Result<(), InvalidOption> {
-        let WeightedAnswer { vote, confidence, reason } = read(word)?;
+    fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption> {
+        let WeightedAnswer { vote, confidence, reason } = read(answer)?;
         let vote = match &vote {
             Value::Number(number) => number.as_u64().ok_or(InvalidOption::NotInteger)?,
-            Value::String(word) => match word.as_str() {
+            Value::String(answer) => match answer.as_str() {
                 "approve" => 100,
                 "neutral" => 50,
                 "reject" => 0,
@@ -128,8 +128,8 @@ impl Protocol for Weighted {
         if vote > 100 || confidence > 100 {
             return Err(InvalidOption::OutOfRange { min: 0, max: 100 });
         }
-        if let Some(seat) = self.seats.get_mut(place) {
-            seat.ballot = Some(WeightedBallot { vote, confidence, reason });
+        if let Some(voter) = self.voters.get_mut(place) {
+            voter.ballot = Some(WeightedBallot { vote, confidence, reason });
         }
         Ok(())
     }
@@ -141,8 +141,8 @@ impl Protocol for Weighted {
 
     fn tally(&self) -> RunTally {
         let row = |label: &str, amount| TallyRow { label: label.to_owned(), amount, max: 1_000 };
-        let spoken = self.seats.iter().filter(|seat| seat.ballot.is_some());
-        let spoken = spoken.map(|seat| seat.weight).sum::<u64>() * 1_000;
+        let spoken = self.voters.iter().filter(|voter| voter.ballot.is_some());
+        let spoken = spoken.map(|voter| voter.weight).sum::<u64>() * 1_000;
         RunTally {
             unit: "‰ of all weight".to_owned(),
             rows: vec![
@@ -157,18 +157,18 @@ impl Protocol for Weighted {
     }
 
     fn participant_note(&self, place: usize) -> String {
-        let Some(seat) = self.seats.get(place) else { return String::new() };
-        let weight = format!("weight {} ({})", thousandths(seat.weight), seat.basis);
-        let Some(ballot) = &seat.ballot else { return weight };
-        let said = format!("{} % for it, {} % sure; {weight}", ballot.vote, ballot.confidence);
+        let Some(voter) = self.voters.get(place) else { return String::new() };
+        let weight = format!("weight {} ({})", thousandths(voter.weight), voter.basis);
+        let Some(ballot) = &voter.ballot else { return weight };
+        let summary = format!("{} % for it, {} % sure; {weight}", ballot.vote, ballot.confidence);
         match ballot.reason.as_str() {
-            "" => said,
-            reason => format!("{said}: {reason}"),
+            "" => summary,
+            reason => format!("{summary}: {reason}"),
         }
     }
 
     fn matches_result(&self, place: usize) -> Option<bool> {
-        let ballot = self.seats.get(place)?.ballot.as_ref()?;
+        let ballot = self.voters.get(place)?.ballot.as_ref()?;
         let settled = self.is_approved(self.support());
         (ballot.vote != 50).then_some((ballot.vote > 50) == settled)
     }
@@ -176,7 +176,7 @@ impl Protocol for Weighted {
 
 impl Weighted {
     fn weight(&self) -> u64 {
-        self.seats.iter().map(|seat| seat.weight).sum()
+        self.voters.iter().map(|voter| voter.weight).sum()
     }
 
     /// Returns the maximum support: full approval by all participants, with full confidence.
@@ -185,7 +185,7 @@ impl Weighted {
     }
 
     fn support(&self) -> u64 {
-        self.seats.iter().map(WeightedVoter::support).sum()
+        self.voters.iter().map(WeightedVoter::support).sum()
     }
 
     fn is_approved(&self, support: u64) -> bool {
@@ -194,12 +194,12 @@ impl Weighted {
 
     fn band(&self, support: u64) -> &'static str {
         let reached = |(percent, _): &&(u64, _)| support * 100 >= percent * self.maximum_support();
-        BANDS.iter().find(reached).map_or("reject", |(_, word)| word)
+        BANDS.iter().find(reached).map_or("reject", |(_, answer)| answer)
     }
 
     /// Returns `true` if no pending answer can change the verdict: support only grows.
     fn is_decided(&self, awaited: &[usize]) -> bool {
-        let weight = |place: &usize| self.seats.get(*place).map_or(0, |seat| seat.weight);
+        let weight = |place: &usize| self.voters.get(*place).map_or(0, |voter| voter.weight);
         let low = self.support();
         let high = low + awaited.iter().map(weight).sum::<u64>() * 10_000;
         self.band(low) == self.band(high) && self.is_approved(low) == self.is_approved(high)
@@ -209,14 +209,16 @@ impl Weighted {
         let support = self.support();
         let settled = self.is_approved(support);
         let band = self.band(support);
-        let sure = self
-            .seats
-            .iter()
-            .filter_map(|seat| seat.ballot.as_ref().map(|ballot| seat.weight * ballot.confidence));
+        let sure = self.voters.iter().filter_map(|voter| {
+            voter.ballot.as_ref().map(|ballot| voter.weight * ballot.confidence)
+        });
         let confidence = sure.sum::<u64>() * 10 / self.weight().max(1);
         let thousandths = support * 1_000 / self.maximum_support().max(1);
-        let weights: serde_json::Map<_, _> =
-            self.seats.iter().map(|seat| (seat.agent.to_string(), seat.weight.into())).collect();
+        let weights: serde_json::Map<_, _> = self
+            .voters
+            .iter()
+            .map(|voter| (voter.agent.to_string(), voter.weight.into()))
+            .collect();
         RunResult {
             settled,
             summary: format!(
@@ -295,9 +297,9 @@ fn power_seven_tenths(x: u64) -> u64 {
 
 /// Cuts the greatest weight to the sum of all others, so that no participant has more than half of
 /// the total weight. A single participant keeps the full weight.
-fn cap(seats: &mut [WeightedVoter]) {
-    let all: u64 = seats.iter().map(|seat| seat.weight).sum();
-    let Some(greatest) = seats.iter_mut().max_by_key(|seat| seat.weight) else { return };
+fn cap(voters: &mut [WeightedVoter]) {
+    let all: u64 = voters.iter().map(|voter| voter.weight).sum();
+    let Some(greatest) = voters.iter_mut().max_by_key(|voter| voter.weight) else { return };
     let others = all - greatest.weight;
     if others > 0 && greatest.weight > others {
         greatest.basis.push_str(", cut to half of all");

@@ -116,13 +116,13 @@ fn latest_finished_sessions_are_retained() {
     let mut log = Log::default();
     let first = log.start(plan("vote", 1, &[]));
     log.hear(first, &[("a", ballot("approve"))]).unwrap();
-    for _ in 0..Sessions::KEPT {
+    for _ in 0..Sessions::MAX_ENDED {
         let vote = log.start(plan("vote", 1, &[]));
         log.hear(vote, &[("a", ballot("approve"))]).unwrap();
     }
 
     assert_eq!(log.value.get(first), None);
-    assert_eq!(log.value.iter_over().count(), Sessions::KEPT);
+    assert_eq!(log.value.iter_over().count(), Sessions::MAX_ENDED);
     assert_eq!(log.value.history().of(&name("a")).answered, 1_001);
 }
 

@@ -38,10 +38,10 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
             let agent = NAMES[throw(8)];
             let said = match throw(12) {
                 0 => ParticipantAnswer::Nothing(ParticipantFailure::Gone),
-                choice => heard(agent, &word(&log, session, choice)).said,
+                choice => heard(agent, &word(&log, session, choice)).answer,
             };
             let round = log.session(session).round.saturating_sub(u32::from(throw(6) == 0));
-            let heard = vec![ParticipantResponse { agent: name(agent), said }];
+            let heard = vec![ParticipantResponse { agent: name(agent), answer: said }];
             let hear = SessionCommand::Hear { session, round, heard };
             // Two stewards submit the same responses.
             drop(log.apply(STEWARD, hear.clone()));

@@ -52,11 +52,11 @@ fn command_with_a_duplicate_key_or_without_changes_is_refused() {
 
     let twice = log.add(changes(vec![lease(), lease()]));
     let nothing = log.add(changes(Vec::new()));
-    let many = log.add(changes(vec![lease(); Settings::CHANGES + 1]));
+    let many = log.add(changes(vec![lease(); Settings::MAX_CHANGES + 1]));
 
     assert_eq!(twice, Err(SettingsError::Duplicate { key: key("locks.lease") }));
     assert_eq!(nothing, Err(SettingsError::NoChanges));
-    assert_eq!(many, Err(SettingsError::Full { capacity: Settings::CHANGES }));
+    assert_eq!(many, Err(SettingsError::Full { capacity: Settings::MAX_CHANGES }));
 }
 
 /// A newer node set the key. This node keeps it without knowing its type.
@@ -170,10 +170,10 @@ fn history_is_bounded_and_pruned_versions_cannot_be_restored() {
 fn values_are_bounded_and_large_versions_shorten_the_history() {
     let mut log = Log::default();
     let batch = |from: usize, value: &str| {
-        let keys = (from..from + Settings::CHANGES).map(|number| format!("new.k{number}"));
+        let keys = (from..from + Settings::MAX_CHANGES).map(|number| format!("new.k{number}"));
         changes(keys.map(|key| change(SettingTarget::Cluster, &key, Some(value))).collect())
     };
-    for from in (0..Settings::CAPACITY).step_by(Settings::CHANGES) {
+    for from in (0..Settings::CAPACITY).step_by(Settings::MAX_CHANGES) {
         log.add(batch(from, "1")).unwrap();
     }
 
@@ -186,7 +186,7 @@ fn values_are_bounded_and_large_versions_shorten_the_history() {
 
     assert_eq!(full, Err(SettingsError::Full { capacity: Settings::CAPACITY }));
     let edits: usize = log.settings.versions().map(|version| version.edits.len()).sum();
-    assert!(edits <= Settings::EDITS, "{edits}");
+    assert!(edits <= Settings::MAX_EDITS, "{edits}");
 }
 
 #[test]

@@ -106,7 +106,7 @@ async fn prepare(node: &NodeHandle) -> Result<(), BenchError> {
     let issue = ledger::LedgerCommand::Issue { to: Account::Owner(node.id()), amount };
     let issued = node.market().propose(issue, None).await;
     issued.map_err(|error| refused("ledger.issue", &error))?;
-    let chosen = node.workload().choose(None, Some(StrategyKind::Auction)).await;
+    let chosen = node.task_client().choose(None, Some(StrategyKind::Auction)).await;
     chosen.map_err(|error| refused("balancer.set", &error))
 }
 
@@ -152,9 +152,9 @@ async fn paid(node: &NodeHandle) -> Result<BTreeMap<u64, (u32, Credits)>, BenchE
 }
 
 async fn all_done(node: &NodeHandle, tasks: Vec<NewTask>) -> Result<Vec<TaskView>, BenchError> {
-    let workload = node.workload();
-    let ids = workload.submit(tasks).await.map_err(|error| refused("task.submit", &error))?;
-    let ended = workload.wait(ids, PATIENCE).await;
+    let task_client = node.task_client();
+    let ids = task_client.submit(tasks).await.map_err(|error| refused("task.submit", &error))?;
+    let ended = task_client.wait(ids, PATIENCE).await;
     let ended = ended.map_err(|error| refused("task.wait", &error))?;
     match ended.tasks.iter().find(|task| task.state != TaskPhase::Done) {
         None => Ok(ended.tasks),

@@ -32,9 +32,9 @@ pub(super) async fn open_all(market: Market, host: Host, auction: u64) {
         let asked = unopened.iter().map(|one| reveal(&market, &host, auction, one));
         let offers: Vec<(Party, AuctionOffer)> =
             join_all(asked).await.into_iter().flatten().collect();
-        for offers in offers.chunks(AuctionCommand::MOST) {
-            let act = AuctionCommand::Offer { auction, offers: offers.to_vec() };
-            if let Err(error) = market.propose(act, None).await {
+        for offers in offers.chunks(AuctionCommand::MAX_OFFERS) {
+            let command = AuctionCommand::Offer { auction, offers: offers.to_vec() };
+            if let Err(error) = market.propose(command, None).await {
                 tracing::debug!(auction, %error, "bids are not opened yet");
             }
         }
@@ -125,16 +125,16 @@ mod tests {
         let seller = Party::Owner;
         let bidder = Party::Agent { name: name.clone(), epoch };
         let offers = vec![(bidder, AuctionOffer::Commit([7; 32]))];
-        let acts: [EconomicsCommand; 4] = [
+        let commands: [EconomicsCommand; 4] = [
             LedgerCommand::Issue { to, amount: Credits::ONE }.into(),
             AuctionCommand::Create { seller: seller.clone(), terms }.into(),
             AuctionCommand::Offer { auction: 1, offers }.into(),
             AuctionCommand::Close { auction: 1, seller }.into(),
         ];
         let mut economics = Economics::default();
-        for act in acts {
+        for command in commands {
             let origin = ProposalOrigin { number: 1, by: node, at: Wall(1), clock: 1 };
-            economics.apply(&origin, act, &mut Vec::new()).unwrap();
+            economics.apply(&origin, command, &mut Vec::new()).unwrap();
         }
 
         let count = |agents| {

@@ -88,8 +88,8 @@ impl BiddingAgents {
             let of = &view.qualification;
             let account = Account::Agent(agent.name.clone());
             let trading = TradingParty::Agent(agent.clone());
-            let able = of.capability.as_ref().is_none_or(|asked| trading.is_capable(asked));
-            account != view.seller && able && of.admits(&account)
+            let is_capable = of.capability.as_ref().is_none_or(|asked| trading.is_capable(asked));
+            account != view.seller && is_capable && of.admits(&account)
         };
         update_agents(&mut self.agents, host.residents().into_iter().filter(is_eligible));
         Some(view)
@@ -98,8 +98,9 @@ impl BiddingAgents {
     fn eligible_agents(&self, view: &AuctionView) -> Vec<AgentIdentity> {
         let leads = |name: &Name| view.leader == Some(Account::Agent(name.clone()));
         let asked = self.agents.iter();
-        let asked = asked.filter(|(name, seat)| seat.state == BiddingState::Bids && !leads(name));
-        asked.map(|(_, seat)| seat.agent.clone()).collect()
+        let asked =
+            asked.filter(|(name, bidder)| bidder.state == BiddingState::Bids && !leads(name));
+        asked.map(|(_, bidder)| bidder.agent.clone()).collect()
     }
 
     /// Asks the agents in parallel, and records their responses.
@@ -116,8 +117,8 @@ impl BiddingAgents {
         });
         let answers = join_all(asked).await;
         for (agent, answer) in agents.iter().zip(answers) {
-            let Some(seat) = self.agents.get_mut(&agent.name) else { continue };
-            seat.state = state_after(answer, view.min_bid);
+            let Some(bidder) = self.agents.get_mut(&agent.name) else { continue };
+            bidder.state = state_after(answer, view.min_bid);
         }
     }
 
@@ -126,19 +127,19 @@ impl BiddingAgents {
         if self.agents.is_empty() {
             return;
         }
-        let silent = self.agents.iter().filter(|(_, seat)| seat.state == BiddingState::Silent);
+        let silent = self.agents.iter().filter(|(_, bidder)| bidder.state == BiddingState::Silent);
         let silent = silent.map(|(name, _)| name.clone()).collect();
         let asked = u32::try_from(self.agents.len()).unwrap_or(u32::MAX);
-        let act = AuctionCommand::Asked { auction: self.auction, asked, silent };
-        self.is_recorded = self.market.propose(act, None).await.is_ok();
+        let command = AuctionCommand::Asked { auction: self.auction, asked, silent };
+        self.is_recorded = self.market.propose(command, None).await.is_ok();
     }
 
     /// Submits the pending offers, lowest bid first; returns `false` if a proposal failed.
     async fn offer(&mut self, view: &AuctionView) -> bool {
         let asks = self.price(view);
         let mut wanted: Vec<(Name, Party, AuctionOffer)> = Vec::new();
-        for (name, seat) in &self.agents {
-            let offer = match &seat.state {
+        for (name, bidder) in &self.agents {
+            let offer = match &bidder.state {
                 BiddingState::Wants(offer) => offer.clone(),
                 BiddingState::Limit(most) if asks.is_some_and(|price| price <= *most) => {
                     AuctionOffer::Accept(*most)
@@ -148,7 +149,7 @@ impl BiddingAgents {
                 | BiddingState::Done
                 | BiddingState::Silent => continue,
             };
-            let party = Party::Agent { name: name.clone(), epoch: seat.agent.epoch };
+            let party = Party::Agent { name: name.clone(), epoch: bidder.agent.epoch };
             wanted.push((name.clone(), party, offer));
         }
         wanted.sort_by_key(|(_, _, offer)| match offer {
@@ -157,10 +158,10 @@ impl BiddingAgents {
             AuctionOffer::Accept(most) => most.signed().saturating_neg(),
             AuctionOffer::Commit(_) | AuctionOffer::Reveal { .. } => 0,
         });
-        for chunk in wanted.chunks(AuctionCommand::MOST) {
+        for chunk in wanted.chunks(AuctionCommand::MAX_OFFERS) {
             let offers = chunk.iter().map(|(_, party, offer)| (party.clone(), offer.clone()));
-            let act = AuctionCommand::Offer { auction: self.auction, offers: offers.collect() };
-            match self.market.propose(act, None).await {
+            let command = AuctionCommand::Offer { auction: self.auction, offers: offers.collect() };
+            match self.market.propose(command, None).await {
                 Ok(EconomicsResponse::Auction(auction::AuctionResponse::Offered(results))) => {
                     self.record_results(chunk, results);
                 }
@@ -180,15 +181,15 @@ impl BiddingAgents {
         results: Vec<Result<OfferTaken, AuctionError>>,
     ) {
         for ((name, _, _), result) in offers.iter().zip(results) {
-            let Some(seat) = self.agents.get_mut(name) else { continue };
-            seat.state = match result {
+            let Some(bidder) = self.agents.get_mut(name) else { continue };
+            bidder.state = match result {
                 Ok(OfferTaken::Leads { .. })
                 | Err(AuctionError::TooLow { .. } | AuctionError::AlreadyLeading { .. }) => {
                     BiddingState::Bids
                 }
                 // The agent has spent the credits elsewhere: ask for a new bid.
-                Err(AuctionError::Ledger(_)) if seat.unpaid < UNPAID => {
-                    seat.unpaid += 1;
+                Err(AuctionError::Ledger(_)) if bidder.unpaid < UNPAID => {
+                    bidder.unpaid += 1;
                     BiddingState::Bids
                 }
                 // The price of the log entry was higher than the local estimate, and keeps falling.
@@ -209,7 +210,8 @@ impl BiddingAgents {
 
     /// Waits until the auction or a price may have changed.
     async fn wait_for_change(&self, moved: &mut watch::Receiver<u64>) {
-        let limits = self.agents.values().any(|seat| matches!(seat.state, BiddingState::Limit(_)));
+        let limits =
+            self.agents.values().any(|bidder| matches!(bidder.state, BiddingState::Limit(_)));
         let price = async { if limits { sleep(CHECK_INTERVAL).await } else { pending().await } };
         tokio::select! {
             changed = moved.changed() => if changed.is_err() { sleep(RETRY).await },
@@ -245,7 +247,7 @@ fn update_agents(
     let mut before = std::mem::take(agents);
     for agent in here {
         // A new instance is asked again.
-        let known = before.remove(&agent.name).filter(|seat| seat.agent.epoch == agent.epoch);
+        let known = before.remove(&agent.name).filter(|bidder| bidder.agent.epoch == agent.epoch);
         let name = agent.name.clone();
         let new = || BiddingAgent { agent, state: BiddingState::Bids, unpaid: 0 };
         agents.insert(name, known.unwrap_or_else(new));
@@ -279,11 +281,11 @@ mod tests {
         };
         let mut agents = BTreeMap::new();
         update_agents(&mut agents, [agent("gone", 1), agent("new", 1), agent("same", 1)]);
-        agents.values_mut().for_each(|seat| seat.state = BiddingState::Done);
+        agents.values_mut().for_each(|bidder| bidder.state = BiddingState::Done);
 
         update_agents(&mut agents, [agent("new", 2), agent("same", 1)]);
 
-        let states: Vec<&BiddingState> = agents.values().map(|seat| &seat.state).collect();
+        let states: Vec<&BiddingState> = agents.values().map(|bidder| &bidder.state).collect();
         assert_eq!(states, [&BiddingState::Bids, &BiddingState::Done]);
     }
 }

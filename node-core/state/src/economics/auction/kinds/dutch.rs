@@ -74,19 +74,19 @@ impl Mechanism for Dutch {
 
     fn apply_offer(
         &mut self,
-        room: &mut AuctionLedger<'_>,
+        ledger: &mut AuctionLedger<'_>,
         bidder: &Account,
         offer: &AuctionOffer,
     ) -> Result<(OfferTaken, Option<AuctionOutcome>), AuctionError> {
         let AuctionOffer::Accept(max) = offer else { return Err(KIND.refuses(offer)) };
-        let price = self.price(room.clock());
+        let price = self.price(ledger.clock());
         if *max < price {
             return Err(AuctionError::PriceAbove { price });
         }
-        let hold = room.hold(bidder, price)?;
-        self.taken = Some((bidder.clone(), price, room.clock()));
+        let hold = ledger.hold(bidder, price)?;
+        self.taken = Some((bidder.clone(), price, ledger.clock()));
         let mut outcome = AuctionOutcome::default();
-        room.sell(&mut outcome, hold, price, price);
+        ledger.sell(&mut outcome, hold, price, price);
         Ok((OfferTaken::Won { price }, Some(outcome)))
     }
 
@@ -98,11 +98,11 @@ impl Mechanism for Dutch {
         self.closes
     }
 
-    fn end_phase(&mut self, _room: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
+    fn end_phase(&mut self, _ledger: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
         Some(AuctionOutcome::default())
     }
 
-    fn refund(&mut self, _room: &mut AuctionLedger<'_>) -> AuctionOutcome {
+    fn refund(&mut self, _ledger: &mut AuctionLedger<'_>) -> AuctionOutcome {
         AuctionOutcome::default()
     }
 

@@ -58,7 +58,7 @@ struct Rung {
 
 impl English {
     /// Number of bids kept for display: some screens.
-    const RUNGS: usize = 200;
+    const MAX_DISPLAYED_BIDS: usize = 200;
 
     fn minimum_bid(&self) -> Credits {
         let next = |last: &Rung| last.amount.checked_add(self.increment).unwrap_or(Credits::MAX);
@@ -76,7 +76,7 @@ impl English {
 
     fn add_bid(&mut self, rung: Rung) {
         self.bids = self.bids.saturating_add(1);
-        if self.rungs.len() == Self::RUNGS {
+        if self.rungs.len() == Self::MAX_DISPLAYED_BIDS {
             self.rungs.pop_front();
         }
         let moved = rung.at.saturating_add(self.extension);
@@ -121,7 +121,7 @@ impl Mechanism for English {
 
     fn apply_offer(
         &mut self,
-        room: &mut AuctionLedger<'_>,
+        ledger: &mut AuctionLedger<'_>,
         bidder: &Account,
         offer: &AuctionOffer,
     ) -> Result<(OfferTaken, Option<AuctionOutcome>), AuctionError> {
@@ -134,13 +134,13 @@ impl Mechanism for English {
         }
         let buys = !self.buy_now.is_zero() && *amount >= self.buy_now;
         let amount = if buys { self.buy_now.max(self.minimum_bid()) } else { *amount };
-        let hold = room.hold(bidder, amount)?;
+        let hold = ledger.hold(bidder, amount)?;
         if let Some(outbid) = self.hold.replace(hold) {
-            room.release(outbid);
+            ledger.release(outbid);
         }
-        self.add_bid(Rung { bidder: bidder.clone(), amount, at: room.clock() });
+        self.add_bid(Rung { bidder: bidder.clone(), amount, at: ledger.clock() });
         if buys {
-            return Ok((OfferTaken::Won { price: amount }, self.end_phase(room)));
+            return Ok((OfferTaken::Won { price: amount }, self.end_phase(ledger)));
         }
         Ok((OfferTaken::Leads { closes: self.closes }, None))
     }
@@ -153,19 +153,19 @@ impl Mechanism for English {
         self.closes
     }
 
-    fn end_phase(&mut self, room: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
+    fn end_phase(&mut self, ledger: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
         let mut outcome = AuctionOutcome::default();
         if let (Some(hold), Some(best)) = (self.hold.take(), self.rungs.back()) {
-            room.sell(&mut outcome, hold, best.amount, best.amount);
+            ledger.sell(&mut outcome, hold, best.amount, best.amount);
             self.sold = true;
         }
         Some(outcome)
     }
 
-    fn refund(&mut self, room: &mut AuctionLedger<'_>) -> AuctionOutcome {
+    fn refund(&mut self, ledger: &mut AuctionLedger<'_>) -> AuctionOutcome {
         let mut outcome = AuctionOutcome::default();
         if let Some(hold) = self.hold.take() {
-            room.refund(&mut outcome, hold);
+            ledger.refund(&mut outcome, hold);
         }
         outcome
     }

@@ -87,14 +87,14 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
 
     fn apply_offer(
         &mut self,
-        room: &mut AuctionLedger<'_>,
+        ledger: &mut AuctionLedger<'_>,
         bidder: &Account,
         offer: &AuctionOffer,
     ) -> Result<(OfferTaken, Option<AuctionOutcome>), AuctionError> {
         let taken = match offer {
-            AuctionOffer::Commit(commitment) => self.0.commit(room, bidder, *commitment)?,
+            AuctionOffer::Commit(commitment) => self.0.commit(ledger, bidder, *commitment)?,
             AuctionOffer::Reveal { amount, nonce } => {
-                self.0.reveal(room, bidder, *amount, nonce)?
+                self.0.reveal(ledger, bidder, *amount, nonce)?
             }
             AuctionOffer::Bid(_) | AuctionOffer::Accept(_) => return Err(P::KIND.refuses(offer)),
         };
@@ -116,22 +116,22 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
         if done { 0 } else { self.0.closes }
     }
 
-    fn end_phase(&mut self, room: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
+    fn end_phase(&mut self, ledger: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
         if self.0.revealing || self.0.envelopes.is_empty() {
-            return Some(self.0.settle(room, P::price));
+            return Some(self.0.settle(ledger, P::price));
         }
         self.0.revealing = true;
-        self.0.closes = room.clock().saturating_add(self.0.reveal);
+        self.0.closes = ledger.clock().saturating_add(self.0.reveal);
         None
     }
 
-    fn refund(&mut self, room: &mut AuctionLedger<'_>) -> AuctionOutcome {
+    fn refund(&mut self, ledger: &mut AuctionLedger<'_>) -> AuctionOutcome {
         let mut outcome = AuctionOutcome::default();
         for envelope in &mut self.0.envelopes {
             if let SealedCommitment::Closed { hold } | SealedCommitment::Open { hold, .. } =
                 envelope.seal
             {
-                room.refund(&mut outcome, hold);
+                ledger.refund(&mut outcome, hold);
                 envelope.seal = SealedCommitment::Returned;
             }
         }
@@ -215,12 +215,12 @@ impl Sealed {
 
     fn commit(
         &mut self,
-        room: &mut AuctionLedger<'_>,
+        ledger: &mut AuctionLedger<'_>,
         bidder: &Account,
         commitment: [u8; 32],
     ) -> Result<OfferTaken, AuctionError> {
         if self.revealing {
-            return Err(AuctionError::PhaseEnded { auction: room.auction() });
+            return Err(AuctionError::PhaseEnded { auction: ledger.auction() });
         }
         if self.places.contains_key(bidder) {
             return Err(AuctionError::AlreadyCommitted { account: bidder.clone() });
@@ -228,11 +228,11 @@ impl Sealed {
         if self.envelopes.len() >= Self::CAPACITY {
             return Err(AuctionError::Full { capacity: Self::CAPACITY });
         }
-        let deposit = tenth(room.balance(bidder));
-        let hold = room.hold(bidder, deposit)?;
+        let deposit = tenth(ledger.balance(bidder));
+        let hold = ledger.hold(bidder, deposit)?;
         self.places.insert(bidder.clone(), self.envelopes.len());
         let bidder = bidder.clone();
-        let at = room.clock();
+        let at = ledger.clock();
         self.envelopes.push(Envelope {
             bidder,
             commitment,
@@ -244,14 +244,14 @@ impl Sealed {
 
     fn reveal(
         &mut self,
-        room: &mut AuctionLedger<'_>,
+        ledger: &mut AuctionLedger<'_>,
         bidder: &Account,
         amount: Credits,
         nonce: &[u8; 32],
     ) -> Result<OfferTaken, AuctionError> {
         let account = || bidder.clone();
         if !self.revealing {
-            return Err(AuctionError::RevealNotStarted { auction: room.auction() });
+            return Err(AuctionError::RevealNotStarted { auction: ledger.auction() });
         }
         let place = self.places.get(bidder);
         let Some(envelope) = place.and_then(|place| self.envelopes.get_mut(*place)) else {
@@ -260,12 +260,12 @@ impl Sealed {
         let SealedCommitment::Closed { hold } = envelope.seal else {
             return Err(AuctionError::AlreadyRevealed { account: account() });
         };
-        let said = commitment(room.auction(), bidder, amount, nonce);
-        if said != envelope.commitment || amount.is_zero() {
+        let revealed = commitment(ledger.auction(), bidder, amount, nonce);
+        if revealed != envelope.commitment || amount.is_zero() {
             return Err(AuctionError::RevealMismatch { account: account() });
         }
-        room.can_pay(hold, amount)?;
-        let deposit = room.held_credits(hold);
+        ledger.can_pay(hold, amount)?;
+        let deposit = ledger.held_credits(hold);
         if tenth(amount) > deposit {
             return Err(AuctionError::DepositTooLow { deposit, amount });
         }
@@ -274,12 +274,12 @@ impl Sealed {
     }
 
     /// Settles the auction: the highest bid wins, and the earliest commitment breaks ties.
-    fn settle(&mut self, room: &mut AuctionLedger<'_>, price: PriceFunction) -> AuctionOutcome {
+    fn settle(&mut self, ledger: &mut AuctionLedger<'_>, price: PriceFunction) -> AuctionOutcome {
         let mut outcome = AuctionOutcome::default();
         let open = |(place, envelope): (usize, &Envelope)| match envelope.seal {
             // The bidder may have spent the credits since the reveal.
             SealedCommitment::Open { amount, hold } => {
-                room.can_pay(hold, amount).ok().map(|()| (place, amount))
+                ledger.can_pay(hold, amount).ok().map(|()| (place, amount))
             }
             SealedCommitment::Closed { .. }
             | SealedCommitment::Below { .. }
@@ -300,18 +300,18 @@ impl Sealed {
             match envelope.seal {
                 SealedCommitment::Open { amount, hold } if Some(place) == best => {
                     let price = price(amount, next, self.reserve);
-                    let hold = room.replace_hold(hold, amount);
-                    room.sell(&mut outcome, hold, amount, price);
+                    let hold = ledger.replace_hold(hold, amount);
+                    ledger.sell(&mut outcome, hold, amount, price);
                     envelope.seal = SealedCommitment::Done { amount, won: true };
                 }
                 SealedCommitment::Open { amount, hold } if paid.contains(&place) => {
-                    room.refund(&mut outcome, hold);
+                    ledger.refund(&mut outcome, hold);
                     let below = amount < self.reserve;
                     let done = SealedCommitment::Done { amount, won: false };
                     envelope.seal = if below { SealedCommitment::Below { amount } } else { done };
                 }
                 SealedCommitment::Open { hold, .. } | SealedCommitment::Closed { hold } => {
-                    room.forfeit(&mut outcome, hold, fee);
+                    ledger.forfeit(&mut outcome, hold, fee);
                     envelope.seal = SealedCommitment::Forfeited;
                 }
                 SealedCommitment::Below { .. }
