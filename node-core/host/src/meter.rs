@@ -10,7 +10,7 @@ use std::{
 
 use bytes::Bytes;
 use covey_core::monitor::{Histogram, bucket_of};
-use covey_types::agent::is_callers_mistake;
+use covey_types::{DurationExt as _, agent::is_callers_mistake};
 
 use super::{call::LocalCallError, methods::MethodMeter};
 
@@ -82,7 +82,7 @@ impl InstanceMeter {
     }
 
     fn answer(&self, took: Duration) {
-        let ns = u64::try_from(took.as_nanos()).unwrap_or(u64::MAX);
+        let ns = took.saturating_nanos();
         self.sum.fetch_add(ns, Ordering::Relaxed);
         let buckets = self
             .buckets

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_core::monitor::Histogram;
+use covey_types::DurationExt as _;
 use parking_lot::Mutex;
 
 /// Calls of one method since the start of the instance.
@@ -40,7 +41,7 @@ impl MethodMeter {
         counts.calls += 1;
         counts.failed += u64::from(is_failed);
         if let Some(took) = answered {
-            counts.latency.record(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX));
+            counts.latency.record(took.saturating_nanos());
         }
     }
 

@@ -7,6 +7,7 @@ use std::{
 };
 
 use covey_state::guard::{Bucket, Quota};
+use covey_types::DurationExt as _;
 
 use super::limits::{RATED_ADDRESSES, REQUESTS_IN_TOTAL, REQUESTS_PER_ADDRESS};
 
@@ -29,7 +30,7 @@ impl RequestRates {
     /// Takes a token for a request from `address`; returns `false` beyond the rates.
     pub(super) fn take(&mut self, address: IpAddr, now: Instant) -> bool {
         let passed = now.saturating_duration_since(self.start);
-        let now = u64::try_from(passed.as_nanos()).unwrap_or(u64::MAX);
+        let now = passed.saturating_nanos();
         if self.addresses.len() >= RATED_ADDRESSES && !self.addresses.contains_key(&address) {
             self.addresses.retain(|_, bucket| !bucket.is_full(now));
             if self.addresses.len() >= RATED_ADDRESSES {

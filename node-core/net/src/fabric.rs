@@ -22,7 +22,7 @@ pub(super) use dials::failure_of;
 use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
 use covey_core::{Input, message::Publication, outbox::DialFailure};
-use covey_types::{ContentId, NodeId};
+use covey_types::{ContentId, DurationExt as _, NodeId};
 use futures::StreamExt as _;
 use libp2p::{
     Multiaddr, PeerId, Swarm,
@@ -443,7 +443,7 @@ impl Fabric {
         let buckets = self.swarm.behaviour_mut().routing.kbuckets();
         let known = buckets.map(|bucket| bucket.num_entries()).sum::<usize>();
         let found = u32::try_from(known).unwrap_or(u32::MAX);
-        let ago = |at: Instant| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let ago = |at: Instant| at.elapsed().saturating_millis();
         let report = SourceReport {
             kind: SourceKind::Routing,
             target: String::new(),

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use covey_types::{Instant, Now, Wall};
+use covey_types::{DurationExt as _, Instant, Now, Wall};
 
 /// Clock of a node: microseconds since its start, and the wall clock.
 #[derive(Clone, Copy, Debug)]
@@ -46,7 +46,7 @@ pub fn wall() -> Wall {
 #[must_use]
 pub fn wall_micros() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
+    since.saturating_micros()
 }
 
 /// Returns the time since boot, including sleep; identical in all processes of the machine.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use covey_types::DurationExt as _;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -80,7 +81,7 @@ impl IdleTime {
 }
 
 fn nanos(time: Duration) -> u64 {
-    u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
+    time.saturating_nanos()
 }
 
 #[cfg(test)]

@@ -30,7 +30,9 @@ use covey_state::{
     schedules::ScheduleCommand,
     workflows::WorkflowCommand,
 };
-use covey_types::{ClusterId, Name, NodeId, certificate::Role, event::EventRecord};
+use covey_types::{
+    ClusterId, DurationExt as _, Name, NodeId, certificate::Role, event::EventRecord,
+};
 use openraft::{Config, ServerState, SnapshotPolicy};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::{sync::watch, time::Instant};
@@ -231,14 +233,13 @@ impl RaftGroup {
     }
 
     pub(super) fn config() -> Config {
-        let ms = |span: Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
         Config {
             cluster_name: "covey".to_owned(),
-            heartbeat_interval: ms(Self::HEARTBEAT),
+            heartbeat_interval: Self::HEARTBEAT.saturating_millis(),
             // openraft derives these two times from the range; `election` has the timer.
-            election_timeout_min: ms(Self::VOTE_TIMEOUT),
-            election_timeout_max: ms(Self::LEADER_LEASE),
-            install_snapshot_timeout: ms(Self::SNAPSHOT_TIMEOUT),
+            election_timeout_min: Self::VOTE_TIMEOUT.saturating_millis(),
+            election_timeout_max: Self::LEADER_LEASE.saturating_millis(),
+            install_snapshot_timeout: Self::SNAPSHOT_TIMEOUT.saturating_millis(),
             snapshot_policy: SnapshotPolicy::LogsSinceLast(Self::SNAPSHOT_AFTER),
             max_in_snapshot_log_to_keep: Self::LOG_KEPT,
             // Sixteen entries of the greatest length stay below the longest message of the fabric,

@@ -36,4 +36,4 @@ pub use content::ContentId;
 pub use credits::Credits;
 pub use ids::{ClusterId, Epoch, Incarnation, Name, NodeId, Ticket};
 pub use short_name::ShortName;
-pub use time::{Instant, Now, Wall};
+pub use time::{DurationExt, Instant, Now, Wall};

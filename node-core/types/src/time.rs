@@ -7,6 +7,30 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
+/// Conversions of a [`Duration`] to `u64` that saturate at [`u64::MAX`].
+pub trait DurationExt {
+    /// Returns the whole milliseconds.
+    fn saturating_millis(self) -> u64;
+    /// Returns the whole microseconds.
+    fn saturating_micros(self) -> u64;
+    /// Returns the nanoseconds; saturates after 584 years.
+    fn saturating_nanos(self) -> u64;
+}
+
+impl DurationExt for Duration {
+    fn saturating_millis(self) -> u64 {
+        self.as_millis().try_into().unwrap_or(u64::MAX)
+    }
+
+    fn saturating_micros(self) -> u64 {
+        self.as_micros().try_into().unwrap_or(u64::MAX)
+    }
+
+    fn saturating_nanos(self) -> u64 {
+        self.as_nanos().try_into().unwrap_or(u64::MAX)
+    }
+}
+
 /// Monotonic time in microseconds since the start of the node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant(pub u64);
@@ -21,7 +45,7 @@ impl Instant {
     /// Returns the time `span` earlier; saturates at zero.
     #[must_use]
     pub fn ago(self, span: Duration) -> Self {
-        Self(self.0.saturating_sub(u64::try_from(span.as_micros()).unwrap_or(u64::MAX)))
+        Self(self.0.saturating_sub(span.saturating_micros()))
     }
 }
 
@@ -29,7 +53,7 @@ impl Add<Duration> for Instant {
     type Output = Self;
 
     fn add(self, span: Duration) -> Self {
-        Self(self.0.saturating_add(u64::try_from(span.as_micros()).unwrap_or(u64::MAX)))
+        Self(self.0.saturating_add(span.saturating_micros()))
     }
 }
 
@@ -77,7 +101,7 @@ impl Add<Duration> for Wall {
     type Output = Self;
 
     fn add(self, span: Duration) -> Self {
-        Self(self.0.saturating_add(u64::try_from(span.as_millis()).unwrap_or(u64::MAX)))
+        Self(self.0.saturating_add(span.saturating_millis()))
     }
 }
 

@@ -18,6 +18,7 @@ use std::{
 
 use bytes::Bytes;
 use covey_os::descriptors;
+use covey_types::DurationExt as _;
 use futures::{StreamExt as _, stream};
 use http_body_util::{BodyExt as _, Full, StreamBody, combinators::UnsyncBoxBody};
 use hyper::{
@@ -161,7 +162,7 @@ impl WaitingRequest {
 
 impl Drop for WaitingRequest {
     fn drop(&mut self) {
-        let now = u64::try_from(shared_now().as_nanos()).unwrap_or(u64::MAX);
+        let now = shared_now().saturating_nanos();
         LAST_END.store(now, Ordering::SeqCst);
     }
 }

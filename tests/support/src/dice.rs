@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use covey_types::DurationExt as _;
 use rand_chacha::{
     ChaCha8Rng,
     rand_core::{Rng as _, SeedableRng as _},
@@ -78,5 +79,5 @@ impl Dice {
 }
 
 pub(crate) fn micros(duration: Duration) -> u64 {
-    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
+    duration.saturating_micros()
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use covey_types::{
+    DurationExt as _,
     ids::NodeId,
     time::{Instant, Now, Wall},
 };
@@ -82,7 +83,7 @@ impl Schedule {
             return None;
         }
         self.busy = true;
-        let age = u64::try_from(self.retention.age.as_millis()).unwrap_or(u64::MAX);
+        let age = self.retention.age.saturating_millis();
         self.trusted = Now { wall: self.trusted_time(now), ..now };
         let before = Wall(self.trusted.wall.min(now.wall).0.saturating_sub(age));
         Some(Expiry { before, bytes: self.retention.bytes, own: (me, last) })

@@ -9,6 +9,7 @@ use std::{
 };
 
 use covey_types::{
+    DurationExt as _,
     ids::NodeId,
     limits::SILENCE_TIMEOUT,
     time::{Instant, Now},
@@ -228,7 +229,7 @@ impl SyncSessions {
     pub(super) fn on_busy(&mut self, now: Now, peer: NodeId, out: &mut Outbox) {
         self.end(peer);
         let longest = Self::PAUSE + self.timeout().saturating_sub(Self::TIMEOUT);
-        let longest = u64::try_from(longest.as_micros()).unwrap_or(u64::MAX);
+        let longest = longest.saturating_micros();
         self.pause_until = now.at + Duration::from_micros(out.random_below(longest));
     }
 

@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
+    DurationExt as _,
     event::{EventKind, PlanPhase},
     ids::NodeId,
     time::Wall,
@@ -78,7 +79,7 @@ impl Migration {
             let value = format!("{} s", deadline.as_secs());
             return Err(CommandError::Invalid { field: "deadline", value });
         }
-        let span = u64::try_from(deadline.as_millis()).unwrap_or(u64::MAX);
+        let span = deadline.saturating_millis();
         let until = Wall(view.now.wall.0.saturating_add(span));
         schedule(node, Scheduling { cordoned: true, drain_until: Some(until) }, out);
         out.internal_event(InternalEvent::Event(
@@ -152,7 +153,7 @@ impl Migration {
                     id: out.random_below(u64::MAX - 1) + 1,
                     moves,
                     started: now,
-                    interval_ms: u64::try_from(interval.as_millis()).unwrap_or(u64::MAX),
+                    interval_ms: interval.saturating_millis(),
                     phase: PlanPhase::Running,
                     paused: None,
                 }

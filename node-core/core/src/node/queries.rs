@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use covey_types::{
+    DurationExt as _,
     agent::{
         AgentPhase, AgentSpec, DataSetId, DataStart, Intent, Program, Runtime, SnapshotFiles,
         SpecFile,
@@ -350,7 +351,7 @@ impl Node {
             ports: spec.ports.clone(),
             capabilities: spec.capabilities.clone(),
             restart: spec.restart,
-            stop_ms: u64::try_from(spec.stop_grace().as_millis()).unwrap_or(u64::MAX),
+            stop_ms: spec.stop_grace().saturating_millis(),
             should_run: intent.run,
             phase: status.map(|status| status.phase).or(failed_at.map(|_| AgentPhase::Failed)),
             since: status.map(|status| status.since).or(failed_at),

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
+    DurationExt as _,
     certificate::Certificate,
     ids::NodeId,
     node_summary::RequestView,
@@ -227,5 +228,5 @@ impl JoinRequests {
 
 /// Returns the wall-clock time `span` after `wall`.
 pub(super) fn later(wall: Wall, span: Duration) -> Wall {
-    Wall(wall.0.saturating_add(u64::try_from(span.as_millis()).unwrap_or(u64::MAX)))
+    Wall(wall.0.saturating_add(span.saturating_millis()))
 }

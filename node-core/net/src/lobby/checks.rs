@@ -10,7 +10,7 @@ use std::{
 };
 
 use covey_os::{clock, task::TaskSet};
-use covey_types::{NodeId, Wall, wire};
+use covey_types::{DurationExt as _, NodeId, Wall, wire};
 use libp2p::{
     PeerId, StreamProtocol,
     request_response::{Event, Message, OutboundFailure, OutboundRequestId, ResponseChannel},
@@ -393,7 +393,7 @@ async fn probe_port(mut at: SocketAddr, port: u16) -> ProbeResult {
 }
 
 fn millis(time: Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+    time.saturating_millis()
 }
 
 #[cfg(test)]

@@ -2,6 +2,8 @@
 
 use std::{sync::Arc, time::Instant};
 
+use covey_types::DurationExt as _;
+
 use super::{
     Lobby,
     targets::{SearchPlace, Target},
@@ -128,7 +130,7 @@ fn source_report(kind: SourceKind, target: &str, state: SourceState) -> SourceRe
 }
 
 fn ago(at: Option<Instant>) -> Option<u64> {
-    at.map(|at| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX))
+    at.map(|at| at.elapsed().saturating_millis())
 }
 
 fn count(number: usize) -> u32 {

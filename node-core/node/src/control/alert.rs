@@ -11,7 +11,7 @@ use covey_core::{
 };
 use covey_os::clock;
 use covey_types::{
-    Wall,
+    DurationExt as _, Wall,
     alert::{AlertRule, MetricSubject, Severity, Subject},
     event::{EventKind, EventRecord},
 };
@@ -133,7 +133,6 @@ pub(super) async fn list(control: &Control, _: ListAlerts) -> ApiResult<Vec<Aler
 
 pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec<AlertRuleRow>> {
     let values = control.node.settings().values();
-    let millis = |span: std::time::Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
     let row = |rule: AlertRule| {
         let band = AlertThresholds::of(rule, &values);
         let subject_kind = rule.of()?;
@@ -149,8 +148,8 @@ pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec
             severity: rule.severity(),
             raise: band.map(|band| band.raise),
             clear: band.map(|band| band.clear),
-            raise_after_ms: millis(raise_after),
-            clear_after_ms: band.map_or(0, |band| millis(band.clear_after)),
+            raise_after_ms: raise_after.saturating_millis(),
+            clear_after_ms: band.map_or(0, |band| band.clear_after.saturating_millis()),
             enabled: lost || band.is_some(),
             setting: (rule != AlertRule::NoQuorum).then(|| format!("alerts.{}", rule.name())),
             definition: None,
@@ -164,8 +163,8 @@ pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec
         severity: AlertRule::Own(rule.name).severity(),
         raise: Some(rule.limit),
         clear: Some(rule.clear_limit(values.alert_margin)),
-        raise_after_ms: millis(rule.after),
-        clear_after_ms: millis(values.alert_clear_after),
+        raise_after_ms: rule.after.saturating_millis(),
+        clear_after_ms: values.alert_clear_after.saturating_millis(),
         enabled: rule.metric().is_some(),
         setting: Some("alerts.rules".to_owned()),
         definition: Some(rule.to_string()),

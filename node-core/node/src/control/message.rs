@@ -5,7 +5,7 @@ mod topic;
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use covey_types::{Name, NodeId, agent::is_reserved, trace::TraceContext};
+use covey_types::{DurationExt as _, Name, NodeId, agent::is_reserved, trace::TraceContext};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -277,5 +277,5 @@ fn json(value: &serde_json::Value) -> Bytes {
 }
 
 fn micros(took: Duration) -> u64 {
-    u64::try_from(took.as_micros()).unwrap_or(u64::MAX)
+    took.saturating_micros()
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_core::{Command, CommandOutcome, problems::Operation};
 use covey_os::clock;
-use covey_types::{NodeId, Wall, certificate::Role};
+use covey_types::{DurationExt as _, NodeId, Wall, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -182,7 +182,7 @@ pub(super) async fn invite(control: &Control, request: Invite) -> ApiResult<Invi
     let CommandOutcome::Invite { secret, id } = done else { return Err(unexpected(&done)) };
     let addresses = addresses.iter().map(|address| typed(address)).collect();
     let link = InviteLink { host: control.node.id(), secret, addresses }.to_string();
-    let ttl_ms = u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX);
+    let ttl_ms = ttl.saturating_millis();
     Ok(InviteCreated { role, link, id, expires: Wall(made.0.saturating_add(ttl_ms)) })
 }
 

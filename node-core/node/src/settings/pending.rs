@@ -7,7 +7,7 @@ use covey_state::{
     request_key::IdempotencyKey,
     settings::{SettingChange, SettingTarget, SettingsCommand, SettingsError, public_value},
 };
-use covey_types::Wall;
+use covey_types::{DurationExt as _, Wall};
 use serde::{Deserialize, Serialize};
 
 use super::{LocalSettingsError, PendingView};
@@ -41,7 +41,7 @@ impl PendingChange {
         now: Wall,
     ) -> Result<Self, EntropyError> {
         let id = covey_types::ids::hex(&entropy::bytes::<8>()?);
-        let age = u64::try_from(Self::MAX_AGE.as_millis()).unwrap_or(u64::MAX);
+        let age = Self::MAX_AGE.saturating_millis();
         let expires = Wall(now.0.saturating_add(age));
         Ok(Self { id, command, requested: now, expires, handed_on: false, key })
     }

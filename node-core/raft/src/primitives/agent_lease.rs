@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_state::coordination::ActiveLease;
 use covey_types::{
-    Name, NodeId,
+    DurationExt as _, Name, NodeId,
     lease::{LockKey, LockKind},
 };
 use serde::{Deserialize, Serialize};
@@ -46,5 +46,5 @@ impl Primitives {
 }
 
 fn millis(span: Duration) -> u64 {
-    u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
+    span.saturating_millis()
 }

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
+    DurationExt as _,
     ids::{Name, NodeId},
     lease::{LeaseHolder, LockKey, LockKind},
 };
@@ -54,8 +55,10 @@ impl LeaseTable {
     ) -> CoordinationResult {
         let (min, max) = LockState::LEASE;
         if !(min..=max).contains(&lease) {
-            let ms = |span: Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
-            return Err(CoordinationError::LeaseDuration { min_ms: ms(min), max_ms: ms(max) });
+            return Err(CoordinationError::LeaseDuration {
+                min_ms: min.saturating_millis(),
+                max_ms: max.saturating_millis(),
+            });
         }
         let max = if lock.kind == LockKind::Semaphore { LockState::MAX_PERMITS } else { 1 };
         if !(1..=max).contains(&permits) {

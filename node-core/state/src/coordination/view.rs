@@ -1,6 +1,7 @@
 //! API views of the coordination primitives.
 
 use covey_types::{
+    DurationExt as _,
     event::BarrierOutcome,
     ids::{Name, NodeId},
     lease::{LeaseHolder, LockKey},
@@ -135,11 +136,10 @@ impl LockView {
     /// Creates the view of a lock.
     #[must_use]
     pub fn new(lock: &LockKey, lock_state: &LockState) -> Self {
-        let ms = |span: std::time::Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
         let leases = lock_state.leases.iter().map(|lease| LeaseView {
             holder: lease.holder.clone(),
             token: lease.token,
-            lease_ms: ms(lease.lease),
+            lease_ms: lease.lease.saturating_millis(),
         });
         Self {
             lock: lock.clone(),

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use covey_types::DurationExt as _;
 use serde::{Deserialize, Serialize};
 
 /// Rate limit with a burst.
@@ -27,14 +28,14 @@ impl Quota {
     /// Returns the time per token in nanoseconds, rounded up to never exceed the rate.
     #[must_use]
     pub fn interval(&self) -> u64 {
-        let per = u64::try_from(self.per.as_nanos()).unwrap_or(u64::MAX);
+        let per = self.per.saturating_nanos();
         per.div_ceil(u64::from(self.count.max(1))).max(1)
     }
 
     /// Returns the number of tokens refilled within `span`; at least one.
     #[must_use]
     pub fn refilled_within(&self, span: Duration) -> u32 {
-        let span = u64::try_from(span.as_nanos()).unwrap_or(u64::MAX);
+        let span = span.saturating_nanos();
         u32::try_from(span / self.interval()).unwrap_or(u32::MAX).max(1)
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_types::time::Instant;
+use covey_types::{DurationExt as _, time::Instant};
 
 /// Successful and failed calls in a window that slides in [`SLOTS`] steps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl CallWindow {
 
     /// Returns the step of `now`. A changed window length clears the counter.
     fn advance(&mut self, now: Instant, window: Duration) -> u64 {
-        let step = u64::try_from(window.as_micros()).unwrap_or(u64::MAX) / SLOTS as u64;
+        let step = window.saturating_micros() / SLOTS as u64;
         let step = step.max(1);
         if step != self.step {
             *self = Self { step, ..Self::default() };

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use covey_types::DurationExt as _;
+
 /// Units in milliseconds, largest first.
 const UNITS: [(&str, u64); 5] =
     [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1)];
@@ -18,7 +20,7 @@ pub fn parse_span(text: &str) -> Option<Duration> {
 /// Formats a duration in the largest unit that divides it, to the millisecond.
 #[must_use]
 pub fn write_span(span: Duration) -> String {
-    let ms = u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
+    let ms = span.saturating_millis();
     let whole = |(_, unit): &&(&str, u64)| ms >= *unit && ms.is_multiple_of(*unit);
     let (name, unit) = UNITS.iter().find(whole).unwrap_or(&("ms", 1));
     format!("{}{name}", ms / unit)

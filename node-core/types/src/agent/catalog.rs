@@ -8,6 +8,7 @@ use std::{collections::BTreeSet, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    DurationExt as _,
     agent::{
         Change, DataSetId, DataSnapshot, DataStart, Holder, HolderState, SnapshotCause,
         SnapshotFiles, SnapshotId, Version,
@@ -283,7 +284,7 @@ impl Catalog {
             node: holder.node,
             taken: capture.taken,
             cause: capture.cause,
-            pause_us: capture.pause.map(|it| u64::try_from(it.as_micros()).unwrap_or(u64::MAX)),
+            pause_us: capture.pause.map(|it| it.saturating_micros()),
             term: holder.term,
             served: if capture.has_served { Some(change) } else { parent.and_then(|it| it.served) },
         });

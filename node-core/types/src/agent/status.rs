@@ -5,7 +5,7 @@ use std::{fmt, time::Duration};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{ids::Epoch, time::Wall};
+use crate::{DurationExt as _, ids::Epoch, time::Wall};
 
 /// Status of an agent instance, reported by its node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -114,7 +114,7 @@ impl ExitReason {
     /// Returns the reason for a program that was killed `after` the request to stop.
     #[must_use]
     pub fn stop_timeout(after: Duration) -> Self {
-        Self::StopTimeout { after_ms: u64::try_from(after.as_millis()).unwrap_or(u64::MAX) }
+        Self::StopTimeout { after_ms: after.saturating_millis() }
     }
 
     /// Returns `true` for a clean exit.

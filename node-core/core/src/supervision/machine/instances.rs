@@ -4,6 +4,7 @@ use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 
 use covey_state::cluster_state::LeaseUpdate;
 use covey_types::{
+    DurationExt as _,
     agent::{
         AgentExit, AgentPhase, AgentSpec, AgentStatus, ExitConsequence, ExitReason, PartitionClass,
     },
@@ -458,7 +459,7 @@ impl Supervision {
 
 /// Varies a delay by a quarter, so that agents that failed together do not restart together.
 fn with_jitter(wait: Duration, out: &mut Outbox) -> Duration {
-    let micros = u64::try_from(wait.as_micros()).unwrap_or(u64::MAX);
+    let micros = wait.saturating_micros();
     let jitter = out.random_below(micros / 2 + 1);
     Duration::from_micros((micros - micros / 4).saturating_add(jitter))
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use chrono::{DateTime, NaiveDate, NaiveDateTime, TimeZone as _};
 use chrono_tz::Tz;
 use covey_state::settings;
-use covey_types::Wall;
+use covey_types::{DurationExt as _, Wall};
 
 use super::{BackupError, DataHistory, SnapshotStanding, SnapshotView};
 
@@ -31,9 +31,7 @@ impl SnapshotSelector {
     }
 
     fn parse(text: &str, now: Wall, zone: Tz) -> Option<Self> {
-        let ago = |age: Duration| {
-            Self::At(Wall(now.0.saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX))))
-        };
+        let ago = |age: Duration| Self::At(Wall(now.0.saturating_sub(age.saturating_millis())));
         let is_id = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         let is_age = !is_id || text.len() < MIN_ID_ONLY_LEN && text.ends_with('d');
         match (text, settings::parse_span(text).filter(|_| is_age)) {

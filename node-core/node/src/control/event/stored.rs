@@ -1,6 +1,7 @@
 //! Reads stored events: conversion of queries, and commands that combine several reads.
 
 use covey_store::{Edge, FollowPosition, Followed};
+use covey_types::DurationExt as _;
 use tokio::time::{Instant, timeout_at};
 
 use super::{EventQuery, EventStatistics, EventView, EventsFollowed, FollowEvents, check_limit};
@@ -88,7 +89,7 @@ pub(crate) async fn statistics(
         bytes: stored.bytes,
         file_bytes: stored.file_bytes,
         max_bytes: retention.bytes,
-        max_age_ms: u64::try_from(retention.age.as_millis()).unwrap_or(u64::MAX),
+        max_age_ms: retention.age.saturating_millis(),
         origins: stored.origins,
         lags,
     })

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use covey_core::{monitor::AlertThresholds, problems::rule_title};
-use covey_types::alert::{AlertRule, Subject};
+use covey_types::{
+    DurationExt as _,
+    alert::{AlertRule, Subject},
+};
 
 use super::{Sentence, SentencePart, agent, duration};
 
@@ -41,7 +44,7 @@ pub(crate) fn threshold_condition(
     thresholds: Option<AlertThresholds>,
     raise_after: Duration,
 ) -> String {
-    let span = |span: Duration| duration(u64::try_from(span.as_millis()).unwrap_or(u64::MAX));
+    let span = |span: Duration| duration(span.saturating_millis());
     let unit = if rule == AlertRule::ClockSkew { "ms" } else { "%" };
     match (rule, thresholds) {
         (AlertRule::NodeLost, _) => format!("Offline for {}.", span(raise_after)),

@@ -10,7 +10,7 @@ use std::{
 use covey_os::{clock, entropy};
 use covey_state::guard::{Bucket, Quota};
 use covey_types::{
-    Name, NodeId,
+    DurationExt as _, Name, NodeId,
     ids::{SpanId, TraceId},
     trace::TraceContext,
 };
@@ -99,7 +99,7 @@ impl Traces {
 
     /// Begins a trace; `None` beyond the rate of new traces.
     pub(crate) fn begin(&self) -> Option<OpenSpan> {
-        let now = u64::try_from(self.0.started.elapsed().as_nanos()).unwrap_or(u64::MAX);
+        let now = self.0.started.elapsed().saturating_nanos();
         let is_admitted = self.0.state.lock().new_traces.take(now, &NEW_TRACES, 1) == 1;
         if is_admitted { OpenSpan::begin(TraceId(entropy::bytes().ok()?), None) } else { None }
     }
@@ -121,7 +121,7 @@ impl Traces {
             agent,
             node,
             start_us,
-            duration_us: u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX),
+            duration_us: began.elapsed().saturating_micros(),
             error: error.map(shorten),
         };
         self.0.state.lock().store(context.trace, span);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use covey_state::balancer::{AttemptEnd, Settlement, TaskCall, TaskValue};
+use covey_types::DurationExt as _;
 
 use super::Check;
 use crate::{
@@ -48,7 +49,7 @@ async fn checked(end: AttemptEnd, check: Option<String>) -> AttemptEnd {
 fn end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> {
     let error = match result {
         Ok(CallReply { value, took, .. }) => {
-            let took_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
+            let took_us = took.saturating_micros();
             return Some(match String::from_utf8(value.into()) {
                 Ok(json) => AttemptEnd::Done { value: TaskValue::Response(json), took_us },
                 Err(error) => AttemptEnd::Failed { reason: error.to_string() },

@@ -17,7 +17,7 @@ use covey_host::{Host, JobError, JobProgram, JobSpool, JobStream};
 use covey_os::folder;
 use covey_state::balancer::{AttemptEnd, Queue, Task, TaskValue};
 use covey_types::{
-    ContentId, NodeId,
+    ContentId, DurationExt as _, NodeId,
     agent::{DataFolder, Program, Stdio},
     job::{JobExit, JobOutput, JobResult, JobSpec},
 };
@@ -256,7 +256,7 @@ impl JobExecution {
             }
             Err(JobError::Io(error)) => return Err(error.into()),
         };
-        let took_ms = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let took_ms = begun.elapsed().saturating_millis();
         spool.complete();
         let (stdout, stderr, out) = self.output(&spool, folder).await?;
         let fetched = self.collect(job.spec.fetch, folder).await?;
@@ -383,7 +383,7 @@ fn repeated_file(error: &ContentFetchError, folder: &Path) -> Option<String> {
 
 /// Returns the end of an attempt with a result.
 fn done(result: JobResult, took: Duration) -> AttemptEnd {
-    let took_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
+    let took_us = took.saturating_micros();
     AttemptEnd::Done { value: TaskValue::Job(Box::new(result)), took_us }
 }
 

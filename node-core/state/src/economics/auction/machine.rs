@@ -6,6 +6,7 @@ use std::{
 };
 
 use covey_types::{
+    DurationExt as _,
     account::Account,
     event::{EventKind, Excerpt},
     ids::Name,
@@ -153,7 +154,7 @@ impl Auctions {
             return Err(AuctionError::Full { capacity: Self::CAPACITY });
         }
         let options = AuctionOptions::new(kind, &terms.options)?;
-        let nanos = u64::try_from(terms.duration.as_nanos()).unwrap_or(u64::MAX);
+        let nanos = terms.duration.saturating_nanos();
         let closes = origin.clock.saturating_add(nanos);
         let rules = Rules::open(kind, &options, (origin.clock, closes))?;
         // The seller is paid unconditionally at the end, so the account must exist from the start.
@@ -398,9 +399,8 @@ fn check(terms: &AuctionTerms) -> Result<&'static AuctionKind, AuctionError> {
         AuctionQualification::MAX_ACCOUNTS,
     )?;
     if terms.duration < Auctions::MIN_DURATION || terms.duration > Auctions::MAX_DURATION {
-        let ms = |span: Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
-        let min_ms = ms(Auctions::MIN_DURATION);
-        let max_ms = ms(Auctions::MAX_DURATION);
+        let min_ms = Auctions::MIN_DURATION.saturating_millis();
+        let max_ms = Auctions::MAX_DURATION.saturating_millis();
         return Err(AuctionError::Duration { min_ms, max_ms });
     }
     Ok(kind)

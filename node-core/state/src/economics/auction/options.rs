@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_types::credits::Credits;
+use covey_types::{DurationExt as _, credits::Credits};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -100,6 +100,6 @@ impl AuctionOptions {
     #[must_use]
     pub fn nanos(&self, name: &str) -> u64 {
         let ms = self.0.get(name).copied().unwrap_or_default();
-        u64::try_from(Duration::from_millis(ms).as_nanos()).unwrap_or(u64::MAX)
+        Duration::from_millis(ms).saturating_nanos()
     }
 }

@@ -5,7 +5,9 @@ use std::{
     time::Duration,
 };
 
-use covey_types::{account::Account, credits::Credits, event::EventKind, ids::NodeId};
+use covey_types::{
+    DurationExt as _, account::Account, credits::Credits, event::EventKind, ids::NodeId,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::economics::{
@@ -358,16 +360,15 @@ impl Ledger {
         span: Duration,
     ) -> Result<LedgerResponse, LedgerError> {
         if span < Self::SHORTEST_HOLD || span > Self::LONGEST_HOLD {
-            let ms = |span: Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
-            let min_ms = ms(Self::SHORTEST_HOLD);
-            let max_ms = ms(Self::LONGEST_HOLD);
+            let min_ms = Self::SHORTEST_HOLD.saturating_millis();
+            let max_ms = Self::LONGEST_HOLD.saturating_millis();
             return Err(LedgerError::Duration { min_ms, max_ms });
         }
         let account = self.account_of(origin.by, from)?;
         self.may_pay(&account, &to, amount)?;
         self.may_hold(&account, amount)?;
         self.record_instance(origin.by, from);
-        let nanos = u64::try_from(span.as_nanos()).unwrap_or(u64::MAX);
+        let nanos = span.saturating_nanos();
         let ends = origin.clock.saturating_add(nanos);
         let end = CreditHoldEnd::At { clock: ends, to };
         let hold = self.create_hold(origin, CreditHold { from: account, amount, end });
