@@ -214,6 +214,10 @@ impl Shard {
             self.hash ^= entry_hash(old, &key, &before);
         }
         self.changes.insert(version, key);
+        debug_assert!(
+            self.changes.len() <= self.entries.len() + self.removed.len(),
+            "R1: a change has neither an entry nor a tombstone"
+        );
     }
 
     fn purge_tombstones(&mut self) {

@@ -188,6 +188,7 @@ impl OutgoingHandOffs {
             generation: status.generation,
         };
         send(to, offer, out);
+        debug_assert!(!self.all.contains_key(name), "V1: {name} has two hand-offs");
         self.all.insert(name.clone(), outgoing);
         true
     }

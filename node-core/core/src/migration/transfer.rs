@@ -50,6 +50,7 @@ impl OutgoingTransfer {
             send(self.to, chunk, out);
             self.sent = end;
             self.highest_sent = self.highest_sent.max(end);
+            debug_assert!(self.highest_sent <= self.state.len(), "a chunk lies beyond the state");
         }
     }
 
@@ -121,6 +122,10 @@ impl IncomingTransfer {
         }
         if at == self.received_bytes() {
             self.0.extend_from_slice(bytes);
+            debug_assert!(
+                self.0.len() <= AgentState::MAX_LEN,
+                "a received state exceeds its limit"
+            );
         }
         if self.0.len() == total {
             return ChunkResult::Whole(std::mem::take(&mut self.0).into());

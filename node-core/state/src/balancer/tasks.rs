@@ -193,6 +193,7 @@ impl Tasks {
     pub(super) fn add_to_queue(&mut self, id: u64, state: TaskState) {
         let Some(task) = self.tasks.get_mut(&id) else { return };
         self.bytes.0 = self.bytes.0.saturating_sub(task.size());
+        debug_assert!(!task.is_over(), "W2: task {id} is queued after its end");
         task.state = state;
         self.bytes.0 += task.size();
         let line = self.lines.entry(task.wanted.queue.clone()).or_default();
@@ -215,6 +216,7 @@ impl Tasks {
     ) {
         self.remove_from_queue(id, at);
         let Some(task) = self.tasks.get_mut(&id) else { return };
+        debug_assert!(!task.is_over(), "W2: task {id} ends twice");
         if matches!(ending, TaskEnd::Done { .. }) {
             task.held_until = 0;
         } else {
@@ -240,6 +242,7 @@ impl Tasks {
         past.bytes += bytes;
         self.remembered += 1;
         self.evict(&queue);
+        debug_assert!(self.remembered <= self.tasks.len(), "W5: ended tasks are miscounted");
     }
 
     /// Evicts old results and tasks after `queue` has grown: first of `queue` up to its own bounds,

@@ -111,6 +111,7 @@ impl ChangeLog {
             self.kept.pop_front();
         }
         self.kept.push_back(LoggedChange { wall: self.wall, counter, actor, fact: kind });
+        debug_assert!(self.kept.len() as u64 <= self.last, "A3: a change has no number");
     }
 }
 

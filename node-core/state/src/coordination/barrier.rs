@@ -133,6 +133,7 @@ impl Barrier {
         let generation = self.generation;
         self.arrived.entry(party).or_insert(index);
         let there = u32::try_from(self.arrived.len()).unwrap_or(u32::MAX);
+        debug_assert!(there <= parties, "L3: a barrier stayed closed with all its parties");
         if there == parties {
             self.end(BarrierOutcome::Opened);
         }
@@ -166,6 +167,7 @@ impl Barrier {
             self.ended.pop_front();
         }
         self.ended.push_back((self.generation, outcome));
+        debug_assert!(self.ended.len() <= Self::MAX_PAST_GENERATIONS, "L5: too many generations");
         self.generation = 0;
         self.arrived.clear();
     }

@@ -83,7 +83,9 @@ impl LockState {
             return Ok(CoordinationResponse::Held { token: held.token });
         }
         if self.has_room() {
+            debug_assert!(self.queue.is_empty(), "L2: a request passes the queue");
             self.leases.push(Lease { holder, token: index, lease, renewed: index, waited: vec![] });
+            debug_assert!(self.is_within_permits(), "L1: more leases than permits");
             return Ok(CoordinationResponse::Held { token: index });
         }
         if !wait {
@@ -127,6 +129,7 @@ impl LockState {
         {
             self.leases.push(Lease { holder, token: index, lease, renewed: index, waited });
         }
+        debug_assert!(self.is_within_permits(), "L1: more leases than permits");
     }
 
     /// Removes the queued requests that match `leaves`, called with the holder and the revision.
@@ -139,5 +142,9 @@ impl LockState {
 
     fn has_room(&self) -> bool {
         u32::try_from(self.leases.len()).is_ok_and(|held| held < self.permits)
+    }
+
+    fn is_within_permits(&self) -> bool {
+        u32::try_from(self.leases.len()).is_ok_and(|held| held <= self.permits)
     }
 }

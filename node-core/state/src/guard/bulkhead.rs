@@ -68,6 +68,10 @@ impl<W> Bulkhead<W> {
         }
         let ticket = QueueTicket(self.next);
         self.next += 1;
+        debug_assert!(
+            self.line.back().is_none_or(|(last, _)| last.0 < ticket.0),
+            "Q4: the queue is out of order"
+        );
         self.line.push_back((ticket, waiter()));
         Ok(BulkheadEntry::Waits(ticket))
     }

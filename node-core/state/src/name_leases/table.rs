@@ -178,6 +178,7 @@ impl NameLeases {
         let claim =
             NameClaimRecord { epoch: Epoch(0), since, revision, metadata, holder, offer: None };
         let held = NameLease { node, lease, token: index, claim: Arc::new(claim) };
+        debug_assert!(!self.names.contains_key(&name), "X1: a name is granted twice");
         self.names.insert(name.clone(), held);
         self.note(index, name);
         Ok(())
@@ -216,6 +217,10 @@ impl NameLeases {
 
     fn remove(&mut self, index: u64, name: &Name) {
         if let Some(held) = self.names.remove(name) {
+            debug_assert!(
+                self.bytes >= size_of(&held.claim.metadata),
+                "X4: metadata was not counted"
+            );
             self.bytes = self.bytes.saturating_sub(size_of(&held.claim.metadata));
             self.note(index, name.clone());
         }
@@ -236,6 +241,7 @@ impl NameLeases {
     }
 
     fn note(&mut self, index: u64, name: Name) {
+        debug_assert!(index >= self.changed(), "changes are recorded out of order");
         self.recent.push_back((index, name));
         if self.recent.len() > Self::MAX_RECENT_CHANGES
             && let Some((oldest, _)) = self.recent.pop_front()

@@ -116,6 +116,7 @@ impl Questions {
         let by = context.by;
         let at = context.at;
         self.open.insert(id, PersonQuestion { id, plan, by, at, deadline, end: None });
+        debug_assert!(self.open.len() <= Self::CAPACITY, "Q4: too many open questions");
         Ok(QuestionResponse::Asked { question: id })
     }
 
@@ -138,6 +139,7 @@ impl Questions {
         events: &mut Vec<EventKind>,
     ) -> Result<QuestionResponse, QuestionError> {
         let there = self.open.remove(&question).ok_or(QuestionError::Unknown { question })?;
+        debug_assert!(there.end.is_none(), "Q1: question {question} ends twice");
         let in_time = end != QuestionEnd::Expired;
         let there = PersonQuestion { end: Some(end), ..there };
         // Events reach every disk for a month, and a form may ask for personal data.

@@ -378,6 +378,7 @@ impl Session {
 
     fn finish(&mut self, context: SessionContext, end: SessionEnd) {
         self.step = context.revision;
+        debug_assert!(self.end.is_none(), "K1: a session ends twice");
         self.end = Some(end);
         self.note(context, JournalEvent::Ended);
     }

@@ -313,6 +313,7 @@ impl Auctions {
             winner: outcome.sale.as_ref().map(|sale| sale.winner.clone()),
             price: outcome.sale.as_ref().map(|sale| sale.price),
         });
+        debug_assert!(auction.outcome.is_none(), "$3: an auction has a second outcome");
         auction.outcome = Some(outcome);
         let phase = auction.phase;
         self.store_closed(number, auction);

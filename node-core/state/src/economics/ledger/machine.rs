@@ -216,6 +216,11 @@ impl Ledger {
         if let CreditHoldEnd::At { clock, .. } = hold.end {
             self.schedule.insert((clock, self.held));
         }
+        debug_assert!(!self.holds.contains_key(&self.held), "a hold number is used twice");
+        debug_assert!(
+            self.schedule.len() <= self.holds.len() + 1,
+            "$2: an ended hold is scheduled"
+        );
         self.holds.insert(self.held, hold);
         self.held
     }
@@ -450,6 +455,7 @@ impl Ledger {
         }
         self.change(&debit, amount.signed().saturating_neg());
         self.change(&credit, amount.signed());
+        debug_assert!(self.balance(&Account::Escrow) >= 0, "$2: escrow is overdrawn");
         self.posted = self.posted.saturating_add(1);
         let number = self.posted;
         let at = origin.at;
