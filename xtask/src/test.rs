@@ -139,6 +139,7 @@ const FULL: &[Stage] = &[
     stage("lint", "lints of everything", lint),
     stage("doc", "documentation", documentation),
     stage("build", "build of everything", build),
+    stage("examples", "examples in doc comments", examples),
     LOGIC,
     SIMULATION,
     stage("node", "node, desktop and the contract with the panel", node),
@@ -302,6 +303,12 @@ fn build(_: &mut Run) -> Result<(), Failure> {
 
 fn lint(_: &mut Run) -> Result<(), Failure> {
     cargo().words("clippy --workspace --all-targets -- -D warnings").run()
+}
+
+/// Runs the examples in doc comments. `--workspace` keeps the features of the stage `build`, so that
+/// only the examples are compiled.
+fn examples(_: &mut Run) -> Result<(), Failure> {
+    cargo().words("test --workspace --doc").run()
 }
 
 fn documentation(_: &mut Run) -> Result<(), Failure> {

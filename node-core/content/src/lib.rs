@@ -5,6 +5,23 @@
 //! and so is the list of these pages, up to a root (a Merkle tree). Pages are objects like chunks,
 //! and the hash of the root identifies the folder as a whole.
 //!
+//! # Example
+//!
+//! A stored file is restored from its content id.
+//!
+//! ```
+//! use covey_content::ContentStore;
+//!
+//! let folder = tempfile::tempdir()?;
+//! let store = ContentStore::open(folder.path().join("store"), 1 << 30)?;
+//! let id = store.put_bytes("greeting.txt", b"hello")?;
+//!
+//! let restored = folder.path().join("restored");
+//! store.restore(id, &restored)?;
+//! assert_eq!(std::fs::read(restored.join("greeting.txt"))?, b"hello");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Invariants
 //!
 //! - **O1 Intact.** The store returns an object only if the bytes have the hash that names them. A

@@ -3,6 +3,30 @@
 //! [`ClusterState`](cluster_state::ClusterState) applies the committed entries, and passes each to
 //! the service concerned. All state follows from the entries alone: there is no I/O, no clock and no
 //! source of randomness, so nodes that applied the same entries hold the same state.
+//!
+//! # Example
+//!
+//! Two replicas that apply the same entry are equal.
+//!
+//! ```
+//! use covey_state::{
+//!     cluster_state::{ApplyResponse, ClusterState, ProposalEntry},
+//!     coordination::{CoordinationCommand, CoordinationResponse},
+//! };
+//! use covey_types::{NodeId, Wall};
+//!
+//! let command = CoordinationCommand::Add { counter: "visits".parse()?, by: 3 };
+//! let entry = ProposalEntry::new(NodeId([1; 32]), Wall(0), command);
+//!
+//! let mut leader = ClusterState::default();
+//! let mut follower = ClusterState::default();
+//! let response = leader.apply(entry.clone())?;
+//! follower.apply(entry)?;
+//!
+//! assert_eq!(response, ApplyResponse::Coordination(CoordinationResponse::Counted { value: 3 }));
+//! assert_eq!(leader, follower);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 /// Converts the commands of the services into variants of an enum.
 macro_rules! from_commands {

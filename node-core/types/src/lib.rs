@@ -3,6 +3,21 @@
 //!
 //! Values are immutable facts or pure functions of their fields. Replicated state is in
 //! `covey_state`, and the decisions of a node are in `covey_core`.
+//!
+//! # Example
+//!
+//! Names are validated when they are parsed, and values cross the network in the [`wire`] format.
+//!
+//! ```
+//! use covey_types::{Name, wire};
+//!
+//! let name: Name = "greeter".parse()?;
+//! assert!("not a name".parse::<Name>().is_err());
+//!
+//! let bytes = wire::encode(&name);
+//! assert_eq!(wire::decode::<Name>(&bytes)?, name);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 pub mod account;
 pub mod agent;
