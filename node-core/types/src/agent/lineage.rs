@@ -68,7 +68,13 @@ impl Version {
     /// Returns `true` if this version is `other`, or was made from it by further changes.
     #[must_use]
     pub fn descends_from(&self, other: &Self) -> bool {
-        self.set == other.set && other.changes_beyond(self) == 0
+        // Both maps are sorted, so one pass over each suffices.
+        let mut own = self.counts.iter();
+        let is_contained = |(writer, count): (&u64, &u64)| {
+            own.find(|(it, _)| *it >= writer).is_some_and(|(it, own)| it == writer && own >= count)
+        };
+        self.set == other.set
+            && other.counts.iter().filter(|(_, count)| **count > 0).all(is_contained)
     }
 
     /// Returns the number of changes in this version that `other` lacks.
