@@ -77,6 +77,22 @@ fn waiting_agent_is_a_problem_and_protects_its_holder_for_every_seed() {
     });
 }
 
+#[test]
+fn reported_risk_outlasts_the_stop_of_its_agent() {
+    let (mut world, agent) = writing(0, PartitionClass::default());
+    let holder = place(&world, &agent);
+    let has_risk =
+        |world: &World| world.node(holder).unwrap().data_status(&agent).unwrap().risk.is_some();
+    world.run_for(SOON);
+    world.unplug(holder);
+    assert!(world.call(holder, &agent).is_some());
+    assert!(world.run_until(Duration::from_mins(2), has_risk));
+
+    drop(world.ask(holder, Command::StopAgent { name: agent.clone() }));
+
+    assert!(!world.run_until(SOON, |world| !has_risk(world)));
+}
+
 /// The computers of a stopped agent are removed one after the other.
 #[test]
 fn last_computer_with_a_stopped_agent_is_protected_for_every_seed() {

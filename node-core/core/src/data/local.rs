@@ -28,8 +28,8 @@ pub(super) struct LocalData {
     pub(super) is_standby: bool,
     /// Start of the wait for an absent holder.
     pub(super) waiting_since: Option<Instant>,
-    /// Start of the lack of a second copy.
-    pub(super) uncopied_since: Option<Instant>,
+    /// Time from which the present lack of a second copy is a risk.
+    pub(super) risk_from: Option<Instant>,
 }
 
 impl LocalData {

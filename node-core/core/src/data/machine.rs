@@ -255,7 +255,7 @@ impl DataService {
             |since: Option<Instant>, time| since.is_some_and(|it| view.now.at.since(it) >= time);
         let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
         status.risk.take_if(|risk| {
-            let is_copying = !is_running && !lasts(local.uncopied_since, Self::COPY_TIME);
+            let is_copying = !is_running && local.risk_from.is_none_or(|it| view.now.at < it);
             matches!(risk, DataRisk::NoSecondCopy { .. }) && is_copying
         });
         let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run);
@@ -296,7 +296,10 @@ impl Evaluation<'_> {
         let waits = matches!(lineage.gate(), DataGate::Awaits(_));
         local.waiting_since = waits.then(|| local.waiting_since.unwrap_or(now));
         let is_uncopied = lineage.present().any(|(node, _)| is_only_on(lineage, node));
-        local.uncopied_since = is_uncopied.then(|| local.uncopied_since.unwrap_or(now));
+        let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
+        // A risk that was reported while the agent ran does not end with its stop.
+        let due = if is_running { now } else { now + DataService::COPY_TIME };
+        local.risk_from = is_uncopied.then(|| local.risk_from.map_or(due, |it| it.min(due)));
     }
 
     /// Releases, gives up or defends the holder. Only a sweep repeats a verdict: members that reach

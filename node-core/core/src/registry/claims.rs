@@ -38,7 +38,8 @@ impl Registry {
     ) -> Result<Option<CommandOutcome>, CommandError> {
         let mut fresh = BTreeSet::new();
         let step = |(name, metadata): (Name, Metadata)| {
-            (name, self.register_one(now, holder, name.clone(), metadata, &mut fresh, out))
+            let step = self.register_one(now, holder, name.clone(), metadata, &mut fresh, out);
+            (name, step)
         };
         let steps = names.into_iter().map(step).collect();
         self.begin(now, ticket, ReplyForm::Names, steps, out)
