@@ -4,9 +4,9 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use covey_core::{Command, Node};
-use covey_sim::{World, dice::Dice, invariant::Violation, workload, world::Gateway};
-use covey_types::{Name, agent::PartitionClass};
+use covey_core::{Command, Input, Node, migration::HandOverReason};
+use covey_sim::{World, dice::Dice, invariant::Violation, trace::Trace, workload, world::Gateway};
+use covey_types::{Name, agent::PartitionClass, network::NetworkId};
 
 use crate::{
     data::spec,
@@ -21,6 +21,11 @@ const SAMPLED_DAYS: usize = 6;
 const TAKEOVER_WAIT: u64 = 29;
 /// Time within which a risk is reported: a minute, and the intervals of snapshots and of this test.
 const REPORT_TIME: Duration = Duration::from_secs(65);
+
+/// Delay of a sleep that logind grants, less a reserve.
+const SLEEP_DELAY: Duration = Duration::from_millis(4_500);
+/// Hardware address of the router in a café, as a repeated byte.
+const CAFE: u8 = u8::MAX;
 
 /// Four tests share the thousand seeds, so that each ends within the time limit of a test.
 #[test]
@@ -106,6 +111,10 @@ struct Home {
     is_busy: bool,
     /// `false` if the gateway is a member, so that the own link is the witness.
     has_router: bool,
+    /// Portable machine, which announces its sleep and joins other networks.
+    laptop: Option<usize>,
+    /// Hardware address of the router at home, as a repeated byte.
+    router: u8,
     violation: Option<Violation>,
 }
 
@@ -113,11 +122,22 @@ impl Home {
     fn new(seed: u64, class: PartitionClass) -> Self {
         let mut dice = Dice::new(seed, 77);
         let mut world = World::cluster(setup(seed, [2, 3, 5][dice.index(3)]));
+        if std::env::var_os("COVEY_TRACE").is_none() {
+            // Nothing reads the hash, which would take a fifth of the time.
+            world.trace = Trace::none();
+        }
         let has_router = !dice.chance(150);
         if !has_router {
             world.set_gateway(Gateway::Member(0));
         }
         world.found_group();
+        let laptop = dice.chance(500).then(|| world.machines().len() - 1);
+        for machine in 0..world.machines().len() {
+            world.tell(machine, network(0));
+        }
+        if let Some(laptop) = laptop {
+            drop(world.ask(laptop, Command::SetPortable { portable: Some(true) }));
+        }
         world.rest();
         world.run_for(Duration::from_secs(10));
         let agents = ["notes", "database"].map(name);
@@ -141,6 +161,8 @@ impl Home {
             uncopied,
             is_busy: true,
             has_router,
+            laptop,
+            router: 0,
             violation: None,
         }
     }
@@ -156,6 +178,7 @@ impl Home {
         self.world.full.clear();
         self.machines().for_each(|machine| self.world.plug(machine));
         self.world.heal();
+        self.machines().for_each(|machine| self.world.tell(machine, network(self.router)));
         let checked = self.recover().and_then(|()| self.check_data());
         let checked = self.violation.take().map_or(checked, Err);
         checked
@@ -273,6 +296,7 @@ impl Home {
         self.world.stop_router(&[]);
         if self.dice.chance(200) {
             self.world.replace_router();
+            self.router += 1;
         }
         let is_long = self.pass_between(20, 180) >= TAKEOVER_WAIT;
         if is_long && !self.has_router && self.machines().len() == 2 {
@@ -290,12 +314,19 @@ impl Home {
     fn travels(&mut self) {
         let machine = self.victim();
         self.world.unplug(machine);
+        if self.laptop == Some(machine) {
+            self.world.tell(machine, network(CAFE));
+        }
         self.pass_without(machine, 40, 120);
     }
 
     /// The laptop wakes before its Wi-Fi.
     fn sleeps(&mut self) {
         let machine = self.victim();
+        if self.laptop == Some(machine) {
+            let before = HandOverReason::Sleep;
+            drop(self.world.ask(machine, Command::HandOver { before, limit: SLEEP_DELAY }));
+        }
         self.world.sleep(machine, self.dice.chance(500));
         self.pass_without(machine, 10, 90);
         self.world.unplug(machine);
@@ -489,4 +520,9 @@ impl Home {
     fn node(&self, machine: usize) -> &Node {
         self.world.node(machine).unwrap()
     }
+}
+
+/// Returns the report of a network whose router has the given hardware address.
+fn network(router: u8) -> Input {
+    Input::Networks(vec![NetworkId::new([192, 168, 1, 0].into(), 24, Some([router; 6]))])
 }
