@@ -9,7 +9,7 @@ use std::{
 
 use covey_cluster::{Cluster, Node, Volume, eventually, hold, processes_of};
 use covey_sim::dice::Dice;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::data::Journal;
 
@@ -115,7 +115,7 @@ fn strike(cluster: &mut Cluster, victim: usize, dice: &mut Dice) -> (&'static st
     let is_long = dice.chance(500);
     let node = &mut nodes[victim];
     let time = if is_long { LONG } else { BRIEF };
-    match dice.below(7) {
+    match dice.below(8) {
         0 => {
             lan.stop_router(&[]);
             hold(LONG);
@@ -155,6 +155,14 @@ fn strike(cluster: &mut Cluster, victim: usize, dice: &mut Dice) -> (&'static st
             lan.lose(node.host(), 0);
             ("packet loss", false)
         }
+        6 => {
+            let others = [1, 2].map(|step| (victim + step) % 3);
+            others.iter().for_each(|other| nodes[*other].unplug());
+            await_data_problem(&nodes[victim]);
+            others.iter().for_each(|other| nodes[*other].plug());
+            // The others are cut off for longer than the takeover wait, too.
+            ("absence of all but one", true)
+        }
         _ => {
             nodes.iter().for_each(Node::unplug);
             nodes.iter_mut().for_each(Node::kill);
@@ -166,6 +174,17 @@ fn strike(cluster: &mut Cluster, victim: usize, dice: &mut Dice) -> (&'static st
             ("power cut in the house", false)
         }
     }
+}
+
+/// Waits until a node reports that data is on its disk alone.
+fn await_data_problem(node: &Node) {
+    let ((), took) = eventually("the risk is reported", RECOVERY, || {
+        let problems = node.get("status.get", &json!({}))["problems"].take();
+        let is_reported =
+            problems.as_array().into_iter().flatten().any(|it| it["kind"] == "data_unprotected");
+        is_reported.then_some(()).ok_or_else(|| problems.to_string())
+    });
+    eprintln!("the risk was reported after {took:?}");
 }
 
 /// Waits until every agent runs once, writes, and has a snapshot on a second node; every instance has
