@@ -1,8 +1,8 @@
 //! Language of the code: openings and pronouns of comments, missing docs, phrases that the glossary
 //! replaces, and type names that are defined twice.
 //!
-//! Shares are measured over all Rust files outside tests, and separately over the panel. The bounds
-//! may only be lowered.
+//! Shares are measured separately for the Rust code, its tests, and the panel. The bounds may
+//! only be lowered.
 
 use std::collections::BTreeMap;
 
@@ -116,6 +116,7 @@ pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {
         out.extend(undocumented(path, without_tests(content)));
     }
     out.extend(comments.findings());
+    out.extend(test_findings(contents));
     out.extend(panel_findings(contents));
     let texts = contents.iter().filter(|(path, _)| has_texts(path));
     let found: Vec<String> = texts.flat_map(|(path, content)| replaced(path, content)).collect();
@@ -134,11 +135,23 @@ fn is_code(path: &str) -> bool {
 /// Returns `true` for files with texts that people read, and for code.
 fn has_texts(path: &str) -> bool {
     let page = path.ends_with(".md") && path != "docs/glossary.md";
-    page || is_panel(path) || is_code(path) && !path.starts_with("xtask/src/tidy/")
+    page || is_panel(path) || path.ends_with(".rs") && !path.starts_with("xtask/src/tidy/")
 }
 
 fn is_panel(path: &str) -> bool {
     path.starts_with("ui/src/") && !path.ends_with("/bindings.ts")
+}
+
+/// Violations in the comments of Rust tests.
+fn test_findings(contents: &BTreeMap<String, String>) -> Vec<String> {
+    let mut comments = Comments::default();
+    for (path, content) in contents.iter().filter(|(path, _)| path.ends_with(".rs")) {
+        let product = if is_code(path) { without_tests(content) } else { "" };
+        let tests = content.strip_prefix(product).unwrap_or_default();
+        // Empty lines replace the product's code, so that the line numbers stay right.
+        comments.add(path, &("\n".repeat(product.lines().count()) + tests));
+    }
+    comments.findings()
 }
 
 /// Violations in the comments of the panel.
@@ -238,7 +251,7 @@ fn undocumented(path: &str, content: &str) -> Vec<String> {
 /// Phrases of [`REPLACED`] in one file, with their lines.
 fn replaced(path: &str, content: &str) -> Vec<String> {
     let mut out = Vec::new();
-    for (number, line) in (1..).zip(without_tests(content).lines()) {
+    for (number, line) in (1..).zip(content.lines()) {
         let line = line.to_lowercase();
         let words: Vec<&str> = line.split(|c: char| !c.is_alphanumeric()).collect();
         for phrase in REPLACED {
@@ -296,6 +309,14 @@ mod tests {
         let source = "/**\n * Whether a peer\n * has a name.\n */\nlet a;\n".to_owned();
         let found = findings(&BTreeMap::from([("ui/src/a.ts".to_owned(), source)]));
         assert_eq!(found, [r#"ui/src/a.ts:2: opens with "Whether""#]);
+    }
+
+    #[test]
+    fn rust_tests_are_checked_too() {
+        let inner = files("#[cfg(test)]\nmod tests {\n    /// Whether a peer has a name.\n}\n");
+        assert_eq!(findings(&inner), [r#"a/src/b.rs:3: opens with "Whether""#]);
+        let outer = BTreeMap::from([("tests/a.rs".to_owned(), "fn begin_anew() {}\n".to_owned())]);
+        assert_eq!(findings(&outer).len(), 1);
     }
 
     #[test]
