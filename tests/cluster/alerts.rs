@@ -29,7 +29,7 @@ fn killed_node_is_one_alert_on_every_other_until_it_is_back() {
         let measured = |row: &Value| row["values"].as_array().unwrap().iter().any(Value::is_number);
         if rows.len() == 3 && rows.iter().all(measured) { Ok(()) } else { Err(heat.to_string()) }
     });
-    let received = late_agent_is_told_of(&cluster);
+    let received = late_agent_raises_alert(&cluster);
     cluster.nodes[2].kill();
 
     for node in &cluster.nodes[..2] {
@@ -56,8 +56,8 @@ fn killed_node_is_one_alert_on_every_other_until_it_is_back() {
     }
     for node in &cluster.nodes {
         eventually("it is told", RAISED_BOUND, || {
-            let told = (told(node, "alert_raised"), told(node, "alert_cleared"));
-            if told == (1, 1) { Ok(()) } else { Err(format!("{told:?}")) }
+            let notified = (episodes(node, "alert_raised"), episodes(node, "alert_cleared"));
+            if notified == (1, 1) { Ok(()) } else { Err(format!("{notified:?}")) }
         });
         let past = node.get("alert.history", &json!({}));
         let losses = past.as_array().unwrap().iter().filter(|alert| alert["rule"] == "node_lost");
@@ -67,7 +67,7 @@ fn killed_node_is_one_alert_on_every_other_until_it_is_back() {
 }
 
 /// Keeps the queue of an agent long for a while. Returns further notifications.
-fn late_agent_is_told_of(cluster: &Cluster) -> Receiver<Value> {
+fn late_agent_raises_alert(cluster: &Cluster) -> Receiver<Value> {
     let node = &cluster.nodes[0];
     cluster.run(&messenger("worker"), Some(node));
     let (address, received) = webhook(&cluster.lan);
@@ -86,16 +86,16 @@ fn late_agent_is_told_of(cluster: &Cluster) -> Receiver<Value> {
         let metric = json!({ "name": "queue", "value": queue });
         let report = json!({ "method": "metrics.report", "params": metric });
         node.get("agent.call", &json!({ "name": "worker", "method": "ask", "params": report }));
-        let mut told = iter::from_fn(|| received.recv_timeout(CLEARED_BOUND).ok());
-        let told = told.find(is_late).unwrap();
-        assert_eq!((&told["change"], &told["subject"]), (&json!(change), &json!("worker")));
-        assert_eq!(told["value"], 200.0, "what it was when the alert was raised");
+        let mut notified = iter::from_fn(|| received.recv_timeout(CLEARED_BOUND).ok());
+        let notified = notified.find(is_late).unwrap();
+        assert_eq!((&notified["change"], &notified["subject"]), (&json!(change), &json!("worker")));
+        assert_eq!(notified["value"], 200.0, "what it was when the alert was raised");
     }
     received
 }
 
-fn is_late(told: &Value) -> bool {
-    told["rule"] == "late"
+fn is_late(notified: &Value) -> bool {
+    notified["rule"] == "late"
 }
 
 /// Starts a webhook server, and returns its address and the notifications that it receives. A
@@ -140,7 +140,7 @@ fn lost(node: &Node, state: &str) -> Result<(), String> {
 }
 
 /// Returns the number of reported episodes of a node's loss.
-fn told(node: &Node, kind: &str) -> usize {
+fn episodes(node: &Node, kind: &str) -> usize {
     let page = node.get("event.query", &json!({ "kinds": [kind], "limit": 1_000 }));
     let events = page["events"].as_array().unwrap();
     let mine = events.iter().filter(|event| event["fact"]["rule"] == "node_lost");

@@ -50,8 +50,8 @@ fn guide_brings_back_a_file_the_next_day_and_a_cluster_from_an_export() {
     // This change is probably in no snapshot yet, so the restore has to take one.
     fs::write(folder.join("diary.txt"), "Monday, Tuesday").unwrap();
 
-    let said = follow(attic, home, "covey data ls notes\n");
-    assert!(said.contains("removed  todo.txt"), "{said}");
+    let output = follow(attic, home, "covey data ls notes\n");
+    assert!(output.contains("removed  todo.txt"), "{output}");
     assert_eq!(served(kitchen, "todo.txt"), "milk");
     assert_eq!(served(kitchen, "diary.txt"), "Monday, Tuesday");
     follow(kitchen, home, "covey data ls notes yesterday");
@@ -109,9 +109,9 @@ fn follow(node: &Node, home: &Path, first: &str) -> String {
     let rest = &GUIDE[GUIDE.find(&format!("```console\n$ {first}")).unwrap() + 3..];
     let lines = rest[..rest.find("```").unwrap()].lines().filter_map(|it| it.strip_prefix("$ "));
     let script = lines.collect::<Vec<_>>().join("\n").replace("/mnt/backup", "backup");
-    let (done, said) = node.shell(home, &format!("exec 2>&1\nset -ex\n{script}"));
-    assert!(done, "{said}");
-    said
+    let (done, output) = node.shell(home, &format!("exec 2>&1\nset -ex\n{script}"));
+    assert!(done, "{output}");
+    output
 }
 
 /// Starts a program on `target` from the folder `my-notes` of `asked`; returns the files at its starts.
@@ -136,8 +136,8 @@ direct = web.build_opener(web.ProxyHandler({}))
 print(direct.open(web.Request(address, headers={'Host': host})).read().decode(), end='')";
     let script = format!("exec 2>&1; python3 -c \"{fetch}\" \"$(covey url notes)\" {file}");
     let (text, _) = eventually("notes serves the file", PATIENCE, || {
-        let (done, said) = node.shell(Path::new("/"), &script);
-        if done { Ok(said) } else { Err(said) }
+        let (done, output) = node.shell(Path::new("/"), &script);
+        if done { Ok(output) } else { Err(output) }
     });
     text
 }

@@ -9,10 +9,10 @@ use std::{
 };
 
 use covey_cluster::{Cluster, clerk, eventually};
-use covey_sim::dice::Dice;
+use covey_sim::rng::SimRng;
 use serde_json::{Value, json};
 
-use crate::{agreement::seat_voters, tasks::wait_for_all};
+use crate::{consensus::await_full_voter_set, tasks::wait_for_all};
 
 const AGENTS: u32 = 15;
 const TASKS: u64 = 100;
@@ -29,14 +29,14 @@ const PATIENCE: Duration = Duration::from_secs(60);
 #[test]
 fn burst_completes_once_except_for_tasks_that_crash_agents() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     let begun = cluster.nodes[0].data().join("begun");
     for number in 0..AGENTS {
         let spec = clerk(&format!("clerk-{number}"), &begun);
         drop(cluster.nodes[0].get("agent.start", &json!({ "spec": spec })));
     }
-    let mut dice = Dice::new(1, 0xb0);
-    let lengths = (0..TASKS).map(|_| LENGTHS.0 + dice.below(LENGTHS.1 - LENGTHS.0));
+    let mut rng = SimRng::new(1, 0xb0);
+    let lengths = (0..TASKS).map(|_| LENGTHS.0 + rng.below(LENGTHS.1 - LENGTHS.0));
     let burst: Vec<Value> = (0..).zip(lengths).map(|(number, ms)| task(number, ms)).collect();
     let start = Instant::now();
 

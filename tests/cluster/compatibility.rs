@@ -10,7 +10,7 @@ use std::{fs, path::Path, process::Command, time::Duration};
 use covey_cluster::{Lan, Node, builtin, eventually, pair};
 use serde_json::{Value, json};
 
-use crate::agreement::{add, read};
+use crate::consensus::{add, read};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 

@@ -38,7 +38,7 @@ fn death_of_a_party_is_reported_to_all() {
     let (lost, others) = cluster.nodes.split_last().unwrap();
     let there = 100;
 
-    let (doomed, fates) = thread::scope(|scope| {
+    let (doomed, outcomes) = thread::scope(|scope| {
         let doomed = scope.spawn(|| arrive(lost, "doomed", there + 1));
         let waiting = scope.spawn(|| all_arrive(others, there - 1, there + 1));
         eventually("all but one are there", PATIENCE, || {
@@ -47,12 +47,12 @@ fn death_of_a_party_is_reported_to_all() {
             if arrived == there { Ok(()) } else { Err(arrived.to_string()) }
         });
         lost.freeze();
-        let fates = waiting.join().unwrap();
+        let outcomes = waiting.join().unwrap();
         lost.thaw();
-        (doomed.join().unwrap(), fates)
+        (doomed.join().unwrap(), outcomes)
     });
 
-    for answer in fates.into_iter().chain([doomed]) {
+    for answer in outcomes.into_iter().chain([doomed]) {
         let broken = &answer.unwrap()["outcome"]["broken"];
         assert_eq!(broken["cause"], "node_lost");
         assert_eq!(
@@ -106,14 +106,14 @@ fn dies_with_the_lock(node: &Node, number: usize) -> u64 {
 
 fn acquire(node: &Node, session: &str) -> Result<u64, Refused> {
     let asked = json!({
-        "lock": door(), "session": session, "lease_ms": 60_000, "wait_ms": LONG_MS,
+        "lock": door_lock(), "session": session, "lease_ms": 60_000, "wait_ms": LONG_MS,
     });
     let held = node.ask_within("lease.acquire", &asked, LONG + PATIENCE)?;
     Ok(held["token"].as_u64().unwrap_or_default())
 }
 
 fn release(node: &Node, token: u64) -> Result<Value, Refused> {
-    node.ask("lease.release", &json!({ "lock": door(), "token": token }))
+    node.ask("lease.release", &json!({ "lock": door_lock(), "token": token }))
 }
 
 fn line(node: &Node) -> usize {
@@ -121,7 +121,7 @@ fn line(node: &Node) -> usize {
     view["locks"][0]["queue"].as_array().map_or(0, Vec::len)
 }
 
-fn door() -> Value {
+fn door_lock() -> Value {
     json!({ "kind": "lock", "name": "door" })
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use covey_cluster::{Cluster, Node, eventually};
 use serde_json::{Value, json};
 
-use crate::agreement::await_reachable_voters;
+use crate::consensus::await_reachable_voters;
 
 const PATIENCE: Duration = Duration::from_secs(40);
 

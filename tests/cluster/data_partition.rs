@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 use covey_cluster::{Cluster, eventually, hold, processes_of};
 use serde_json::Value;
 
-use crate::{agreement::seat_voters, data::Journal};
+use crate::{consensus::await_full_voter_set, data::Journal};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const SPLIT: Duration = Duration::from_secs(30);
@@ -15,7 +15,7 @@ const ENTRIES: usize = 100;
 #[test]
 fn files_of_both_sides_of_a_split_are_kept() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     let folder = tempfile::tempdir().unwrap();
     let [divided, asked, _] = &cluster.nodes[..] else { panic!("three nodes") };
     let start = |name, class| {

@@ -8,7 +8,7 @@ use std::{
 };
 
 use covey_cluster::{Cluster, Node, Volume, eventually, hold, processes_of};
-use covey_sim::dice::Dice;
+use covey_sim::rng::SimRng;
 use serde_json::{Value, json};
 
 use crate::data::Journal;
@@ -26,7 +26,7 @@ fn random_faults_lose_no_entry_and_repeat_no_job() {
     let Some(mut cluster) = Cluster::with_router(3) else { return };
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
     let end = Instant::now() + Duration::from_mins(number("COVEY_FAULT_MINUTES").unwrap_or(5));
-    let mut dice = Dice::new(number("COVEY_SEED").unwrap_or(1), 0);
+    let mut rng = SimRng::new(number("COVEY_SEED").unwrap_or(1), 0);
     let scratch = tempfile::tempdir().unwrap();
     let start = |database| Journal::with_defaults(&cluster.nodes[0], database, scratch.path());
     let journals = DATABASES.map(start);
@@ -35,10 +35,10 @@ fn random_faults_lose_no_entry_and_repeat_no_job() {
     await_calm(&cluster, &journals);
 
     for round in (0..1_000).take_while(|_| Instant::now() < end) {
-        let victim = holder(&cluster, journals[dice.index(journals.len())].name);
+        let victim = holder(&cluster, journals[rng.index(journals.len())].name);
         let script = format!("echo {round} >> {}; sleep 6", jobs.display());
         drop(cluster.nodes[(victim + 1) % 3].cli(&["run", "--detach", "--", "sh", "-c", &script]));
-        let (fault, may_lose) = strike(&mut cluster, victim, &mut dice);
+        let (fault, may_lose) = strike(&mut cluster, victim, &mut rng);
         eprintln!("{fault} of {}", cluster.nodes[victim].name());
         await_calm(&cluster, &journals);
 
@@ -110,12 +110,12 @@ fn person_continues_from_the_standby_after_a_power_cut() {
 }
 
 /// Causes a fault and ends it. Returns its name, and `true` if it permits a takeover.
-fn strike(cluster: &mut Cluster, victim: usize, dice: &mut Dice) -> (&'static str, bool) {
+fn strike(cluster: &mut Cluster, victim: usize, rng: &mut SimRng) -> (&'static str, bool) {
     let Cluster { lan, nodes } = cluster;
-    let is_long = dice.chance(500);
+    let is_long = rng.chance(500);
     let node = &mut nodes[victim];
     let time = if is_long { LONG } else { BRIEF };
-    match dice.below(8) {
+    match rng.below(8) {
         0 => {
             lan.stop_router(&[]);
             hold(LONG);

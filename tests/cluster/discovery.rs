@@ -152,8 +152,8 @@ fn node_with_bad_seeds_runs_alone_and_reports_them() {
             let row = sources.iter().find(|row| row["target"].as_str().unwrap().contains(target));
             let row = row.ok_or_else(|| report.to_string())?;
             let error = row["error"].as_str().unwrap_or_default();
-            let told = row["state"] == "failing" && error.contains(words);
-            if told { Ok(()) } else { Err(row.to_string()) }
+            let reported = row["state"] == "failing" && error.contains(words);
+            if reported { Ok(()) } else { Err(row.to_string()) }
         });
     }
     let report = node.does(&["doctor"]);
@@ -235,8 +235,8 @@ fn second_machine_with_the_same_identity_is_refused() {
     eventually("the first one was warned", PATIENCE, || {
         let status = status(&first);
         let problems = status["problems"].as_array().unwrap();
-        let told = problems.iter().any(|problem| problem["kind"] == "duplicate_identity");
-        if told { Ok(()) } else { Err(status.to_string()) }
+        let reported = problems.iter().any(|problem| problem["kind"] == "duplicate_identity");
+        if reported { Ok(()) } else { Err(status.to_string()) }
     });
     let report = first.does(&["doctor"]);
     let checks = report["checks"].as_array().unwrap();

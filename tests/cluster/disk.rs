@@ -5,7 +5,7 @@ use std::{fs, time::Duration};
 use covey_cluster::{Cluster, Node, Volume, eventually};
 use serde_json::{Value, json};
 
-use crate::agreement::{add, await_voters, group, read, seat_voters};
+use crate::consensus::{add, await_full_voter_set, await_voters, group, read};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 /// The probation before a member votes lasts 30 seconds.
@@ -20,7 +20,7 @@ const LARGE: u32 = 256;
 #[test]
 fn full_disk_is_reported_and_recovers_when_space_is_freed() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     cluster.nodes[2].kill();
     let volume = Volume::under(&cluster.nodes[2], ROOM);
     cluster.nodes[2].start();
@@ -28,8 +28,8 @@ fn full_disk_is_reported_and_recovers_when_space_is_freed() {
     await_voters(&cluster, 3);
     let [first, _, full] = cluster.nodes.as_slice() else { panic!("three nodes") };
     assert_eq!(add(full), Ok(1));
-    let life = full.member(full.id())["started"].clone();
-    assert!(life.is_u64(), "{life}");
+    let incarnation = full.member(full.id())["started"].clone();
+    assert!(incarnation.is_u64(), "{incarnation}");
 
     volume.fill();
     for value in 2..=20 {
@@ -64,7 +64,7 @@ fn full_disk_is_reported_and_recovers_when_space_is_freed() {
     assert_eq!(add(full), Ok(22));
     eventually("the others see it sound", PATIENCE, || disk_of(first, full, "healthy"));
     drop(full.get("node.label", &json!({ "labels": { "rack": "2" } })));
-    assert_eq!(full.member(full.id())["started"], life, "it was not restarted");
+    assert_eq!(full.member(full.id())["started"], incarnation, "it was not restarted");
     no_panic(full);
 }
 
@@ -73,18 +73,18 @@ fn full_disk_is_reported_and_recovers_when_space_is_freed() {
 #[test]
 fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     for value in 1..=20 {
         assert_eq!(add(&cluster.nodes[0]), Ok(value));
     }
     cluster.nodes[2].kill();
-    spoil(&cluster.nodes[2]);
+    corrupt(&cluster.nodes[2]);
     assert_eq!(add(&cluster.nodes[0]), Ok(21), "the others go on");
 
     cluster.nodes[2].start();
 
-    let mended = &cluster.nodes[2];
-    eventually("it has what was agreed on", PATIENCE, || match read(mended) {
+    let repaired = &cluster.nodes[2];
+    eventually("it has what was agreed on", PATIENCE, || match read(repaired) {
         Ok(21) => Ok(()),
         other => Err(format!("{other:?}")),
     });
@@ -94,7 +94,7 @@ fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
         if events.contains("-damaged-") { Ok(()) } else { Err(events) }
     });
     eventually("it votes again", PROBATION, || {
-        let group = group(mended);
+        let group = group(repaired);
         let votes = group["role"] == "voter" || group["role"] == "leader";
         if votes && group["members"].as_array().is_some_and(|members| members.len() == 3) {
             Ok(())
@@ -102,12 +102,12 @@ fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
             Err(group.to_string())
         }
     });
-    eventually("nothing is said any more", PATIENCE, || match has(mended, "group_filling") {
+    eventually("nothing is said any more", PATIENCE, || match has(repaired, "group_filling") {
         Ok(()) => Err("it is".to_owned()),
         Err(_) => Ok(()),
     });
-    assert_eq!(add(mended), Ok(22));
-    no_panic(mended);
+    assert_eq!(add(repaired), Ok(22));
+    no_panic(repaired);
 }
 
 /// The Raft store of a lone node is damaged. The node reports it and changes nothing. One command
@@ -118,7 +118,7 @@ fn damaged_raft_store_of_a_lone_node_is_quarantined_by_one_command() {
     let last = &mut cluster.nodes[0];
     eventually("it agrees", PATIENCE, || add(last));
     last.kill();
-    spoil(last);
+    corrupt(last);
 
     last.start();
     eventually("it says what is damaged", PATIENCE, || has(last, "group_damaged"));
@@ -145,7 +145,7 @@ fn damaged_raft_store_of_a_lone_node_is_quarantined_by_one_command() {
 #[test]
 fn read_only_disk_stops_the_start_with_its_reason() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     cluster.nodes[2].kill();
     let volume = Volume::under(&cluster.nodes[2], ROOM);
     volume.make_read_only();
@@ -162,7 +162,7 @@ fn read_only_disk_stops_the_start_with_its_reason() {
 #[test]
 fn disk_that_becomes_read_only_is_reported_and_recovers() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     cluster.nodes[2].kill();
     let volume = Volume::that_may_break(&cluster.nodes[2], LARGE);
     cluster.nodes[2].start();
@@ -192,15 +192,15 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
     cluster.nodes[2].kill();
     volume.remount();
     cluster.nodes[2].start();
-    let mended = &cluster.nodes[2];
-    eventually("it has what the others agreed on", PATIENCE, || match read(mended) {
+    let repaired = &cluster.nodes[2];
+    eventually("it has what the others agreed on", PATIENCE, || match read(repaired) {
         Ok(21) => Ok(()),
         other => Err(format!("{other:?}")),
     });
-    assert_eq!(add(mended), Ok(22));
-    drop(mended.get("node.label", &json!({ "labels": { "rack": "2" } })));
+    assert_eq!(add(repaired), Ok(22));
+    drop(repaired.get("node.label", &json!({ "labels": { "rack": "2" } })));
     eventually("the others see it sound", PATIENCE, || {
-        disk_of(&cluster.nodes[0], mended, "healthy")
+        disk_of(&cluster.nodes[0], repaired, "healthy")
     });
 }
 
@@ -208,8 +208,12 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
 /// faulty.
 fn disk_of(node: &Node, other: &Node, disk: &str) -> Result<(), String> {
     let row = node.member(other.id());
-    let told = has(node, "node_disk").is_ok();
-    if row["disk"] == disk && told == (disk != "healthy") { Ok(()) } else { Err(row.to_string()) }
+    let reported = has(node, "node_disk").is_ok();
+    if row["disk"] == disk && reported == (disk != "healthy") {
+        Ok(())
+    } else {
+        Err(row.to_string())
+    }
 }
 
 /// Checks that a node has a problem of this kind.
@@ -226,7 +230,7 @@ fn no_panic(node: &Node) {
 }
 
 /// Flips a bit in the first commits of each journal of the group.
-fn spoil(node: &Node) {
+fn corrupt(node: &Node) {
     for group in fs::read_dir(node.data().join("group")).unwrap() {
         let group = group.unwrap().path();
         for file in fs::read_dir(&group).into_iter().flatten() {

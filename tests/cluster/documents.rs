@@ -116,9 +116,9 @@ fn command_lines_of_the_documents_run() {
             let shown = INSTEAD.iter().fold(typed, |typed, (from, to, _)| typed.replace(from, to));
             let script = format!("KITCHEN={address}\n{SHELL}{shown}");
 
-            let (done, said) = node.shell(folder.path(), &script);
+            let (done, output) = node.shell(folder.path(), &script);
 
-            assert!(done, "{page}:{line}, on {}:\n{said}", node.name());
+            assert!(done, "{page}:{line}, on {}:\n{output}", node.name());
         }
         for agent in rows(kitchen, "agent.list") {
             kitchen.does(&["agent", "rm", agent["id"].as_str().unwrap()]);

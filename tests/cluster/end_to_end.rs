@@ -122,10 +122,10 @@ fn crashes_and_says_why(asked: &Node, caller: &Node) {
         let agent = row(asked, "greeter");
         let exit = &agent["last_exit"];
         let last = json!("RuntimeError: this agent was asked to crash");
-        let told = exit["reason"] == json!({ "kind": "exited", "code": 1 })
+        let reported = exit["reason"] == json!({ "kind": "exited", "code": 1 })
             && exit["tail"].as_array().is_some_and(|tail| tail.contains(&last))
             && agent["phase"] == "running";
-        if told { Ok(()) } else { Err(agent.to_string()) }
+        if reported { Ok(()) } else { Err(agent.to_string()) }
     });
     assert_eq!(row(asked, "greeter")["restarts"], 1);
 }
@@ -141,8 +141,8 @@ fn flaps_until_it_is_parked(node: &Node) {
     assert_eq!(answer.code, Some(5), "{answer:?}");
     let status = answer.json;
     let problems = status["problems"].as_array().unwrap();
-    let told = |it: &Value| it["kind"] == "agent_failed" && it["subject"]["agent"] == "flapper";
-    assert!(problems.iter().any(told), "{status}");
+    let reported = |it: &Value| it["kind"] == "agent_failed" && it["subject"]["agent"] == "flapper";
+    assert!(problems.iter().any(reported), "{status}");
     node.does(&["agent", "rm", "flapper"]);
 }
 

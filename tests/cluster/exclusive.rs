@@ -13,7 +13,7 @@ use std::{
 use covey_cluster::{Cluster, eventually, hold, keeper, rounds_or};
 use serde_json::{Value, json};
 
-use crate::agreement::{await_reachable_voters, seat_voters};
+use crate::consensus::{await_full_voter_set, await_reachable_voters};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The lease of nine seconds (with a stop timeout of two), doubled for a busy machine.
@@ -26,19 +26,19 @@ const FAULTS: u32 = 3;
 #[test]
 fn old_instance_stops_before_the_new_one_starts() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    let scene = Scene::new(cluster);
-    let cluster = &scene.cluster;
+    let scenario = Scenario::new(cluster);
+    let cluster = &scenario.cluster;
 
     let rounds = rounds_or(SPLITS);
     for round in 1..=rounds {
-        let lost = scene.holder();
+        let lost = scenario.holder();
         let begun = Instant::now();
-        let old = scene.last().unwrap().pid;
+        let old = scenario.last().unwrap().pid;
         let host = cluster.nodes[lost].host();
         let others: Vec<u8> = (1..=3).filter(|other| *other != host).collect();
 
         cluster.lan.split(&[&[host], &others]);
-        scene.await_other_than(old);
+        scenario.await_other_than(old);
         println!(
             "round {round}: it runs elsewhere {} ms after the split",
             begun.elapsed().as_millis()
@@ -46,16 +46,16 @@ fn old_instance_stops_before_the_new_one_starts() {
         let refused = cluster.nodes[lost].ask(
             "agent.start",
             &json!({
-                "spec": keeper("another", &scene.ledger),
+                "spec": keeper("another", &scenario.ledger),
             }),
         );
         assert_eq!(refused.unwrap_err().code, "no_quorum", "round {round}");
         cluster.lan.heal();
         cluster.await_all();
 
-        scene.assert_single_instance();
+        scenario.assert_single_instance();
     }
-    assert!(scene.lives().len() > rounds as usize, "{:?}", scene.lives());
+    assert!(scenario.lifetimes().len() > rounds as usize, "{:?}", scenario.lifetimes());
 }
 
 /// The node is frozen past its lease while its agent keeps running. The agent is killed meanwhile,
@@ -63,23 +63,23 @@ fn old_instance_stops_before_the_new_one_starts() {
 #[test]
 fn node_frozen_past_its_lease_stops_the_agent() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    let scene = Scene::new(cluster);
-    let cluster = &scene.cluster;
+    let scenario = Scenario::new(cluster);
+    let cluster = &scenario.cluster;
 
     let rounds = rounds_or(FAULTS);
     for round in 1..=rounds {
-        let lost = scene.holder();
-        let old = scene.last().unwrap();
+        let lost = scenario.holder();
+        let old = scenario.last().unwrap();
 
         cluster.nodes[lost].freeze();
-        scene.await_other_than(old.pid);
-        scene.assert_single_instance();
+        scenario.await_other_than(old.pid);
+        scenario.assert_single_instance();
         cluster.nodes[lost].thaw();
         let fence = json!({ "lock": { "kind": "agent", "name": "keeper" }, "token": old.token });
-        let wish = json!({ "variable": "page", "value": "late", "fence": fence });
+        let request = json!({ "variable": "page", "value": "late", "fence": fence });
         cluster.await_all();
         let (late, _) = eventually("it is told that it was fenced", PATIENCE, || {
-            match cluster.nodes[lost].ask("variable.set", &wish) {
+            match cluster.nodes[lost].ask("variable.set", &request) {
                 Err(refused) if refused.code == "coordination_rejected" => Ok(refused),
                 other => Err(format!("{other:?}")),
             }
@@ -87,7 +87,7 @@ fn node_frozen_past_its_lease_stops_the_agent() {
         println!("round {round}: {}", late.text);
         hold(Duration::from_secs(2));
 
-        scene.assert_single_instance();
+        scenario.assert_single_instance();
         let written = cluster.nodes[lost].ask_within(
             "agent.call",
             &json!({ "name": "keeper", "method": "write", "params": format!("round {round}") }),
@@ -95,25 +95,25 @@ fn node_frozen_past_its_lease_stops_the_agent() {
         );
         assert!(written.unwrap()["value"]["result"]["version"].is_u64(), "round {round}");
     }
-    assert!(scene.lives().len() > rounds as usize, "{:?}", scene.lives());
+    assert!(scenario.lifetimes().len() > rounds as usize, "{:?}", scenario.lifetimes());
 }
 
 /// The process of the node is killed: another node waits for the end of the lease.
 #[test]
 fn agent_of_a_killed_node_runs_elsewhere_once() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    let mut scene = Scene::new(cluster);
+    let mut scenario = Scenario::new(cluster);
 
     for _ in 0..rounds_or(FAULTS) {
-        let lost = scene.holder();
-        let old = scene.last().unwrap().pid;
+        let lost = scenario.holder();
+        let old = scenario.last().unwrap().pid;
 
-        scene.cluster.nodes[lost].kill();
-        scene.await_other_than(old);
-        scene.cluster.nodes[lost].start();
-        scene.cluster.await_all();
+        scenario.cluster.nodes[lost].kill();
+        scenario.await_other_than(old);
+        scenario.cluster.nodes[lost].start();
+        scenario.cluster.await_all();
 
-        scene.assert_single_instance();
+        scenario.assert_single_instance();
     }
 }
 
@@ -124,14 +124,14 @@ fn voter_of_two_nodes_runs_the_agent() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let ledger = cluster.nodes[0].data().join("ledger");
     cluster.run(&keeper("keeper", &ledger), Some(&cluster.nodes[1]));
-    let scene = Scene { cluster, ledger };
-    let cluster = &scene.cluster;
+    let scenario = Scenario { cluster, ledger };
+    let cluster = &scenario.cluster;
     let [voter, other] = &cluster.nodes[..] else { panic!("two nodes") };
-    let old = scene.last().unwrap().pid;
+    let old = scenario.last().unwrap().pid;
     drop(voter.get("agent.move", &json!({ "name": "keeper", "to": null })));
 
     cluster.lan.split(&[&[1], &[2]]);
-    scene.await_other_than(old);
+    scenario.await_other_than(old);
 
     let from = voter.call("keeper", "where", PATIENCE).unwrap();
     assert_eq!(from["node"], voter.id());
@@ -153,7 +153,7 @@ fn voter_of_two_nodes_runs_the_agent() {
         waits.join().unwrap()
     });
     assert!(taken.is_ok(), "{taken:?}");
-    scene.assert_single_instance();
+    scenario.assert_single_instance();
 }
 
 /// On the command line, the start fails at once by default. With `--wait-for-quorum` it succeeds
@@ -204,7 +204,7 @@ fn start_waits_for_a_majority_until_its_timeout() {
 }
 
 /// A cluster in which the agent `keeper` runs.
-struct Scene {
+struct Scenario {
     cluster: Cluster,
     ledger: PathBuf,
 }
@@ -219,16 +219,16 @@ struct Beat {
 
 /// Lifetime of a process, from its first heartbeat to its last.
 #[derive(Clone, Copy, Debug)]
-struct Life {
+struct Lifetime {
     pid: u32,
     token: u64,
     from: Duration,
     to: Duration,
 }
 
-impl Scene {
+impl Scenario {
     fn new(cluster: Cluster) -> Self {
-        seat_voters(&cluster);
+        await_full_voter_set(&cluster);
         let ledger = cluster.nodes[0].data().join("ledger");
         cluster.run(&keeper("keeper", &ledger), None);
         Self { cluster, ledger }
@@ -274,21 +274,21 @@ impl Scene {
     }
 
     /// Every process that ran, in the order of their first beats.
-    fn lives(&self) -> Vec<Life> {
-        let mut lives: Vec<Life> = Vec::new();
+    fn lifetimes(&self) -> Vec<Lifetime> {
+        let mut lifetimes: Vec<Lifetime> = Vec::new();
         for Beat { pid, token, at } in self.beats() {
-            match lives.iter_mut().find(|life| life.pid == pid) {
-                Some(life) => life.to = life.to.max(at),
-                None => lives.push(Life { pid, token, from: at, to: at }),
+            match lifetimes.iter_mut().find(|lifetime| lifetime.pid == pid) {
+                Some(lifetime) => lifetime.to = lifetime.to.max(at),
+                None => lifetimes.push(Lifetime { pid, token, from: at, to: at }),
             }
         }
-        lives.sort_by_key(|life| life.from);
-        lives
+        lifetimes.sort_by_key(|lifetime| lifetime.from);
+        lifetimes
     }
 
     fn assert_single_instance(&self) {
-        let lives = self.lives();
-        for pair in lives.windows(2) {
+        let lifetimes = self.lifetimes();
+        for pair in lifetimes.windows(2) {
             assert!(pair[0].to < pair[1].from, "two at once: {pair:?}");
             assert!(pair[0].token <= pair[1].token, "an older token: {pair:?}");
         }

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, Node, eventually, hold, processes_of, pupil, rounds};
+use covey_cluster::{Cluster, Node, eventually, hold, processes_of, rounds, test_program};
 use serde_json::Value;
 
 /// A release build takes one second, as `cargo xtask bench` measures. The rest is a margin for
@@ -25,7 +25,7 @@ const CALL: Duration = Duration::from_millis(500);
 #[test]
 fn agent_of_a_killed_node_answers_elsewhere() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    cluster.run(&pupil("pupil", &[]), None);
+    cluster.run(&test_program("pupil", &[]), None);
 
     for round in 1..=rounds() {
         let lost = place(&cluster);
@@ -48,7 +48,7 @@ fn agent_of_a_node_with_a_cut_cable_answers_elsewhere() {
 
 fn cable_is_cut(rounds: u32) {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    cluster.run(&pupil("pupil", &[]), None);
+    cluster.run(&test_program("pupil", &[]), None);
 
     for round in 1..=rounds {
         let lost = place(&cluster);
@@ -66,7 +66,7 @@ fn cable_is_cut(rounds: u32) {
 #[test]
 fn agent_of_a_node_that_leaves_answers_from_another_node() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    cluster.run(&pupil("pupil", &[]), None);
+    cluster.run(&test_program("pupil", &[]), None);
     let leaving = place(&cluster);
 
     cluster.nodes[leaving].does(&["node", "stop"]);
@@ -97,7 +97,7 @@ fn blip_of_five_seconds_moves_nothing() {
 
 fn blip_moves_nothing(blip: Duration, rounds: u32) {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    cluster.run(&pupil("pupil", &[]), None);
+    cluster.run(&test_program("pupil", &[]), None);
     let before = processes_of("pupil", &cluster.nodes);
 
     for round in 1..=rounds {

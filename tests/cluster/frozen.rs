@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_cluster::{Cluster, eventually, processes_of, pupil};
+use covey_cluster::{Cluster, eventually, processes_of, test_program};
 
 /// Seven seconds of silence, doubled for a busy machine.
 const TAKEN_OVER: Duration = Duration::from_secs(13);
@@ -12,7 +12,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 fn frozen_node_is_replaced_and_its_instance_stops_when_it_resumes() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     let [first, second, third] = cluster.nodes.as_slice() else { panic!("three nodes") };
-    cluster.run(&pupil("pupil", &[]), None);
+    cluster.run(&test_program("pupil", &[]), None);
     drop(first.get("agent.move", &serde_json::json!({ "name": "pupil", "to": third.id() })));
     // A node that does not know the new instance may start another one as soon as the agent may run
     // anywhere.

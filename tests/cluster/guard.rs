@@ -10,7 +10,7 @@ use std::{
 use covey_cluster::{Cluster, Node, eventually};
 use serde_json::{Value, json};
 
-use crate::agreement::{await_voters, leader_of};
+use crate::consensus::{await_voters, leader_of};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 /// A second, and at once.
@@ -110,12 +110,13 @@ fn breaker_opens_for_all_nodes_and_is_reset_on_all() {
     eventually("each turn is told once", PATIENCE, || {
         let query = json!({ "kinds": ["breaker_changed"] });
         let events = first.get("event.query", &query)["events"].clone();
-        let told = events.as_array().into_iter().flatten();
-        let told: Vec<_> = told.map(|event| (&event["origin"], &event["fact"]["to"])).collect();
+        let reported = events.as_array().into_iter().flatten();
+        let reported: Vec<_> =
+            reported.map(|event| (&event["origin"], &event["fact"]["to"])).collect();
         let once =
             [(third, "reset"), (second, "opened")].map(|(node, to)| (json!(node.id()), json!(to)));
         let once: Vec<_> = once.iter().map(|(node, to)| (node, to)).collect();
-        if told == once { Ok(()) } else { Err(events.to_string()) }
+        if reported == once { Ok(()) } else { Err(events.to_string()) }
     });
 }
 

@@ -13,20 +13,20 @@ fn hosts_hear_each_other_unless_a_cable_is_cut_or_the_network_is_split() {
     let Some(lan) = Lan::new(3) else { return };
     let [one, two, three] = [1, 2, 3].map(|number| host(&lan, number));
 
-    assert_eq!(hears(&one, [&two, &three]), [true, true]);
+    assert_eq!(receives(&one, [&two, &three]), [true, true]);
     lan.unplug(2);
-    assert_eq!(hears(&one, [&two, &three]), [false, true]);
+    assert_eq!(receives(&one, [&two, &three]), [false, true]);
     lan.plug(2);
-    eventually("the cable is mended", Duration::from_secs(5), || mended(&one, &two));
+    eventually("the cable is mended", Duration::from_secs(5), || reconnected(&one, &two));
     lan.split(&[&[1], &[2, 3]]);
-    assert_eq!(hears(&one, [&two, &three]), [false, false]);
-    assert_eq!(hears(&two, [&three]), [true]);
+    assert_eq!(receives(&one, [&two, &three]), [false, false]);
+    assert_eq!(receives(&two, [&three]), [true]);
     lan.heal();
-    eventually("the split is healed", Duration::from_secs(5), || mended(&one, &two));
+    eventually("the split is healed", Duration::from_secs(5), || reconnected(&one, &two));
     lan.lose(1, 100);
-    assert_eq!(hears(&one, [&two]), [false]);
+    assert_eq!(receives(&one, [&two]), [false]);
     lan.lose(1, 0);
-    assert_eq!(hears(&one, [&two]), [true]);
+    assert_eq!(receives(&one, [&two]), [true]);
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn host(lan: &Lan, number: u8) -> Host {
 }
 
 /// Returns for each of `others` whether it receives a datagram from `from`.
-fn hears<const N: usize>(from: &Host, others: [&Host; N]) -> [bool; N] {
+fn receives<const N: usize>(from: &Host, others: [&Host; N]) -> [bool; N] {
     others.map(|other| {
         // A send that the system refuses counts as not received.
         let _refused = from.socket.send_to(b"hear", (Lan::address(other.number), PORT));
@@ -85,6 +85,6 @@ fn hears<const N: usize>(from: &Host, others: [&Host; N]) -> [bool; N] {
     })
 }
 
-fn mended(one: &Host, other: &Host) -> Result<(), String> {
-    if hears(one, [other]) == [true] { Ok(()) } else { Err("nothing arrives".to_owned()) }
+fn reconnected(one: &Host, other: &Host) -> Result<(), String> {
+    if receives(one, [other]) == [true] { Ok(()) } else { Err("nothing arrives".to_owned()) }
 }

@@ -12,12 +12,12 @@ use std::{
 
 use covey_cluster::{Caller, Cluster, Refused, eventually, hold, rounds};
 use covey_sim::{
-    dice::Dice,
-    linear::{Asked, CounterOp, History, LockOp, LockRet, Said, VariableOp, VariableRet},
+    linear::{CounterOp, History, LockOp, LockRet, OpResult, Operation, VariableOp, VariableRet},
+    rng::SimRng,
 };
 use serde_json::{Value, json};
 
-use crate::agreement::{await_voters, leader_of, seat_voters};
+use crate::consensus::{await_full_voter_set, await_voters, leader_of};
 
 /// Clients of one node.
 const CLIENTS: usize = 2;
@@ -36,24 +36,24 @@ const PATIENCE: Duration = Duration::from_secs(60);
 #[test]
 fn client_histories_are_linearizable_under_faults() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
 
     for round in 1..=rounds().max(2) {
         await_voters(&cluster, 3);
-        let site = Arc::new(Site::new(round, &cluster));
-        let clients = site.clients();
+        let shared = Arc::new(Shared::new(round, &cluster));
+        let clients = shared.clients();
         hold(CALM);
 
-        let fault = strike(round, &mut cluster, &site);
+        let fault = strike(round, &mut cluster, &shared);
 
         hold(CALM);
-        site.stopped.store(true, Ordering::Relaxed);
+        shared.stopped.store(true, Ordering::Relaxed);
         clients.into_iter().for_each(|client| client.join().unwrap());
         cluster.await_all();
         for node in 0..cluster.nodes.len() {
-            eventually("it reads", PATIENCE, || site.read_all(node));
+            eventually("it reads", PATIENCE, || shared.read_all(node));
         }
-        let history = site.history.lock().unwrap();
+        let history = shared.history.lock().unwrap();
         let answered = history.answered();
         let undone = history.undone();
         println!("round {round}, {fault}: {answered} answered, {undone} not done");
@@ -62,13 +62,13 @@ fn client_histories_are_linearizable_under_faults() {
 }
 
 /// Injects one fault, and ends it.
-fn strike(round: u32, cluster: &mut Cluster, site: &Site) -> &'static str {
+fn strike(round: u32, cluster: &mut Cluster, shared: &Shared) -> &'static str {
     let leader = cluster.place_of(&leader_of(&cluster.nodes[0]));
     let others: Vec<usize> = (0..3).filter(|node| *node != leader).collect();
     match round % 5 {
         0 => {
             for node in 0..3 {
-                site.leave(node);
+                shared.leave(node);
                 cluster.nodes[node].kill();
             }
             for node in 0..3 {
@@ -76,16 +76,16 @@ fn strike(round: u32, cluster: &mut Cluster, site: &Site) -> &'static str {
             }
             for node in 0..3 {
                 cluster.nodes[node].await_endpoint();
-                site.reach(node, cluster);
+                shared.reach(node, cluster);
             }
             "all killed"
         }
         1 => {
-            site.leave(leader);
+            shared.leave(leader);
             cluster.nodes[leader].kill();
             hold(FAULT);
             cluster.nodes[leader].start();
-            site.reach(leader, cluster);
+            shared.reach(leader, cluster);
             "the leader killed"
         }
         2 => {
@@ -102,20 +102,20 @@ fn strike(round: u32, cluster: &mut Cluster, site: &Site) -> &'static str {
             "the leader cut off"
         }
         _ => {
-            site.leave(others[0]);
+            shared.leave(others[0]);
             cluster.nodes[others[0]].kill();
             cluster.nodes[leader].freeze();
             hold(FAULT);
             cluster.nodes[leader].thaw();
             cluster.nodes[others[0]].start();
-            site.reach(others[0], cluster);
+            shared.reach(others[0], cluster);
             "a follower killed while the leader was frozen"
         }
     }
 }
 
 /// State that the clients of a round share.
-struct Site {
+struct Shared {
     round: u32,
     begun: Instant,
     history: Mutex<History>,
@@ -124,7 +124,7 @@ struct Site {
     stopped: AtomicBool,
 }
 
-impl Site {
+impl Shared {
     fn new(round: u32, cluster: &Cluster) -> Self {
         let callers = cluster.nodes.iter().map(|node| Mutex::new(node.caller())).collect();
         let (history, stopped) = Default::default();
@@ -146,9 +146,9 @@ impl Site {
 
     fn clients(self: &Arc<Self>) -> Vec<JoinHandle<()>> {
         let start = |number: usize| {
-            let site = Arc::clone(self);
+            let shared = Arc::clone(self);
             let node = number % self.callers.len();
-            let client = Client::new(site, node, number);
+            let client = Client::new(shared, node, number);
             std::thread::spawn(move || client.run())
         };
         (0..CLIENTS * self.callers.len()).map(start).collect()
@@ -163,26 +163,34 @@ impl Site {
     }
 
     /// Sends a request once. Without a response, the call stays open in the history.
-    fn ask(&self, caller: &Caller, object: &str, asked: &Asked, session: usize) -> Option<Said> {
-        let (command, arguments) = wish(object, asked, session);
-        let place = self.history.lock().unwrap().begin(self.now(), object, asked);
-        let said = match caller.ask(command, &arguments, ANSWER_TIMEOUT) {
-            Ok(answer) => Some(said(asked, &answer)),
-            Err(refused) => denied(asked, &refused),
+    fn ask(
+        &self,
+        caller: &Caller,
+        object: &str,
+        operation: &Operation,
+        session: usize,
+    ) -> Option<OpResult> {
+        let (command, arguments) = request_for(object, operation, session);
+        let place = self.history.lock().unwrap().begin(self.now(), object, operation);
+        let result = match caller.ask(command, &arguments, ANSWER_TIMEOUT) {
+            Ok(answer) => Some(parse_result(operation, &answer)),
+            Err(refused) => denied(operation, &refused),
         };
-        if let Some(said) = &said {
-            self.history.lock().unwrap().end(self.now(), &place, asked, said.clone());
+        if let Some(result) = &result {
+            self.history.lock().unwrap().end(self.now(), &place, operation, result.clone());
         }
-        said
+        result
     }
 
     fn read_all(&self, node: usize) -> Result<(), String> {
         let Some(caller) = self.caller(node) else { return Err("it does not run".to_owned()) };
         for object in 0..OBJECTS {
             let object = self.object(object);
-            for asked in [Asked::Counter(CounterOp::Read), Asked::Variable(VariableOp::Read)] {
-                match self.ask(&caller, &object, &asked, node) {
-                    Some(Said::Undone) | None => return Err(format!("{object} is not read")),
+            for operation in
+                [Operation::Counter(CounterOp::Read), Operation::Variable(VariableOp::Read)]
+            {
+                match self.ask(&caller, &object, &operation, node) {
+                    Some(OpResult::Undone) | None => return Err(format!("{object} is not read")),
                     Some(_) => {}
                 }
             }
@@ -193,10 +201,10 @@ impl Site {
 
 /// Client on a node that sends one request after another.
 struct Client {
-    site: Arc<Site>,
+    site: Arc<Shared>,
     node: usize,
     number: usize,
-    dice: Dice,
+    rng: SimRng,
     writes: u64,
     token: Option<(u64, u64)>,
     version: u64,
@@ -207,23 +215,23 @@ impl Client {
     /// checker.
     const PAUSE: (u64, u64) = (10, 80);
 
-    fn new(site: Arc<Site>, node: usize, number: usize) -> Self {
-        let dice = Dice::new(site.round.into(), number.try_into().unwrap());
+    fn new(shared: Arc<Shared>, node: usize, number: usize) -> Self {
+        let rng = SimRng::new(shared.round.into(), number.try_into().unwrap());
         let (writes, token, version) = Default::default();
-        Self { site, node, number, dice, writes, token, version }
+        Self { site: shared, node, number, rng, writes, token, version }
     }
 
     fn run(mut self) {
         while !self.site.stopped.load(Ordering::Relaxed) {
-            hold(Duration::from_millis(self.dice.micros(Self::PAUSE.0, Self::PAUSE.1)));
+            hold(Duration::from_millis(self.rng.micros(Self::PAUSE.0, Self::PAUSE.1)));
             let Some(caller) = self.site.caller(self.node) else { continue };
-            let object = self.dice.below(OBJECTS);
-            let asked = self.wants(object);
+            let object = self.rng.below(OBJECTS);
+            let operation = self.wants(object);
             let name = self.site.object(object);
-            match self.site.ask(&caller, &name, &asked, self.number) {
-                Some(Said::Lock(LockRet::Held(token))) => self.token = Some((object, token)),
-                Some(Said::Lock(LockRet::Freed)) => self.token = None,
-                Some(Said::Variable(
+            match self.site.ask(&caller, &name, &operation, self.number) {
+                Some(OpResult::Lock(LockRet::Held(token))) => self.token = Some((object, token)),
+                Some(OpResult::Lock(LockRet::Freed)) => self.token = None,
+                Some(OpResult::Variable(
                     VariableRet::Wrote(version)
                     | VariableRet::Conflict(version)
                     | VariableRet::Was(Some((_, version))),
@@ -233,20 +241,20 @@ impl Client {
         }
     }
 
-    fn wants(&mut self, object: u64) -> Asked {
+    fn wants(&mut self, object: u64) -> Operation {
         self.writes += 1;
         let value = u64::try_from(self.number).unwrap() * 1_000_000 + self.writes;
-        let expected = self.dice.chance(500).then_some(self.version);
+        let expected = self.rng.chance(500).then_some(self.version);
         let lease = u64::try_from(LEASE.as_micros()).unwrap();
         let token = self.token.filter(|(of, _)| *of == object).map(|(_, token)| token);
-        match (self.dice.below(9), token) {
-            (0..=1, _) => Asked::Counter(CounterOp::Add(i64::try_from(value).unwrap())),
-            (2, _) => Asked::Counter(CounterOp::Read),
-            (3..=4, _) => Asked::Variable(VariableOp::Write { value, expected }),
-            (5, _) => Asked::Variable(VariableOp::Read),
-            (6, Some(token)) => Asked::Lock(LockOp::Renew { token, lease }),
-            (_, Some(token)) => Asked::Lock(LockOp::Release { token }),
-            (_, None) => Asked::Lock(LockOp::Acquire {
+        match (self.rng.below(9), token) {
+            (0..=1, _) => Operation::Counter(CounterOp::Add(i64::try_from(value).unwrap())),
+            (2, _) => Operation::Counter(CounterOp::Read),
+            (3..=4, _) => Operation::Variable(VariableOp::Write { value, expected }),
+            (5, _) => Operation::Variable(VariableOp::Read),
+            (6, Some(token)) => Operation::Lock(LockOp::Renew { token, lease }),
+            (_, Some(token)) => Operation::Lock(LockOp::Release { token }),
+            (_, None) => Operation::Lock(LockOp::Acquire {
                 holder: self.number.try_into().unwrap(),
                 lease,
                 permits: 1,
@@ -256,31 +264,31 @@ impl Client {
 }
 
 /// Returns the command and the arguments for an operation.
-fn wish(object: &str, asked: &Asked, session: usize) -> (&'static str, Value) {
-    match asked {
-        Asked::Lock(LockOp::Acquire { .. }) => {
+fn request_for(object: &str, operation: &Operation, session: usize) -> (&'static str, Value) {
+    match operation {
+        Operation::Lock(LockOp::Acquire { .. }) => {
             let lease = u64::try_from(LEASE.as_millis()).unwrap();
             let session = format!("s{session}");
             let place = lock(object);
             ("lease.acquire", json!({ "lock": place, "session": session, "lease_ms": lease }))
         }
-        Asked::Lock(LockOp::Renew { token, .. }) => {
+        Operation::Lock(LockOp::Renew { token, .. }) => {
             ("lease.renew", json!({ "lock": lock(object), "token": token }))
         }
-        Asked::Lock(LockOp::Release { token }) => {
+        Operation::Lock(LockOp::Release { token }) => {
             ("lease.release", json!({ "lock": lock(object), "token": token }))
         }
-        Asked::Counter(CounterOp::Add(by)) => {
+        Operation::Counter(CounterOp::Add(by)) => {
             ("counter.add", json!({ "counter": object, "by": by }))
         }
-        Asked::Counter(CounterOp::Read) => ("counter.get", json!({ "counter": object })),
-        Asked::Variable(VariableOp::Write { value, expected }) => {
+        Operation::Counter(CounterOp::Read) => ("counter.get", json!({ "counter": object })),
+        Operation::Variable(VariableOp::Write { value, expected }) => {
             let value = value.to_string();
             let set = json!({ "variable": object, "value": value, "expected": expected });
             ("variable.set", set)
         }
-        Asked::Variable(VariableOp::Read) => ("variable.get", json!({ "variable": object })),
-        Asked::Lock(_) | Asked::Variable(_) => panic!("nobody asks for {asked:?}"),
+        Operation::Variable(VariableOp::Read) => ("variable.get", json!({ "variable": object })),
+        Operation::Lock(_) | Operation::Variable(_) => panic!("nobody asks for {operation:?}"),
     }
 }
 
@@ -288,45 +296,49 @@ fn lock(object: &str) -> Value {
     json!({ "kind": "lock", "name": object })
 }
 
-fn said(asked: &Asked, answer: &Value) -> Said {
+fn parse_result(operation: &Operation, answer: &Value) -> OpResult {
     let number = |field: &str| answer[field].as_u64().unwrap_or_else(|| panic!("{answer}"));
-    match asked {
-        Asked::Lock(LockOp::Acquire { .. }) => Said::Lock(LockRet::Held(number("token"))),
-        Asked::Lock(LockOp::Renew { token, .. }) => Said::Lock(LockRet::Held(*token)),
-        Asked::Lock(_) => Said::Lock(LockRet::Freed),
-        Asked::Counter(CounterOp::Read) => Said::Counter(text(&answer["found"], "value")),
-        Asked::Counter(_) => Said::Counter(text(answer, "value")),
-        Asked::Variable(VariableOp::Read) => {
+    match operation {
+        Operation::Lock(LockOp::Acquire { .. }) => OpResult::Lock(LockRet::Held(number("token"))),
+        Operation::Lock(LockOp::Renew { token, .. }) => OpResult::Lock(LockRet::Held(*token)),
+        Operation::Lock(_) => OpResult::Lock(LockRet::Freed),
+        Operation::Counter(CounterOp::Read) => OpResult::Counter(text(&answer["found"], "value")),
+        Operation::Counter(_) => OpResult::Counter(text(answer, "value")),
+        Operation::Variable(VariableOp::Read) => {
             let found = &answer["found"];
             let version = found["version"].as_u64();
-            Said::Variable(VariableRet::Was(version.map(|at| (text(found, "value"), at))))
+            OpResult::Variable(VariableRet::Was(version.map(|at| (text(found, "value"), at))))
         }
-        Asked::Variable(_) => Said::Variable(VariableRet::Wrote(number("version"))),
+        Operation::Variable(_) => OpResult::Variable(VariableRet::Wrote(number("version"))),
     }
 }
 
 /// Returns the result that an error implies; `None` if the request may have been applied.
-fn denied(asked: &Asked, refused: &Refused) -> Option<Said> {
+fn denied(operation: &Operation, refused: &Refused) -> Option<OpResult> {
     match refused.code.as_str() {
-        "no_quorum" | "no_leader" => Some(Said::Undone),
+        "no_quorum" | "no_leader" => Some(OpResult::Undone),
         "coordination_rejected" => {
-            Some(disagreed(asked, &serde_json::from_str(&refused.text).unwrap()))
+            Some(coordination_result(operation, &serde_json::from_str(&refused.text).unwrap()))
         }
         "no_answer" | "unreachable_node" | "read_only" | "stopping" => None,
-        _ => panic!("{asked:?}: {refused}"),
+        _ => panic!("{operation:?}: {refused}"),
     }
 }
 
-fn disagreed(asked: &Asked, body: &Value) -> Said {
+fn coordination_result(operation: &Operation, body: &Value) -> OpResult {
     let reason = &body["reason"];
     let version = reason["version_conflict"]["version"].as_u64();
     let session = reason["held"]["holder"]["session"].as_str();
     let holder = session.and_then(|name| name.rsplit('s').next()?.parse().ok());
-    match (asked, holder, version) {
-        (Asked::Lock(_), Some(by), _) => Said::Lock(LockRet::Taken { by }),
-        (Asked::Lock(_), None, _) if reason["fenced"].is_object() => Said::Lock(LockRet::Fenced),
-        (Asked::Variable(_), _, Some(version)) => Said::Variable(VariableRet::Conflict(version)),
-        _ => panic!("{asked:?}: {body}"),
+    match (operation, holder, version) {
+        (Operation::Lock(_), Some(by), _) => OpResult::Lock(LockRet::Taken { by }),
+        (Operation::Lock(_), None, _) if reason["fenced"].is_object() => {
+            OpResult::Lock(LockRet::Fenced)
+        }
+        (Operation::Variable(_), _, Some(version)) => {
+            OpResult::Variable(VariableRet::Conflict(version))
+        }
+        _ => panic!("{operation:?}: {body}"),
     }
 }
 

@@ -23,10 +23,10 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 #[test]
 fn garbage_leaves_memory_bounded_and_members_unaffected() {
-    besieged(|lan, node| {
+    under_attack(|lan, node| {
         lan.inside(STRANGER, || {
             for number in 0..1_000_u32 {
-                throw(at(node, either_port(number)), &junk(number));
+                send_raw(at(node, either_port(number)), &junk(number));
             }
         });
     });
@@ -34,7 +34,7 @@ fn garbage_leaves_memory_bounded_and_members_unaffected() {
 
 #[test]
 fn oversized_frames_leave_memory_bounded_and_members_unaffected() {
-    besieged(|lan, node| {
+    under_attack(|lan, node| {
         lan.inside(STRANGER, || {
             for number in 0..200_u32 {
                 let port = either_port(number);
@@ -43,7 +43,7 @@ fn oversized_frames_leave_memory_bounded_and_members_unaffected() {
                 let mut bytes = b"\x13/multistream/1.0.0\n".to_vec();
                 bytes.extend([0xff, 0xff, 0xff, 0xff, 0x0f]);
                 bytes.resize(256 * 1024, 0xa5);
-                throw(at(node, port), &bytes);
+                send_raw(at(node, port), &bytes);
             }
         });
     });
@@ -51,7 +51,7 @@ fn oversized_frames_leave_memory_bounded_and_members_unaffected() {
 
 #[test]
 fn half_open_connections_leave_memory_bounded_and_members_unaffected() {
-    besieged(|lan, node| {
+    under_attack(|lan, node| {
         lan.inside(STRANGER, || {
             let connect = |number: u32| {
                 let port = either_port(number);
@@ -65,8 +65,8 @@ fn half_open_connections_leave_memory_bounded_and_members_unaffected() {
 }
 
 /// Three members whose agents call each other without a pause while a stranger on the same network
-/// does `siege` to one of them.
-fn besieged(siege: impl Fn(&Lan, &Node)) {
+/// does `attack` to one of them.
+fn under_attack(attack: impl Fn(&Lan, &Node)) {
     let Some(cluster) = Cluster::new(3, 1) else { return };
     let [target, caller, _] = cluster.nodes.as_slice() else { panic!("three nodes") };
     let spec = builtin("echo", "echo");
@@ -92,7 +92,7 @@ fn besieged(siege: impl Fn(&Lan, &Node)) {
             }
             slowest
         });
-        siege(&cluster.lan, target);
+        attack(&cluster.lan, target);
         over.store(true, Ordering::Relaxed);
         calling.join().unwrap()
     });
@@ -121,7 +121,7 @@ fn at(node: &Node, port: u16) -> SocketAddr {
 }
 
 /// Connects, writes as many bytes as the node accepts, and waits briefly for the close.
-fn throw(address: SocketAddr, bytes: &[u8]) {
+fn send_raw(address: SocketAddr, bytes: &[u8]) {
     let Ok(mut stream) = TcpStream::connect_timeout(&address, Duration::from_secs(2)) else {
         return;
     };

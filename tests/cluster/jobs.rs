@@ -5,7 +5,7 @@ use std::{fs, path::Path, thread, time::Duration};
 use covey_cluster::{Cluster, Node, eventually};
 use serde_json::{Value, json};
 
-use crate::agreement::read;
+use crate::consensus::read;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const JOBS: usize = 60;
@@ -120,9 +120,9 @@ fn map(node: &Node, folder: &Path, last: usize) -> Vec<String> {
 
 /// Runs a script that must succeed, and returns the printed lines.
 pub(crate) fn shell(node: &Node, folder: &Path, script: &str) -> Vec<String> {
-    let (done, said) = node.shell(folder, script);
-    assert!(done, "{script}: {said}");
-    said.lines().map(str::to_owned).collect()
+    let (done, output) = node.shell(folder, script);
+    assert!(done, "{script}: {output}");
+    output.lines().map(str::to_owned).collect()
 }
 
 /// Counts the processes of jobs that sleep.

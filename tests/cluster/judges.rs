@@ -10,10 +10,10 @@ use covey_cluster::{Cluster, author, eventually, rounds};
 use serde_json::{Value, json};
 
 use crate::{
-    agreement::{await_voters, seat_voters},
+    consensus::{await_full_voter_set, await_voters},
     models::SERVER,
     services::Address,
-    sessions::{await_agents, said},
+    sessions::{accepted_responses, await_agents},
 };
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -29,7 +29,7 @@ const BUDGET: u64 = 150;
 #[test]
 fn review_and_panel_keep_their_budgets_although_a_model_and_the_steward_are_lost() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("died");
     start_models(&cluster, &file);
@@ -114,7 +114,10 @@ fn start_session(cluster: &Cluster, protocol: &str, gate: &Path) -> (Value, Path
         let asked = json!({ "session": session });
         let (relay, _) = eventually("the first answer is in the log", PATIENCE, || {
             let view = first.get("session.get", &asked);
-            said(&view).first().map(|note| note["submitted_by"].clone()).ok_or(view.to_string())
+            accepted_responses(&view)
+                .first()
+                .map(|note| note["submitted_by"].clone())
+                .ok_or(view.to_string())
         });
         if relay == steward.id() {
             return Some((session, gate));

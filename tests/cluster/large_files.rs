@@ -12,7 +12,7 @@ use std::{
 use covey_cluster::{Caller, Cluster, Node, Volume, eventually};
 use serde_json::json;
 
-use crate::{agreement::add, content::StoredFile};
+use crate::{consensus::add, content::StoredFile};
 
 const GIGABYTE: usize = 1 << 30;
 /// Timeout of a transfer. Four receivers share the CPUs with their publisher.

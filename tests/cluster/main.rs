@@ -3,8 +3,6 @@
 //! The tests need network namespaces: see the head of the harness.
 
 #[cfg(test)]
-mod agreement;
-#[cfg(test)]
 mod alerts;
 #[cfg(test)]
 mod backup;
@@ -16,6 +14,8 @@ mod chat;
 mod clocks;
 #[cfg(test)]
 mod compatibility;
+#[cfg(test)]
+mod consensus;
 #[cfg(test)]
 mod containers;
 #[cfg(test)]

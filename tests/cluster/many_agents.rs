@@ -9,8 +9,8 @@ use std::{
 };
 
 use covey_cluster::{
-    AgentProcess, Cluster, Node, all_processes, bystander, eventually, hold, is_sampled, pupil,
-    rounds_or,
+    AgentProcess, Cluster, Node, all_processes, bystander, eventually, hold, is_sampled, rounds_or,
+    test_program,
 };
 use serde_json::{Value, json};
 
@@ -81,7 +81,7 @@ fn short_outages_and_a_crash_loop_restart_and_move_none_of_hundreds() {
             assert_eq!(after, before, "after {outages_ms:?} ms in round {round}");
         }
         let name = format!("stillborn-{round}");
-        let mut spec = pupil(&name, &["stillborn"]);
+        let mut spec = test_program(&name, &["stillborn"]);
         // Further attempts would appear in the census.
         spec["restart"]["policy"] = json!("transient");
         drop(cluster.nodes[0].get("agent.start", &json!({ "spec": spec, "pin": null })));
@@ -187,9 +187,11 @@ fn census_without(
     }
     let asked = cluster.nodes.iter().filter(|node| node.runs() && Some(node.id()) != left_out);
     for node in asked {
-        let said = [running(node), named(node)];
+        let reported = [running(node), named(node)];
         for (agent, process) in &found {
-            if let Some(other) = said.iter().find(|said| said.get(agent) != Some(&process.node)) {
+            if let Some(other) =
+                reported.iter().find(|reported| reported.get(agent) != Some(&process.node))
+            {
                 let says = other.get(agent);
                 return Err(format!("{} says {says:?} of {process:?}", node.name()));
             }

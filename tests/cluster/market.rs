@@ -5,7 +5,7 @@ use std::{fs, path::Path, time::Duration};
 use covey_cluster::{Cluster, Node, Tap, builtin, eventually, is_sampled};
 use serde_json::{Value, json};
 
-use crate::agreement::{await_voters, seat_voters};
+use crate::consensus::{await_full_voter_set, await_voters};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const KINDS: [&str; 4] = ["english", "dutch", "first_price", "vickrey"];
@@ -177,7 +177,7 @@ fn funded(size: u8) -> Option<Cluster> {
     if size < 3 {
         await_voters(&cluster, 1);
     } else {
-        seat_voters(&cluster);
+        await_full_voter_set(&cluster);
     }
     for node in &cluster.nodes {
         let owner = format!("owner/{}", node.id());
@@ -280,9 +280,9 @@ fn search(cluster: &Cluster, auction: u64, amount: u64, taps: Vec<Tap>) -> Vec<S
                 found.push(format!("{}: {command}", node.name()));
             }
         }
-        let heard = tap.heard();
-        assert!(contains(&heard, b"auction.get"), "the tap of {} hears", node.name());
-        if forms(amount).iter().any(|form| contains(&heard, form)) {
+        let bids_seen = tap.captured();
+        assert!(contains(&bids_seen, b"auction.get"), "the tap of {} hears", node.name());
+        if forms(amount).iter().any(|form| contains(&bids_seen, form)) {
             found.push(format!("{}: wire", node.name()));
         }
     }

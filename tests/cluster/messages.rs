@@ -13,7 +13,7 @@ const NAMES: [&str; 3] = ["m1", "m2", "m3"];
 /// One agent on each of three nodes. They call and notify each other, publish and subscribe.
 #[test]
 fn agents_on_three_nodes_send_each_other_messages() {
-    let Some(cluster) = scene() else { return };
+    let Some(cluster) = cluster_with_agents() else { return };
 
     let called = ask(&cluster, 0, "agent.call", &json!({ "name": "m3", "method": "who" }));
     assert_eq!(called["result"]["value"], "m3");
@@ -22,17 +22,17 @@ fn agents_on_three_nodes_send_each_other_messages() {
 
     for number in 0..100 {
         let notice = json!({ "name": "m2", "method": "note", "params": number });
-        let told = ask(&cluster, 0, "agent.notify", &notice);
-        assert_eq!(told["result"]["node"], cluster.nodes[1].id());
+        let response = ask(&cluster, 0, "agent.notify", &notice);
+        assert_eq!(response["result"]["node"], cluster.nodes[1].id());
     }
-    let kept = heard(&cluster, 1);
+    let kept = received(&cluster, 1);
     assert_eq!(kept, json!((0..100).collect::<Vec<_>>()), "in their order, each once");
 
     let all = json!({ "capabilities": ["hear"], "method": "who" });
     let outcomes = cluster.nodes[2].get("agent.broadcast", &all);
-    let said: Vec<_> =
+    let reported: Vec<_> =
         outcomes.as_array().unwrap().iter().map(|it| &it["answer"]["value"]).collect();
-    assert_eq!(said, NAMES.map(Value::from).iter().collect::<Vec<_>>());
+    assert_eq!(reported, NAMES.map(Value::from).iter().collect::<Vec<_>>());
 
     first_answer_counts_or_the_default(&cluster);
     request_is_one_trace(&cluster);
@@ -41,7 +41,7 @@ fn agents_on_three_nodes_send_each_other_messages() {
 /// A call that is retried under its key, through another node, is not executed again.
 #[test]
 fn call_with_an_idempotency_key_runs_once_through_any_node() {
-    let Some(cluster) = scene() else { return };
+    let Some(cluster) = cluster_with_agents() else { return };
     let call = |key: &str| json!({ "name": "m2", "method": "note", "params": key, "key": key });
 
     for node in &cluster.nodes {
@@ -51,28 +51,28 @@ fn call_with_an_idempotency_key_runs_once_through_any_node() {
     let other = json!({ "name": "m2", "method": "note", "params": 7, "key": "one" });
     assert_eq!(cluster.nodes[0].ask("agent.call", &other).unwrap_err().code, "key_reused");
 
-    assert_eq!(heard(&cluster, 1), json!(["one", "two"]));
+    assert_eq!(received(&cluster, 1), json!(["one", "two"]));
 }
 
 /// Subscribers receive messages from every node; a lost agent is no longer subscribed, and its next
 /// instance has to subscribe again.
 #[test]
 fn subscribers_on_all_nodes_receive_a_publication() {
-    let Some(mut cluster) = scene() else { return };
+    let Some(mut cluster) = cluster_with_agents() else { return };
     for place in 0..3 {
         ask(&cluster, place, "topic.subscribe", &json!({ "topic": "news" }));
     }
     await_subscribers(&cluster, 3);
 
     let publish = |cluster: &Cluster, place: usize, body: u32| {
-        let wish = json!({ "topic": "news", "body": body });
-        ask(cluster, place, "topic.publish", &wish)["result"].clone()
+        let request = json!({ "topic": "news", "body": body });
+        ask(cluster, place, "topic.publish", &request)["result"].clone()
     };
     for (place, body) in [(0, 1), (1, 2), (2, 3)] {
         assert_eq!(publish(&cluster, place, body), json!({ "delivered": 3, "failed": [] }));
     }
     for place in 0..3 {
-        let bodies: Vec<_> = heard(&cluster, place)
+        let bodies: Vec<_> = received(&cluster, place)
             .as_array()
             .unwrap()
             .iter()
@@ -80,16 +80,17 @@ fn subscribers_on_all_nodes_receive_a_publication() {
             .collect();
         assert_eq!(bodies, [1, 2, 3].map(Value::from));
     }
-    assert_eq!(heard(&cluster, 0)[1]["from"], "m2");
+    assert_eq!(received(&cluster, 0)[1]["from"], "m2");
 
     ask(&cluster, 0, "event.subscribe", &json!({ "kinds": ["shop."] }));
     for kind in ["bank.paid", "shop.order"] {
         ask(&cluster, 1, "event.append", &json!({ "events": [{ "type": kind }] }));
     }
     eventually("it hears of the event", PATIENCE, || {
-        let fact = heard(&cluster, 0)[3]["fact"].clone();
-        let is_it = (&fact["type"], &fact["source"]) == (&json!("shop.order"), &json!("m2"));
-        if is_it { Ok(()) } else { Err(fact.to_string()) }
+        let event_kind = received(&cluster, 0)[3]["fact"].clone();
+        let is_it =
+            (&event_kind["type"], &event_kind["source"]) == (&json!("shop.order"), &json!("m2"));
+        if is_it { Ok(()) } else { Err(event_kind.to_string()) }
     });
     let agents = ask(&cluster, 0, "agent.list", &json!({}))["result"].clone();
     assert_eq!(agents.as_array().map(Vec::len), Some(3), "{agents}");
@@ -99,7 +100,7 @@ fn subscribers_on_all_nodes_receive_a_publication() {
     assert_eq!(publish(&cluster, 0, 4)["delivered"], 2);
 }
 
-pub(crate) fn scene() -> Option<Cluster> {
+pub(crate) fn cluster_with_agents() -> Option<Cluster> {
     let cluster = Cluster::new(3, 0)?;
     for (name, node) in NAMES.iter().zip(&cluster.nodes) {
         cluster.run(&messenger(name), Some(node));
@@ -114,7 +115,7 @@ fn ask(cluster: &Cluster, place: usize, method: &str, params: &Value) -> Value {
     cluster.nodes[place].get("agent.call", &call)["value"].clone()
 }
 
-fn heard(cluster: &Cluster, place: usize) -> Value {
+fn received(cluster: &Cluster, place: usize) -> Value {
     cluster.nodes[place].call(NAMES[place], "heard", PATIENCE).unwrap()["value"].clone()
 }
 

@@ -185,15 +185,15 @@ fn hosted_api_serves_every_computer_and_its_key_stays_secret() {
     let _server = ForeignServer(first.lan().inside(first.host(), spawn));
     let has_left = |clients: &str| {
         let left = "curl --silent --noproxy '*' --header @header http://127.0.0.1:9000/left";
-        let (_, said) = first.shell(folder.path(), left);
-        if said == clients { Ok(()) } else { Err(said) }
+        let (_, printed) = first.shell(folder.path(), left);
+        if printed == clients { Ok(()) } else { Err(printed) }
     };
     eventually("the API listens", PATIENCE, || has_left("0"));
     let place = format!("--on {} --url http://127.0.0.1:9000/v1", first.name());
     let start = format!("covey start hosted {place} --secret API_TOKEN 2>&1");
     let script = format!("covey secret set API_TOKEN < key && {start}");
-    let (is_started, said) = first.shell(folder.path(), &script);
-    assert!(is_started && !said.contains(VALUE), "{said}");
+    let (is_started, printed) = first.shell(folder.path(), &script);
+    assert!(is_started && !printed.contains(VALUE), "{printed}");
 
     eventually("the other computer knows the model", PATIENCE, || {
         let models = second.get("model.list", &json!({}))["models"].clone();

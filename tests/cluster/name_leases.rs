@@ -10,7 +10,7 @@ use std::{
 use covey_cluster::{Cluster, eventually, hold, rounds_or};
 use serde_json::json;
 
-use crate::agreement::seat_voters;
+use crate::consensus::await_full_voter_set;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Covers the lease of six seconds, its expiry by a possibly new leader, and a busy machine.
@@ -27,7 +27,7 @@ const ROUNDS: u32 = 3;
 /// The holder's cable is cut. It releases the name before another node is granted it.
 #[test]
 fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
-    let Some(cluster) = agreed() else { return };
+    let Some(cluster) = consensus_cluster() else { return };
 
     for round in 0..rounds_or(ROUNDS) as usize {
         let lost = round % 3;
@@ -92,7 +92,7 @@ fn partitioned_holder_releases_the_name_before_it_is_granted_again() {
 /// longer holds the name.
 #[test]
 fn frozen_holder_has_lost_the_name_when_it_resumes() {
-    let Some(cluster) = agreed() else { return };
+    let Some(cluster) = consensus_cluster() else { return };
 
     for round in 0..rounds_or(ROUNDS) as usize {
         let lost = round % 3;
@@ -127,7 +127,7 @@ fn frozen_holder_has_lost_the_name_when_it_resumes() {
 /// A restarted node releases the leases of its earlier process at once.
 #[test]
 fn names_of_a_killed_node_are_free_after_its_restart() {
-    let Some(mut cluster) = agreed() else { return };
+    let Some(mut cluster) = consensus_cluster() else { return };
     let first = granted(&cluster, 2);
 
     cluster.nodes[2].kill();
@@ -140,9 +140,9 @@ fn names_of_a_killed_node_are_free_after_its_restart() {
 }
 
 /// Returns three voters with a namespace that uses the consensus backend.
-fn agreed() -> Option<Cluster> {
+fn consensus_cluster() -> Option<Cluster> {
     let cluster = Cluster::new(3, 0)?;
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     cluster.nodes[0].does(&["name", "namespace", "set", "desk", "consensus"]);
     eventually("every node hears of it", PATIENCE, || {
         let kept = |node: &covey_cluster::Node| {
@@ -168,8 +168,8 @@ fn claim(cluster: &Cluster, node: usize) -> Result<u64, String> {
 
 /// Returns the token, or the error code.
 fn register(cluster: &Cluster, node: usize, name: &str) -> Result<Option<u64>, String> {
-    let wish = json!({ "names": [{ "name": name }] });
-    let reply = cluster.nodes[node].ask_within("name.register", &wish, PATIENCE);
+    let request = json!({ "names": [{ "name": name }] });
+    let reply = cluster.nodes[node].ask_within("name.register", &request, PATIENCE);
     let reply = reply.map_err(|refused| refused.code)?;
     let refused = &reply["outcomes"][0];
     if refused.is_null() {

@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use covey_cluster::{Cluster, Node, Panel, eventually, rounds_or};
-use covey_sim::dice::Dice;
+use covey_sim::rng::SimRng;
 use serde_json::{Value, json};
 
-use crate::agreement::seat_voters;
+use crate::consensus::await_full_voter_set;
 
 /// Longest time for which a report may be wrong.
 const BOUND: Duration = Duration::from_secs(30);
@@ -38,21 +38,21 @@ const ROUNDS: u32 = 50;
 #[test]
 fn reported_network_state_is_accurate_within_30_seconds() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     let mut panels: Vec<Panel> = cluster.nodes.iter().map(Panel::open).collect();
     let mut hosts = [Host::default(); 3];
 
     for round in 0..rounds_or(ROUNDS) {
-        let mut dice = Dice::new(u64::from(round), 0x7207);
-        for _ in 0..=dice.below(2) {
-            let place = usize::try_from(dice.below(3)).unwrap();
-            change(&mut cluster, place, &mut hosts[place], dice.below(4));
+        let mut rng = SimRng::new(u64::from(round), 0x7207);
+        for _ in 0..=rng.below(2) {
+            let place = usize::try_from(rng.below(3)).unwrap();
+            change(&mut cluster, place, &mut hosts[place], rng.below(4));
         }
 
         let (_, took) = eventually(&format!("round {round}: {hosts:?}"), BOUND, || {
             panels.iter_mut().enumerate().try_for_each(|(me, panel)| {
-                let told = Truth::of(&cluster.nodes, &hosts, me).compare(panel);
-                told.map_err(|untrue| format!("{} says {untrue}", cluster.nodes[me].name()))
+                let reported = ActualNetwork::of(&cluster.nodes, &hosts, me).compare(panel);
+                reported.map_err(|untrue| format!("{} says {untrue}", cluster.nodes[me].name()))
             })
         });
         println!("round {round}: true after {} ms: {hosts:?}", took.as_millis());
@@ -86,13 +86,13 @@ fn change(cluster: &mut Cluster, place: usize, host: &mut Host, what: u64) {
 }
 
 /// Actual state of the network around one node.
-struct Truth<'a> {
+struct ActualNetwork<'a> {
     node: &'a Node,
     here: Host,
     others: Vec<(&'a Node, Host)>,
 }
 
-impl<'a> Truth<'a> {
+impl<'a> ActualNetwork<'a> {
     fn of(nodes: &'a [Node], hosts: &[Host], me: usize) -> Self {
         let mut others: Vec<(&Node, Host)> = nodes.iter().zip(hosts.iter().copied()).collect();
         let (node, here) = others.remove(me);
@@ -131,21 +131,21 @@ impl<'a> Truth<'a> {
     fn compare_status(&self) -> Result<(), String> {
         let status = self.node.get("status.get", &json!({}));
         let problems = status["problems"].as_array().unwrap();
-        let tells = |kind: &str| problems.iter().any(|problem| problem["kind"] == kind);
+        let reports = |kind: &str| problems.iter().any(|problem| problem["kind"] == kind);
         let down = |node: &Node| {
             let mut down = problems.iter().filter(|problem| problem["kind"] == "node_down");
             down.any(|problem| problem["subject"]["node"] == node.id())
         };
         let alive = self.others.len() + 1 - self.lost().count();
         // A node that is cut off states nothing about the others.
-        let connections = if tells("cut_off") {
-            alive == 1 && !tells("node_down")
+        let connections = if reports("cut_off") {
+            alive == 1 && !reports("node_down")
         } else {
             self.others.iter().all(|(node, host)| down(node) != self.is_connected(*host))
         };
         let right = status["nodes_alive"] == alive
             && connections
-            && tells("no_quorum") != self.has_majority();
+            && reports("no_quorum") != self.has_majority();
         if right { Ok(()) } else { Err(status.to_string()) }
     }
 
@@ -196,10 +196,10 @@ impl<'a> Truth<'a> {
             .iter()
             .map(|line| line.as_str().unwrap())
             .collect();
-        let tells = |words: &str| problems.iter().any(|line| line.starts_with(words));
+        let reports = |words: &str| problems.iter().any(|line| line.starts_with(words));
         let all = self.others.len() + 1;
         let lost = self.lost().count();
-        let cut_off = tells("This computer is cut off");
+        let cut_off = reports("This computer is cut off");
         let right = |(node, host): &(&Node, Host)| {
             let name = node.name();
             let connected = self.is_connected(*host);
@@ -230,7 +230,7 @@ impl<'a> Truth<'a> {
             bar.ends_with(&count),
             panel["headline"] == headline,
             self.others.iter().all(right),
-            tells("No majority") != self.has_majority(),
+            reports("No majority") != self.has_majority(),
         ];
         if statements == [true; 8] { Ok(()) } else { Err(format!("{statements:?}: {panel}")) }
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_cluster::{Cluster, Node, eventually, processes_of, pupil};
+use covey_cluster::{Cluster, Node, eventually, processes_of, test_program};
 use serde_json::{Value, json};
 
 const PATIENCE: Duration = Duration::from_secs(40);
@@ -11,7 +11,7 @@ const PATIENCE: Duration = Duration::from_secs(40);
 fn name_claimed_on_both_sides_has_one_holder_after_healing() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     let [left, middle, right] = cluster.nodes.as_slice() else { panic!("three nodes") };
-    let mut eager = pupil("pupil", &[]);
+    let mut eager = test_program("pupil", &[]);
     eager["class"] = json!("any_partition");
     cluster.run(&eager, None);
 

@@ -14,8 +14,8 @@ pub(crate) fn first_answer_counts_or_the_default(cluster: &Cluster) {
 
     let (answered, done) = thread::scope(|scope| {
         let asking = scope.spawn(|| ask(here, "Deploy 2.4?", 60_000));
-        let question = standing(kitchen);
-        assert_eq!(standing(attic), question);
+        let question = open_question(kitchen);
+        assert_eq!(open_question(attic), question);
         let rejected = question.clone();
         let other = scope.spawn(move || answer(attic, &rejected, false));
         let done = [answer(kitchen, &question, true), other.join().unwrap()];
@@ -50,7 +50,7 @@ fn answer(node: &Node, question: &Value, answer: bool) -> Result<Value, Refused>
 }
 
 /// Number of the question that the node shows.
-fn standing(node: &Node) -> Value {
+fn open_question(node: &Node) -> Value {
     let shown = || {
         let status = node.get("status.get", &json!({}));
         let id = &status["questions"][0]["id"];

@@ -28,7 +28,7 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
     let order = order_of(second, &id).unwrap();
     cluster.nodes[0].kill();
     let database = cluster.nodes[0].data().join("covey.db");
-    let damaged = spoil(&database);
+    let damaged = corrupt(&database);
 
     let start = cluster.nodes[0].cli(&["node"]);
     assert_eq!(start.code, Some(1), "{start:?}");
@@ -61,9 +61,9 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
         assert_eq!(check["faults"], json!([]), "{}: {check}", node.name());
     }
     eventually("it takes events again", PATIENCE, || {
-        let told =
+        let reported =
             first.ask("event.append", &json!({ "events": [{ "type": "shop.paid", "body": {} }] }));
-        told.map(drop).map_err(|refused| refused.text)
+        reported.map(drop).map_err(|refused| refused.text)
     });
 }
 
@@ -136,7 +136,7 @@ fn lone_node_keeps_its_cluster_after_database_damage() {
     let before = cluster.nodes[0].get("status.get", &json!({}));
     cluster.nodes[0].kill();
     let database = cluster.nodes[0].data().join("covey.db");
-    spoil(&database);
+    corrupt(&database);
     cluster.nodes[0].does(&["node", "store", "quarantine"]);
 
     cluster.nodes[0].start();
@@ -147,7 +147,7 @@ fn lone_node_keeps_its_cluster_after_database_damage() {
 }
 
 /// Overwrites every page but the first.
-fn spoil(database: &std::path::Path) -> Vec<u8> {
+fn corrupt(database: &std::path::Path) -> Vec<u8> {
     let mut bytes = fs::read(database).unwrap();
     bytes[4_096..].fill(0x5a);
     fs::write(database, &bytes).unwrap();

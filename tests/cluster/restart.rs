@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_cluster::{Cluster, Node, builtin, eventually, processes_of, pupil};
+use covey_cluster::{Cluster, Node, builtin, eventually, processes_of, test_program};
 use serde_json::{Value, json};
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -10,7 +10,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 #[test]
 fn cluster_that_lost_all_power_comes_back_as_it_was() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    cluster.run(&pupil("pupil", &[]), None);
+    cluster.run(&test_program("pupil", &[]), None);
     drop(cluster.nodes[1].get("agent.start", &json!({ "spec": builtin("parked", "echo") })));
     eventually("the other runs", PATIENCE, || phase(&cluster.nodes[2], "parked", "running"));
     drop(cluster.nodes[2].get("agent.stop", &json!({ "name": "parked" })));

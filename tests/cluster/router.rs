@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_cluster::{Cluster, Node, eventually, hold, processes_of, pupil};
+use covey_cluster::{Cluster, Node, eventually, hold, processes_of, test_program};
 
 use crate::witness::await_witness;
 
@@ -52,7 +52,7 @@ fn home() -> Option<Cluster> {
     let cluster = Cluster::with_router(2)?;
     let [first, second] = &cluster.nodes[..] else { panic!("two nodes") };
     cluster.nodes.iter().for_each(|node| await_witness(node, "router"));
-    cluster.run(&pupil("pupil", &[]), Some(first));
+    cluster.run(&test_program("pupil", &[]), Some(first));
     first.does(&["start", "notes", "--on", first.name(), "--keep-data", "--", "sh", "-c", WRITER]);
     eventually("the second node has a copy", PATIENCE, || {
         let agent = second.agent("notes");

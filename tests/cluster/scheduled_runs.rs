@@ -5,7 +5,7 @@ use std::{fs, time::Duration};
 use covey_cluster::{Cluster, eventually};
 use serde_json::json;
 
-use crate::agreement::seat_voters;
+use crate::consensus::await_full_voter_set;
 
 /// The lease of a run, doubled for a busy machine.
 const PATIENCE: Duration = Duration::from_mins(4);
@@ -13,7 +13,7 @@ const PATIENCE: Duration = Duration::from_mins(4);
 #[test]
 fn run_whose_computer_loses_its_network_never_runs_twice_at_once() {
     let Some(cluster) = Cluster::with_router(3) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).display().to_string();
     let starts = |name: &str, count: usize| {

@@ -22,8 +22,8 @@ fn program_has_its_secret_on_every_node_and_the_value_appears_nowhere_else() {
     let home = cluster.nodes[0].id().to_owned();
 
     let set = "covey secret set API_TOKEN < token 2>&1";
-    let (is_set, said) = cluster.nodes[0].shell(folder.path(), set);
-    assert!(is_set, "{said}");
+    let (is_set, printed) = cluster.nodes[0].shell(folder.path(), set);
+    assert!(is_set, "{printed}");
     cluster.run(&reader(), Some(&cluster.nodes[0]));
     let answer = cluster.nodes[1].call("reader", "digest", PATIENCE).unwrap();
     assert_eq!((&answer["value"], &answer["node"]), (&json!(DIGEST), &json!(home)));
@@ -43,7 +43,7 @@ fn program_has_its_secret_on_every_node_and_the_value_appears_nowhere_else() {
     assert!(events.contains("secret_set"), "{events}");
     let agents = get("agent.list", json!({}));
     let secrets = get("secret.list", json!({}));
-    for output in [said, log, events, agents, secrets] {
+    for output in [printed, log, events, agents, secrets] {
         assert!(!output.contains(VALUE), "{output}");
     }
     assert_hidden(&cluster.nodes);

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use crate::{
     containers::runs_in_container,
     data::follow_data,
-    messages::scene,
+    messages::cluster_with_agents,
     panel::{TcpServer, open_everywhere},
     traces::{export_to, spans_of_request},
 };
@@ -117,8 +117,8 @@ fn answer_once_imported(cluster: &Cluster, engines: &[Podman], project: &str) {
     for note in plan["notes"].as_array().unwrap() {
         let command = note["text"].as_str().and_then(|text| text.split('`').nth(1));
         if let Some(command) = command.filter(|command| command.starts_with("covey secret ")) {
-            let (done, said) = first.shell(&folder, &format!("exec 2>&1\n{command}"));
-            assert!(done, "{command}: {said}");
+            let (done, output) = first.shell(&folder, &format!("exec 2>&1\n{command}"));
+            assert!(done, "{command}: {output}");
         }
     }
     let containers = agents.iter().map(|agent| &agent["spec"]["runtime"]);
@@ -216,8 +216,8 @@ fn servers_run_unchanged_restart_and_move() {
     assert_eq!(agents, ANSWERS.map(|(agent, ..)| agent), "each server has an answer");
     for line in lines {
         let typed = instead.iter().fold(line.to_owned(), |line, (from, to)| line.replace(from, to));
-        let (done, said) = first.shell(folder.path(), &format!("exec 2>&1\n{typed}"));
-        assert!(done, "{line}:\n{said}");
+        let (done, output) = first.shell(folder.path(), &format!("exec 2>&1\n{typed}"));
+        assert!(done, "{line}:\n{output}");
     }
     let homes = agents.iter().map(|agent| runs(&cluster, agent, |_| true)).collect::<Vec<_>>();
 
@@ -248,7 +248,7 @@ ls \"$PWD\"/lib/python*/site-packages/rotel/rotel-agent
 /// The collector is an agent as well, so that each node reaches it at its own port 4318.
 #[test]
 fn traces_arrive_at_an_opentelemetry_collector() {
-    let Some(cluster) = scene() else { return };
+    let Some(cluster) = cluster_with_agents() else { return };
     let folder = tempfile::tempdir().unwrap();
     let made = Command::new("sh").args(["-c", COLLECTOR]).current_dir(&folder).output().unwrap();
     assert!(made.status.success(), "{made:?}");

@@ -5,7 +5,7 @@ use std::time::Duration;
 use covey_cluster::{Cluster, builtin, delegate, eventually};
 use serde_json::{Value, json};
 
-use crate::agreement::{await_voters, seat_voters};
+use crate::consensus::{await_full_voter_set, await_voters};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The builtin ones decide by the load of their machines, the programs by their arguments.
@@ -15,7 +15,7 @@ const NAMES: [&str; 5] = ["d1", "d2", "p1", "p2", "p3"];
 /// are still working. The next steward continues from there.
 #[test]
 fn session_of_each_protocol_ends_once_although_its_steward_is_killed() {
-    let Some(mut cluster) = scene("2") else { return };
+    let Some(mut cluster) = cluster_with_agents("2") else { return };
     for (protocol, options) in [
         ("vote", json!({ "early": "no" })),
         ("weighted", json!({ "early": "no" })),
@@ -30,9 +30,9 @@ fn session_of_each_protocol_ends_once_although_its_steward_is_killed() {
         let asked = json!({ "session": session });
         let (before, _) = eventually("the first words are in the log", PATIENCE, || {
             let view = cluster.nodes[0].get("session.get", &asked);
-            if said(&view).is_empty() { Err(view.to_string()) } else { Ok(view) }
+            if accepted_responses(&view).is_empty() { Err(view.to_string()) } else { Ok(view) }
         });
-        let first = said(&before);
+        let first = accepted_responses(&before);
         let steward = cluster.place_of(first[0]["submitted_by"].as_str().unwrap());
 
         cluster.nodes[steward].kill();
@@ -46,7 +46,7 @@ fn session_of_each_protocol_ends_once_although_its_steward_is_killed() {
         assert_eq!(ends[0]["end"]["kind"], "finished", "{protocol}: {}", ends[0]);
         assert_eq!(ends[0]["end"], ends[1]["end"], "{protocol}");
         assert_eq!(ends[0]["journal"], ends[1]["journal"], "{protocol}");
-        let all = said(&ends[0]);
+        let all = accepted_responses(&ends[0]);
         assert_eq!(all[..first.len()], first[..], "{protocol}: no word is lost");
         let mut speakers: Vec<_> =
             all.iter().map(|note| (note["round"].to_string(), note["agent"].to_string())).collect();
@@ -66,17 +66,17 @@ fn session_of_each_protocol_ends_once_although_its_steward_is_killed() {
 /// Each invalid request has a specific error, on every node.
 #[test]
 fn votes_that_do_not_count_are_refused_each_for_its_reason() {
-    let Some(cluster) = scene("5") else { return };
+    let Some(cluster) = cluster_with_agents("5") else { return };
     let start = json!({ "protocol": "vote", "participants": ["d1", "p2", "p3"], "options": { "early": "no" } });
     let session = cluster.nodes[1].get("session.start", &start)["session"].clone();
     eventually("the first word is in the log", PATIENCE, || {
         let view = cluster.nodes[2].get("session.get", &json!({ "session": session }));
-        if said(&view).is_empty() { Err(view.to_string()) } else { Ok(()) }
+        if accepted_responses(&view).is_empty() { Err(view.to_string()) } else { Ok(()) }
     });
-    let say = |place: usize, session: &Value, agent: &str| {
+    let respond = |place: usize, session: &Value, agent: &str| {
         let word = json!({ "option": "approve" });
-        let wish = json!({ "session": session, "agent": agent, "answer": word });
-        cluster.nodes[place].ask("session.answer", &wish)
+        let request = json!({ "session": session, "agent": agent, "answer": word });
+        cluster.nodes[place].ask("session.answer", &request)
     };
     let place = |agent: &str| {
         let node = cluster.nodes[0].agent(agent)["node"].clone();
@@ -84,24 +84,24 @@ fn votes_that_do_not_count_are_refused_each_for_its_reason() {
     };
     let reason = |answer: Result<Value, covey_cluster::Refused>| answer.unwrap_err().text;
 
-    let twice = reason(say(place("d1"), &session, "d1"));
+    let twice = reason(respond(place("d1"), &session, "d1"));
     assert!(twice.contains("already_answered"), "{twice}");
-    let stranger = reason(say(place("d2"), &session, "d2"));
+    let stranger = reason(respond(place("d2"), &session, "d2"));
     assert!(stranger.contains("not_participant"), "{stranger}");
-    let elsewhere = reason(say((place("p2") + 1) % 3, &session, "p2"));
+    let elsewhere = reason(respond((place("p2") + 1) % 3, &session, "p2"));
     assert!(elsewhere.contains("not_running_here"), "{elsewhere}");
-    let unknown = reason(say(place("d1"), &json!(999_999), "d1"));
+    let unknown = reason(respond(place("d1"), &json!(999_999), "d1"));
     assert!(unknown.contains("unknown_session"), "{unknown}");
-    say(place("p3"), &session, "p3").unwrap();
+    respond(place("p3"), &session, "p3").unwrap();
 
     cluster.nodes[0].get("session.cancel", &json!({ "session": session }));
-    let over = reason(say(place("p2"), &session, "p2"));
+    let over = reason(respond(place("p2"), &session, "p2"));
     assert!(over.contains("ended"), "{over}");
 }
 
-fn scene(thinks: &str) -> Option<Cluster> {
+fn cluster_with_agents(thinks: &str) -> Option<Cluster> {
     let cluster = Cluster::new(3, 0)?;
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     let specs = [
         builtin("d1", "delegate"),
         builtin("d2", "delegate"),
@@ -132,7 +132,7 @@ pub(crate) fn await_agents(cluster: &Cluster, names: &[&str]) {
 }
 
 /// Returns the responses that a session has accepted.
-pub(crate) fn said(view: &Value) -> Vec<Value> {
+pub(crate) fn accepted_responses(view: &Value) -> Vec<Value> {
     let journal = view["journal"].as_array().unwrap();
     journal.iter().filter(|note| note["kind"] == "answered").cloned().collect()
 }

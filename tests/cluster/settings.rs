@@ -8,7 +8,7 @@ use std::{
 use covey_cluster::{Cluster, Node, eventually};
 use serde_json::{Value, json};
 
-use crate::agreement::{await_reachable_voters, await_voters, group, leader_of};
+use crate::consensus::{await_reachable_voters, await_voters, group, leader_of};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 /// Time for one log entry and one poll on a busy machine.

@@ -8,7 +8,7 @@ use std::{env, fs, path::Path, thread, time::Duration};
 use covey_cluster::{Cluster, CpuShare, Delay, Node, eventually};
 use serde_json::{Value, json};
 
-use crate::agreement::seat_voters;
+use crate::consensus::await_full_voter_set;
 
 const PERCENT: u32 = 20;
 const PATIENCE: Duration = Duration::from_mins(4);
@@ -76,7 +76,7 @@ fn shares(test: &str) -> Option<Vec<CpuShare>> {
 
 /// Seats three voters, and adds a schedule whose runs append a line to the returned file.
 fn add_schedule(cluster: &Cluster) -> tempfile::NamedTempFile {
-    seat_voters(cluster);
+    await_full_voter_set(cluster);
     let runs = tempfile::NamedTempFile::new().unwrap();
     let script = format!("echo >> {}", runs.path().display());
     let add = ["schedule", "add", "tick", "*/10 * * * * *", "--", "sh", "-c", &script];

@@ -16,7 +16,7 @@ use covey_cluster::{Cluster, Node, all_processes, eventually, worker};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
-use crate::agreement::{leader_of, seat_voters};
+use crate::consensus::{await_full_voter_set, leader_of};
 
 /// Balance of the submitter, and maximum price of a task.
 const FUNDS: u64 = 1_000_000;
@@ -32,14 +32,14 @@ const READ: usize = 200;
 
 /// Returns the duration of the kill phase, which the environment may extend.
 fn span() -> Duration {
-    let said = env::var("COVEY_TASKS_SECONDS").ok().and_then(|text| text.parse().ok());
-    Duration::from_secs(said.unwrap_or(30))
+    let configured = env::var("COVEY_TASKS_SECONDS").ok().and_then(|text| text.parse().ok());
+    Duration::from_secs(configured.unwrap_or(30))
 }
 
 #[test]
 fn no_task_is_lost_or_done_twice_while_agents_die_every_second() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     check_reads_at_a_follower(&cluster);
     let effects = cluster.nodes[0].data().join("effects");
     for number in 0..AGENTS {
@@ -55,22 +55,22 @@ fn no_task_is_lost_or_done_twice_while_agents_die_every_second() {
 
     while begun.elapsed() < span() {
         let second = Instant::now();
-        let door = &cluster.nodes[0];
+        let entry_node = &cluster.nodes[0];
         let first = u64::try_from(tasks.len()).unwrap();
-        let wish = |number: u64| {
-            let mut wish = json!({
+        let task_request = |number: u64| {
+            let mut task_request = json!({
                 "capabilities": ["unpaid"], "method": "work", "attempts": 100, "timeout_ms": 20_000,
                 "params": number, "key": format!("t-{}", first + number),
             });
             if number.is_multiple_of(2) {
-                wish["capabilities"] = json!(["paid"]);
-                wish["pay"] = json!(MOST);
-                wish["check"] = json!({ "required": ["did"] });
+                task_request["capabilities"] = json!(["paid"]);
+                task_request["pay"] = json!(MOST);
+                task_request["check"] = json!({ "required": ["did"] });
             }
-            wish
+            task_request
         };
-        let wishes: Vec<Value> = (0..A_SECOND).map(wish).collect();
-        let accepted = door.get("task.submit", &json!({ "tasks": wishes }));
+        let requests: Vec<Value> = (0..A_SECOND).map(task_request).collect();
+        let accepted = entry_node.get("task.submit", &json!({ "tasks": requests }));
         tasks.extend(accepted["tasks"].as_array().unwrap().iter().map(|id| id.as_u64().unwrap()));
         for node in &cluster.nodes[..2] {
             node.get("task.get", &json!({ "task": tasks.last() }));
@@ -94,7 +94,7 @@ fn no_task_is_lost_or_done_twice_while_agents_die_every_second() {
     let written = keys(&effects);
     assert_eq!(written.len(), tasks.len(), "as many effects as tasks");
     assert!(written.values().all(|times| *times == 1), "{written:?}");
-    check_books(&cluster, &payer, &ended);
+    check_ledger(&cluster, &payer, &ended);
 }
 
 /// Submits tasks at a follower, and reads each at once. Regression: a follower reported such a task
@@ -140,24 +140,24 @@ fn kill_one_at_work(cluster: &Cluster, turn: usize) -> bool {
 /// Gives the submitter credits, and selects the auction strategy for paid tasks. Returns the
 /// submitter's account.
 fn by_auction(cluster: &Cluster) -> String {
-    let door = &cluster.nodes[0];
-    let payer = format!("owner/{}", door.id());
-    door.get("ledger.issue", &json!({ "to": payer, "amount": FUNDS }));
-    door.get("balancer.set", &json!({ "queue": "paid", "strategy": "auction" }));
+    let entry_node = &cluster.nodes[0];
+    let payer = format!("owner/{}", entry_node.id());
+    entry_node.get("ledger.issue", &json!({ "to": payer, "amount": FUNDS }));
+    entry_node.get("balancer.set", &json!({ "queue": "paid", "strategy": "auction" }));
     payer
 }
 
 /// Checks that every paid task was paid exactly its price, once, and that the rest was refunded.
-fn check_books(cluster: &Cluster, payer: &str, ended: &[Value]) {
-    let door = &cluster.nodes[1];
-    let audit = door.get("ledger.audit", &json!({}));
+fn check_ledger(cluster: &Cluster, payer: &str, ended: &[Value]) {
+    let entry_node = &cluster.nodes[1];
+    let audit = entry_node.get("ledger.audit", &json!({}));
     assert_eq!(audit["faults"], json!([]), "{audit}");
     assert_eq!(audit["held"], 0, "{audit}");
     let mut paid = BTreeMap::<u64, Vec<u64>>::new();
     let mut to_others = 0;
     let mut after = 0;
     loop {
-        let page = door.get("ledger.export", &json!({ "after": after, "limit": 5_000 }));
+        let page = entry_node.get("ledger.export", &json!({ "after": after, "limit": 5_000 }));
         let page = page.as_array().unwrap();
         let Some(last) = page.last() else { break };
         after = last["posting"].as_u64().unwrap();
@@ -174,18 +174,18 @@ fn check_books(cluster: &Cluster, payer: &str, ended: &[Value]) {
         assert!((1..=MOST).contains(&price), "{task}");
         assert_eq!(paid[&task["task"].as_u64().unwrap()], [price], "{task}");
     }
-    let left = door.get("ledger.statement", &json!({ "account": payer }))["balance"].clone();
+    let left = entry_node.get("ledger.statement", &json!({ "account": payer }))["balance"].clone();
     assert_eq!(left, FUNDS - to_others, "what others earned is gone, and no more");
 }
 
 /// Waits until every task has ended, and returns them.
-pub(crate) fn wait_for_all(door: &Node, tasks: &[u64]) -> Vec<Value> {
+pub(crate) fn wait_for_all(entry_node: &Node, tasks: &[u64]) -> Vec<Value> {
     let mut ended = Vec::new();
     for some in tasks.chunks(500) {
         let (views, _) = eventually("all tasks are over", ALL_DONE, || {
             let wait = json!({ "tasks": some, "wait_ms": 20_000 });
             let views =
-                door.ask_within("task.wait", &wait, PATIENCE).map_err(|error| error.text)?;
+                entry_node.ask_within("task.wait", &wait, PATIENCE).map_err(|error| error.text)?;
             let views = views["tasks"].as_array().cloned().unwrap_or_default();
             let open = |view: &&Value| view["state"] == "queued" || view["state"] == "running";
             match views.iter().find(open) {

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::{
-    agreement::{group, read},
+    consensus::{group, read},
     jobs::shell,
     services::get,
 };

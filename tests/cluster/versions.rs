@@ -10,12 +10,12 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster::{Cluster, Lan, Node, builtin, eventually, pair, pupil};
+use covey_cluster::{Cluster, Lan, Node, builtin, eventually, pair, test_program};
 use serde_json::{Value, json};
 
 use crate::{
-    agreement::{add, seat_voters},
     compatibility,
+    consensus::{add, await_full_voter_set},
 };
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -37,9 +37,9 @@ fn two_versions_work_in_one_cluster() {
     cluster.await_all();
 
     for (agent, node) in [("next", 0), ("older", 1)] {
-        cluster.run(&pupil(agent, &[]), Some(&cluster.nodes[node]));
+        cluster.run(&test_program(agent, &[]), Some(&cluster.nodes[node]));
     }
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     for (count, node) in (1..).zip(&cluster.nodes) {
         assert_eq!(add(node), Ok(count), "{}", node.name());
     }
@@ -80,7 +80,7 @@ fn passes_through_the_older(cluster: &mut Cluster, from: usize, to: usize) {
 
     cluster.nodes[from].start();
     drop(cluster.nodes[from].get("agent.start", &json!({ "spec": spec })));
-    let (told, _) = eventually("its start is told", PATIENCE, || {
+    let (reported, _) = eventually("its start is told", PATIENCE, || {
         let last = last(&cluster.nodes[from]);
         if last > before { Ok(last) } else { Err(format!("{last:?}")) }
     });
@@ -88,7 +88,7 @@ fn passes_through_the_older(cluster: &mut Cluster, from: usize, to: usize) {
         eventually(&format!("{} has both", node.name()), PATIENCE, || {
             let last = last(node);
             let row = node.agent(&agent);
-            let has_both = last == told && row["capabilities"] == capabilities;
+            let has_both = last == reported && row["capabilities"] == capabilities;
             if has_both { Ok(()) } else { Err(format!("{last:?}, {row}")) }
         });
     };

@@ -10,7 +10,7 @@ use std::{
 use covey_cluster::{Cluster, eventually, hold, rounds_or};
 use serde_json::{Value, json};
 
-use crate::agreement::seat_voters;
+use crate::consensus::await_full_voter_set;
 
 /// Number of rounds that the product's guarantee states.
 const ROUNDS: u32 = 20;
@@ -30,7 +30,7 @@ const EFFECT: &str = r#"sleep 0.1; flock "$1" sh -c \
 #[test]
 fn effects_of_a_workflow_are_undone_in_reverse_while_nodes_are_killed() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     let folder = tempfile::tempdir().unwrap();
     for round in 0..rounds_or(ROUNDS) {
         let effects = folder.path().join(round.to_string());
@@ -100,22 +100,26 @@ fn await_end(cluster: &mut Cluster, mut effects: Option<&Path>) -> Value {
         cluster.nodes[victim].kill();
         cluster.nodes[victim].start();
         victim = (victim + 1) % cluster.nodes.len();
-        let door = &cluster.nodes[victim];
+        let entry_node = &cluster.nodes[victim];
         while killed.elapsed() < KILL_INTERVAL {
             let lines = effects.and_then(|effects| fs::read_to_string(effects).ok());
             let is_half = lines.is_some_and(|lines| lines.lines().count() > LAYERS * COLUMNS / 2);
             let name = json!({ "name": "release" });
-            if is_half && door.ask_within("workflow.cancel", &name, KILL_INTERVAL).is_ok() {
+            if is_half && entry_node.ask_within("workflow.cancel", &name, KILL_INTERVAL).is_ok() {
                 effects = None;
             }
             let get = json!({ "name": "release", "wait_ms": 100 });
-            match door.ask_within("workflow.get", &get, KILL_INTERVAL) {
+            match entry_node.ask_within("workflow.get", &get, KILL_INTERVAL) {
                 Ok(view) if view["workflow"]["state"] == "failed" => return view,
                 Ok(_) => {}
                 Err(_) => hold(Duration::from_millis(100)),
             }
         }
-        assert!(begun.elapsed() < PATIENCE, "no end: {}", door.get("workflow.list", &json!({})));
+        assert!(
+            begun.elapsed() < PATIENCE,
+            "no end: {}",
+            entry_node.get("workflow.list", &json!({}))
+        );
     }
 }
 

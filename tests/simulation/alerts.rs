@@ -10,7 +10,7 @@ use covey_core::{
     records::{AlertChange, Breach},
     supervision::placement,
 };
-use covey_sim::{World, dice::Dice, invariant::Violation, network::Weather};
+use covey_sim::{World, invariant::Violation, network::LinkQuality, rng::SimRng};
 use covey_types::{
     NodeId, Wall,
     alert::{AlertRule, Subject},
@@ -25,7 +25,7 @@ const MACHINES: usize = 4;
 fn lost_node_is_one_alert_everywhere_until_it_is_back() {
     each_seed("alerts::lost", 0..40, |seed| {
         let mut world = calm(seed);
-        let lost = Dice::new(seed, 31).index(MACHINES);
+        let lost = SimRng::new(seed, 31).index(MACHINES);
         let subject = Subject::Node(world.id(lost));
         measure(&mut world, 3, &|_| Vec::new());
         world.kill(lost);
@@ -36,7 +36,7 @@ fn lost_node_is_one_alert_everywhere_until_it_is_back() {
         measure(&mut world, 80, &|_| Vec::new());
 
         check(&world, &subject, Some(AlertState::Cleared))?;
-        expect("one raised, one cleared", told(&world) == (1, 1))
+        expect("one raised, one cleared", event_counts(&world) == (1, 1))
     });
 }
 
@@ -45,7 +45,7 @@ fn lost_node_is_one_alert_everywhere_until_it_is_back() {
 fn steward_that_dies_at_any_step_leaves_one_alert() {
     each_seed("alerts::steward", 0..120, |seed| {
         let mut world = calm(seed);
-        let busy = Dice::new(seed, 32).index(MACHINES);
+        let busy = SimRng::new(seed, 32).index(MACHINES);
         let subject = Subject::Node(world.id(busy));
         let steward = steward(&world, busy);
         if steward == busy {
@@ -55,7 +55,7 @@ fn steward_that_dies_at_any_step_leaves_one_alert() {
         let breach = breach(&world, busy);
         let found = |index: usize| if index == busy { vec![breach.clone()] } else { Vec::new() };
 
-        tell(&mut world, &found);
+        send_input(&mut world, &found);
         world.run_for(Duration::from_millis(seed * 25));
         world.kill(steward);
         measure(&mut world, 20, &found);
@@ -76,7 +76,7 @@ fn steward_that_dies_at_any_step_leaves_one_alert() {
 fn each_change_of_an_alert_is_to_be_notified_by_one_node() {
     each_seed("alerts::each_change_of_an", 0..20, |seed| {
         let mut world = calm(seed);
-        let busy = Dice::new(seed, 34).index(MACHINES);
+        let busy = SimRng::new(seed, 34).index(MACHINES);
         let steward = steward(&world, busy);
         if steward == busy {
             return Ok(());
@@ -88,7 +88,7 @@ fn each_change_of_an_alert_is_to_be_notified_by_one_node() {
         let [(sender, notice)] = &raised[..] else { return expect(&format!("{raised:?}"), false) };
         expect("the steward sends", (*sender, notice.change) == (steward, AlertChange::Raised))?;
 
-        world.tell(steward, Input::AlertNotified(notice.clone()));
+        world.send_input(steward, Input::AlertNotified(notice.clone()));
         measure(&mut world, 5, &found);
         world.kill(steward);
         measure(&mut world, 20, &found);
@@ -112,11 +112,11 @@ fn lasting_problem_is_notified_once_and_so_is_its_end() {
         let mut run = |world: &mut World, seconds, open: &[ProblemView]| {
             for _ in 0..seconds {
                 for index in 0..MACHINES {
-                    world.tell(index, Input::Problems(open.to_vec()));
+                    world.send_input(index, Input::Problems(open.to_vec()));
                     let due = world.node(index).unwrap().alert_notices();
                     for notice in due.into_iter().filter(|it| failed.is_reported_by(&it.alert)) {
                         sent.push(notice.change);
-                        world.tell(index, Input::AlertNotified(notice));
+                        world.send_input(index, Input::AlertNotified(notice));
                     }
                 }
                 measure(world, 1, &|_| Vec::new());
@@ -127,7 +127,7 @@ fn lasting_problem_is_notified_once_and_so_is_its_end() {
 
         expect("a short problem is none", run(&mut world, 20, open).is_empty())?;
         expect("one is sent", run(&mut world, 25, open) == [AlertChange::Raised])?;
-        let restarted = Dice::new(seed, 35).index(MACHINES);
+        let restarted = SimRng::new(seed, 35).index(MACHINES);
         world.kill(restarted);
         world.boot(restarted);
         run(&mut world, 10, &[]);
@@ -142,7 +142,7 @@ fn lasting_problem_is_notified_once_and_so_is_its_end() {
 fn alert_is_removed_with_the_node_that_reported_it() {
     each_seed("alerts::alert_is_removed_with", 0..20, |seed| {
         let mut world = calm(seed);
-        let busy = Dice::new(seed, 33).index(MACHINES);
+        let busy = SimRng::new(seed, 33).index(MACHINES);
         let subject = Subject::Node(world.id(busy));
         let breach = breach(&world, busy);
         let found = |index: usize| if index == busy { vec![breach.clone()] } else { Vec::new() };
@@ -204,14 +204,14 @@ fn member_that_is_missing_at_the_start_of_a_node_is_reported() {
         world.run_for(Duration::from_secs(10));
 
         for index in [started, 3] {
-            let told = connection(&world, index);
-            let right = match &told[..] {
+            let reported = connection(&world, index);
+            let right = match &reported[..] {
                 [ProblemView { kind: ProblemKind::NodeDown, subject, text, .. }] => {
                     subject.node() == Some(world.id(dead)) && text.ends_with(&known)
                 }
                 _ => false,
             };
-            expect(&format!("{index}: {told:?}"), right)?;
+            expect(&format!("{index}: {reported:?}"), right)?;
         }
         Ok(())
     });
@@ -222,22 +222,22 @@ fn member_that_is_missing_at_the_start_of_a_node_is_reported() {
 fn partitioned_node_reports_its_isolation_and_blames_no_peer() {
     each_seed("alerts::partitioned_node_reports_its", 0..40, |seed| {
         let mut world = calm(seed);
-        let alone = Dice::new(seed, 33).index(MACHINES);
+        let alone = SimRng::new(seed, 33).index(MACHINES);
         let calm = |_: usize| Vec::new();
 
         let cut = world.isolate(&[alone]);
         measure(&mut world, 30, &calm);
         for index in 0..MACHINES {
-            let told = connection(&world, index);
-            let right = match &told[..] {
+            let reported = connection(&world, index);
+            let right = match &reported[..] {
                 [ProblemView { kind: ProblemKind::CutOff, .. }] => index == alone,
                 [ProblemView { subject, .. }] => subject.node() == Some(world.id(alone)),
                 _ => false,
             };
-            expect(&format!("{index}: {told:?}"), right)?;
+            expect(&format!("{index}: {reported:?}"), right)?;
         }
-        expect("it raises no alert of the others", told(&world) == (1, 0))?;
-        world.mend(cut);
+        expect("it raises no alert of the others", event_counts(&world) == (1, 0))?;
+        world.restore_link(cut);
         let all = |world: &World| (0..MACHINES).all(|index| connection(world, index).is_empty());
         expect("all are back", world.run_until(Duration::from_secs(30), all))?;
         measure(&mut world, 4, &calm);
@@ -264,13 +264,13 @@ fn recurring_alert_is_one_alert_with_a_count() {
         let alerts = world.node(1).unwrap().alerts(Wall(0));
         expect(&format!("{alerts:?}"), alerts.iter().any(|alert| alert.times == 20))?;
         world.run_for(Duration::from_mins(10));
-        expect(&format!("{:?}", told(&world)), told(&world).0 < 12)
+        expect(&format!("{:?}", event_counts(&world)), event_counts(&world).0 < 12)
     });
 }
 
 fn calm(seed: u64) -> World {
     let mut world = World::cluster(setup(seed, MACHINES));
-    world.network.weather = Weather::FAIR;
+    world.network.link_quality = LinkQuality::FAIR;
     world.run_for(Duration::from_secs(5));
     world
 }
@@ -286,22 +286,23 @@ fn notices(world: &World) -> Vec<(usize, AlertNotice)> {
 /// Returns the connection problems that a node reports.
 fn connection(world: &World, index: usize) -> Vec<ProblemView> {
     let problems = world.node(index).unwrap().status().problems.into_iter();
-    let tells = |it: &ProblemView| matches!(it.kind, ProblemKind::CutOff | ProblemKind::NodeDown);
-    problems.filter(tells).collect()
+    let matches_problem =
+        |it: &ProblemView| matches!(it.kind, ProblemKind::CutOff | ProblemKind::NodeDown);
+    problems.filter(matches_problem).collect()
 }
 
 /// Samples all live nodes once a second.
 fn measure(world: &mut World, seconds: u32, found: &dyn Fn(usize) -> Vec<Breach>) {
     for _ in 0..seconds {
-        tell(world, found);
+        send_input(world, found);
         world.run_for(Duration::from_secs(1));
     }
 }
 
-fn tell(world: &mut World, found: &dyn Fn(usize) -> Vec<Breach>) {
+fn send_input(world: &mut World, found: &dyn Fn(usize) -> Vec<Breach>) {
     let live: Vec<usize> = world.live().map(|(index, _)| index).collect();
     for index in live {
-        world.tell(index, Input::Measured(found(index)));
+        world.send_input(index, Input::Measured(found(index)));
     }
 }
 
@@ -330,25 +331,25 @@ fn check(world: &World, subject: &Subject, state: Option<AlertState>) -> Result<
 }
 
 /// Number of raised and of cleared alerts in the events.
-fn told(world: &World) -> (usize, usize) {
-    let facts = facts(world);
-    let raised = |fact: &EventKind| matches!(fact.known(), EventKind::AlertRaised { .. });
-    let cleared = |fact: &EventKind| matches!(fact.known(), EventKind::AlertCleared { .. });
-    let raised = facts.iter().filter(|(_, _, fact)| raised(fact));
-    let cleared = facts.iter().filter(|(_, _, fact)| cleared(fact));
+fn event_counts(world: &World) -> (usize, usize) {
+    let kinds = events(world);
+    let raised = |kind: &EventKind| matches!(kind.known(), EventKind::AlertRaised { .. });
+    let cleared = |kind: &EventKind| matches!(kind.known(), EventKind::AlertCleared { .. });
+    let raised = kinds.iter().filter(|(_, _, kind)| raised(kind));
+    let cleared = kinds.iter().filter(|(_, _, kind)| cleared(kind));
     (raised.count(), cleared.count())
 }
 
 fn episodes(world: &World, wanted: AlertRule) -> BTreeSet<u64> {
-    let episode = |(_, _, fact): (NodeId, u64, EventKind)| {
-        let EventKind::AlertRaised { rule, episode, .. } = fact else { return None };
+    let episode = |(_, _, kind): (NodeId, u64, EventKind)| {
+        let EventKind::AlertRaised { rule, episode, .. } = kind else { return None };
         (rule == wanted).then_some(episode)
     };
-    facts(world).into_iter().filter_map(episode).collect()
+    events(world).into_iter().filter_map(episode).collect()
 }
 
 /// Events without duplicates of the same event on several disks.
-fn facts(world: &World) -> Vec<(NodeId, u64, EventKind)> {
+fn events(world: &World) -> Vec<(NodeId, u64, EventKind)> {
     let mut seen = BTreeSet::new();
     let events = world.machines().iter().flat_map(|machine| &machine.disk.events);
     let fresh = events.filter(|event| seen.insert((event.origin, event.seq)));

@@ -12,7 +12,7 @@ use covey_sim::{
     Setup, World,
     fault::{Fault, Faults},
     invariant::Violation,
-    network::Weather,
+    network::LinkQuality,
     planted::Planted,
 };
 use covey_state::coordination::{CoordinationError, MergeStrategy, VariableTerms};
@@ -70,7 +70,7 @@ fn minority_keeps_counting_and_loses_nothing_on_healing() {
             }
         }
         let apart = [0, 2].map(|index| value(&world, index));
-        world.mend(cut);
+        world.restore_link(cut);
         settle(&mut world, SETTLE)?;
 
         alike(&world, |value| value == 10)?;
@@ -117,7 +117,7 @@ fn writes_of_both_sides_are_merged_alike_on_all_nodes() {
         world.run_for(Duration::from_secs(1));
         done(world.ask(3, set("[2]")))?;
 
-        world.mend(cut);
+        world.restore_link(cut);
         settle(&mut world, SETTLE)?;
 
         for (index, process) in world.live() {
@@ -155,7 +155,7 @@ fn variable_that_was_removed_during_a_split_does_not_come_back() {
 
         world.kill(3);
         world.boot(3);
-        world.mend(cut);
+        world.restore_link(cut);
         settle(&mut world, SETTLE)?;
 
         let there = |node: &covey_core::Node| node.crdt_variable(&name("mode"), CrdtScope::Global);
@@ -191,7 +191,7 @@ fn local_variable_is_not_replicated_and_survives_a_restart() {
 /// Increments a counter on all nodes under faults. All nodes must then agree on a value between the
 /// acknowledged and the requested increments.
 fn count_through(seed: u64, planted: Option<Planted>) -> Result<(), Violation> {
-    let mut world = World::cluster(Setup { weather: Weather::STORM, ..setup(seed, 5) });
+    let mut world = World::cluster(Setup { link_quality: LinkQuality::STORM, ..setup(seed, 5) });
     if let Some(planted) = planted {
         world.plant(planted);
     }
@@ -259,10 +259,10 @@ fn register(strategy: MergeStrategy) -> Command {
 }
 
 fn set(value: &str) -> Command {
-    let act = VariableCommand::Write { value: value.to_owned(), expected: None };
-    change("mode", CrdtScope::Global, act)
+    let command = VariableCommand::Write { value: value.to_owned(), expected: None };
+    change("mode", CrdtScope::Global, command)
 }
 
-fn change(variable: &str, reach: CrdtScope, act: VariableCommand) -> Command {
-    Command::Merged(CrdtCommand::Variable { variable: name(variable), reach, command: act })
+fn change(variable: &str, reach: CrdtScope, command: VariableCommand) -> Command {
+    Command::Merged(CrdtCommand::Variable { variable: name(variable), reach, command })
 }

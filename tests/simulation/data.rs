@@ -279,10 +279,10 @@ fn data_of_a_stopped_agent_leaves_drained_nodes_for_every_seed() {
         drop(world.ask(0, Command::StopAgent { name: agent.clone() }));
         world.run_for(Duration::from_secs(5));
         let before = versions(&world, &agent);
-        let keepers: Vec<usize> = (0..3).filter(|index| before[*index].is_some()).collect();
-        let third = 3 - keepers[0] - keepers[1];
+        let holders: Vec<usize> = (0..3).filter(|index| before[*index].is_some()).collect();
+        let third = 3 - holders[0] - holders[1];
 
-        for keeper in keepers {
+        for keeper in holders {
             let node = world.id(keeper);
             let deadline = Duration::from_secs(5);
             drop(world.ask(third, Command::Drain { node, deadline }));

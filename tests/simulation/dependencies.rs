@@ -46,7 +46,7 @@ fn agent_starts_once_its_dependencies_run() {
 
 #[test]
 fn lost_dependency_triggers_the_configured_reaction() {
-    for (loss, meanwhile, lives) in
+    for (loss, meanwhile, instances) in
         [(OnLoss::Ignore, 1, 1), (OnLoss::Stop, 0, 2), (OnLoss::Restart, 1, 2)]
     {
         for seed in 0..5 {
@@ -64,7 +64,7 @@ fn lost_dependency_triggers_the_configured_reaction() {
             world.run_for(Duration::from_secs(2));
 
             assert!(all_run(&mut world, &[db, web.clone()], SOON), "seed {seed} {loss:?}");
-            assert_eq!(starts(&world, &web), lives, "seed {seed} {loss:?}");
+            assert_eq!(starts(&world, &web), instances, "seed {seed} {loss:?}");
         }
     }
 }
@@ -108,8 +108,8 @@ fn flapping_agent_is_parked_alone() {
     }
 
     assert_eq!(world.agent(1, &flapping).unwrap().phase, Some(AgentPhase::Failed));
-    let said = waiting(&world, &flapping).unwrap();
-    assert_eq!(said, ["keeps crashing: starts again about twice a minute"]);
+    let reason = waiting(&world, &flapping).unwrap();
+    assert_eq!(reason, ["keeps crashing: starts again about twice a minute"]);
     assert!(others.iter().all(|it| starts(&world, it) == 1 && world.copies(it).len() == 1));
 }
 
@@ -117,7 +117,7 @@ fn flapping_agent_is_parked_alone() {
 /// name, and stays listed.
 #[test]
 fn temporary_and_transient_agents_end_by_their_policy() {
-    for (policy, lives, phase) in [
+    for (policy, instances, phase) in [
         (RestartPolicy::Temporary, 1, AgentPhase::Finished),
         (RestartPolicy::Transient, 2, AgentPhase::Running),
         (RestartPolicy::Permanent, 2, AgentPhase::Running),
@@ -133,7 +133,7 @@ fn temporary_and_transient_agents_end_by_their_policy() {
         world.crash_agent(holder, &agent);
         world.run_for(Duration::from_secs(5));
 
-        assert_eq!(starts(&world, &agent), lives, "{policy:?}");
+        assert_eq!(starts(&world, &agent), instances, "{policy:?}");
         for index in 0..3 {
             let view = world.agent(index, &agent).unwrap();
             assert_eq!(view.phase, Some(phase), "{policy:?}");
@@ -168,7 +168,7 @@ fn losing_instance_takes_its_tree_along_for_every_seed() {
             hang_on(&mut world, machine, &db);
         }
 
-        world.mend(cut);
+        world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(20))?;
         let (holder, epoch) = world.copies(&db)[0];
@@ -206,7 +206,7 @@ fn hang_on(world: &mut World, machine: usize, agent: &Name) {
 fn dependent_agents_recover_for_every_seed() {
     each_seed("dependencies::dependent_agents_recover_for", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
-        for spec in zoo(seed) {
+        for spec in related_agents(seed) {
             want(&mut world, 0, spec);
         }
         let kinds = [
@@ -226,7 +226,7 @@ fn dependent_agents_recover_for_every_seed() {
 }
 
 /// Returns specifications of different kinds; the seed decides which.
-fn zoo(seed: u64) -> Vec<AgentSpec> {
+fn related_agents(seed: u64) -> Vec<AgentSpec> {
     let mut specs = vec![workload::spec(name("db"))];
     let strategies =
         [PlacementStrategy::Spread, PlacementStrategy::LeastLoaded, PlacementStrategy::Random];

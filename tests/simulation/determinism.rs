@@ -5,7 +5,7 @@ use std::time::Duration;
 use covey_sim::{
     World,
     fault::{Fault, Faults},
-    network::Weather,
+    network::LinkQuality,
     workload::Workload,
 };
 
@@ -25,7 +25,7 @@ fn other_seed_gives_another_trace() {
 
 fn trace_of(seed: u64) -> u64 {
     let mut setup = setup(seed, 4);
-    setup.weather = Weather::FAIR;
+    setup.link_quality = LinkQuality::FAIR;
     let mut world = World::cluster(setup);
     world.start_workload(Workload::new(seed));
     world.start_faults(Faults::new(seed, &Fault::ALL));

@@ -7,7 +7,7 @@ use covey_sim::{
     Setup, World,
     fault::{Fault, Faults},
     invariant::{self, Violation},
-    network::Weather,
+    network::LinkQuality,
 };
 use covey_types::{
     Ticket,
@@ -144,7 +144,7 @@ fn new_member_fetches_the_retained_events() {
 fn flapping_node_causes_few_events_with_correct_totals() {
     each_seed("events::flapping_node_causes_few", 0..5, |seed| {
         let mut world = World::cluster(setup(seed, 3));
-        world.network.weather = Weather::FAIR;
+        world.network.link_quality = LinkQuality::FAIR;
         for _ in 0..20 {
             world.kill(2);
             world.run_for(Duration::from_secs(4));
@@ -196,16 +196,16 @@ fn day_of_churn_loses_no_retained_event() {
                     invariant::converged::check(world)
                 })?;
                 within(&world, bytes)?;
-                young_are_there(&world, age, bytes)?;
+                recent_events_exist(&world, age, bytes)?;
             }
         }
-        let told = asked
+        let reported = asked
             .into_iter()
             .filter(|ticket| matches!(world.reply(*ticket), Some(Ok(CommandOutcome::Reported(_)))));
-        let told = told.count();
+        let reported = reported.count();
         let known = world.oracle.reported().len();
-        if told < 1_000 * usize::try_from(hours).unwrap() / 24 || told != known {
-            return Err(Violation::new("told", format!("{told} of {known}")));
+        if reported < 1_000 * usize::try_from(hours).unwrap() / 24 || reported != known {
+            return Err(Violation::new("told", format!("{reported} of {known}")));
         }
         Ok(())
     });
@@ -223,7 +223,7 @@ fn within(world: &World, bytes: u64) -> Result<(), Violation> {
 }
 
 /// Checks that acknowledged events within the retention age are on every disk with room for them.
-fn young_are_there(world: &World, age: Duration, bytes: u64) -> Result<(), Violation> {
+fn recent_events_exist(world: &World, age: Duration, bytes: u64) -> Result<(), Violation> {
     // Some minutes of tolerance for the retention interval, clock offsets and clock jumps.
     let young = world.now().saturating_sub(age) + Duration::from_mins(5);
     for machine in world.machines() {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use covey_core::{Command, CommandError};
-use covey_sim::{World, dice::Dice, invariant::Violation, workload};
+use covey_sim::{World, invariant::Violation, rng::SimRng, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, PartitionClass},
@@ -20,25 +20,25 @@ const TAKE_OVER: Duration = Duration::from_secs(25);
 fn exclusive_agent_never_runs_twice_for_every_seed() {
     each_seed("exclusive::exclusive_agent_never_runs", 0..1_000, |seed| {
         let (mut world, agent) = started(seed, 5);
-        let mut dice = Dice::new(seed, 11);
+        let mut rng = SimRng::new(seed, 11);
 
         for _ in 0..3 {
-            let side: Vec<_> = (0..5).filter(|_| dice.chance(400)).collect();
+            let side: Vec<_> = (0..5).filter(|_| rng.chance(400)).collect();
             let cut = world.isolate(&side);
-            let frozen = dice.index(5);
-            let killed = dice.index(5);
-            if dice.chance(500) {
+            let frozen = rng.index(5);
+            let killed = rng.index(5);
+            if rng.chance(500) {
                 world.freeze(frozen);
             }
-            if dice.chance(300) {
+            if rng.chance(300) {
                 world.kill(killed);
             }
-            let span = Duration::from_micros(dice.log_micros(500_000, 30_000_000));
+            let span = Duration::from_micros(rng.log_micros(500_000, 30_000_000));
             once_for(&mut world, &agent, span)?;
             world.thaw(frozen);
-            world.mend(cut);
+            world.restore_link(cut);
             world.boot(killed);
-            once_for(&mut world, &agent, Duration::from_millis(dice.below(6_000)))?;
+            once_for(&mut world, &agent, Duration::from_millis(rng.below(6_000)))?;
         }
         settle(&mut world, Duration::from_secs(40))?;
         let one = world.copies(&agent).len() == 1;
@@ -99,7 +99,7 @@ fn start_on_a_minority_is_refused_until_the_majority_is_back() {
         };
 
         let refused = world.ask(0, start(&agent));
-        world.mend(cut);
+        world.restore_link(cut);
         world.run_for(SOON);
         let taken = world.ask(0, start(&agent));
 

@@ -6,7 +6,7 @@ use covey_sim::{
     World,
     fault::{Fault, Faults},
     invariant::{self, Violation},
-    network::Weather,
+    network::LinkQuality,
     workload::Workload,
 };
 
@@ -77,7 +77,7 @@ fn settled_cluster_is_quiet() {
 
 pub(crate) fn storm(seed: u64, machines: usize, kinds: &[Fault]) -> Result<(), Violation> {
     let mut setup = setup(seed, machines);
-    setup.weather = Weather::FAIR;
+    setup.link_quality = LinkQuality::FAIR;
     let mut world = World::cluster(setup);
     world.start_workload(Workload::new(seed));
     world.start_faults(Faults::new(seed, kinds));

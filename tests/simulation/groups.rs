@@ -87,8 +87,8 @@ fn parked_sibling_stops_those_that_need_it_until_a_person_restarts_it() {
     assert_eq!(world.agent(0, &members[1]).unwrap().phase, Some(AgentPhase::Failed));
     assert_eq!(world.copies(&members[0]).len(), 1);
     assert_eq!(world.copies(&members[2]), []);
-    let said = waiting(&world, &members[2]).unwrap();
-    assert_eq!(said[0], "b of its group keeps crashing");
+    let reason = waiting(&world, &members[2]).unwrap();
+    assert_eq!(reason[0], "b of its group keeps crashing");
     world.ask(2, Command::RestartAgent { name: members[1].clone() });
     assert!(all_run(&mut world, &members, SOON));
 }

@@ -113,7 +113,7 @@ fn outcome(seed: u64, test: impl Fn(u64) -> Result<(), Violation>) -> Result<(),
 
 /// Returns the options of a world, with a printed trace if `COVEY_TRACE` is set.
 pub(crate) fn setup(seed: u64, machines: usize) -> Setup {
-    Setup { told: std::env::var_os("COVEY_TRACE").is_some(), ..Setup::new(seed, machines) }
+    Setup { verbose: std::env::var_os("COVEY_TRACE").is_some(), ..Setup::new(seed, machines) }
 }
 
 /// Waits until all invariants hold, checked every half second, and still hold three seconds later.
@@ -199,9 +199,9 @@ pub(crate) fn starts(world: &World, name: &Name) -> usize {
 
 /// Reasons that keep an agent from running, if all live nodes report the same.
 pub(crate) fn waiting(world: &World, name: &Name) -> Option<Vec<String>> {
-    let mut said = world.live().map(|(index, _)| world.agent(index, name).map(|it| it.waiting));
-    let first = said.next()?;
-    if said.all(|other| other == first) { first } else { None }
+    let mut reported = world.live().map(|(index, _)| world.agent(index, name).map(|it| it.waiting));
+    let first = reported.next()?;
+    if reported.all(|other| other == first) { first } else { None }
 }
 
 /// Returns `true` if an agent has one instance, and every live node knows the state and the route:

@@ -70,8 +70,8 @@ fn conflicts(world: &World) -> Vec<Name> {
     let me = world.id(1);
     let node = world.node(1).unwrap();
     let own = node.recent_events().filter(|event| event.origin == me);
-    let conflict = |fact: &EventKind| {
-        if let EventKind::AgentConflicted { name } = fact { Some(name.clone()) } else { None }
+    let conflict = |kind: &EventKind| {
+        if let EventKind::AgentConflicted { name } = kind { Some(name.clone()) } else { None }
     };
     own.filter_map(|event| conflict(&event.fact)).collect()
 }

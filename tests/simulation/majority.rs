@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_sim::{World, dice::Dice, invariant::Violation, workload};
+use covey_sim::{World, invariant::Violation, rng::SimRng, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, PartitionClass},
@@ -23,18 +23,18 @@ fn agent_never_runs_on_both_sides_for_every_seed() {
         want(&mut world, 0, majority_only(&agent));
         let runs = all_run(&mut world, std::slice::from_ref(&agent), SOON);
         expect("it runs", &world, &agent, runs)?;
-        let mut dice = Dice::new(seed, 9);
+        let mut rng = SimRng::new(seed, 9);
 
         for _ in 0..2 {
-            let side: Vec<_> = (0..5).filter(|_| dice.chance(500)).collect();
+            let side: Vec<_> = (0..5).filter(|_| rng.chance(500)).collect();
             let cut = world.isolate(&side);
-            let end = world.now() + Duration::from_micros(dice.log_micros(500_000, 25_000_000));
+            let end = world.now() + Duration::from_micros(rng.log_micros(500_000, 25_000_000));
             while world.now() < end {
                 world.run_for(Duration::from_millis(50));
                 expect("one at a time", &world, &agent, world.copies(&agent).len() <= 1)?;
             }
-            world.mend(cut);
-            world.run_for(Duration::from_millis(dice.below(3_000)));
+            world.restore_link(cut);
+            world.run_for(Duration::from_millis(rng.below(3_000)));
             expect("one at a time", &world, &agent, world.copies(&agent).len() <= 1)?;
         }
         settle(&mut world, Duration::from_secs(40))
@@ -58,8 +58,8 @@ fn majority_takes_over_and_minority_reports_why_it_stopped() {
         let moved = world.run_until(TAKE_OVER, |world| world.copies(&agent).len() == 1);
 
         assert!(moved && !side.contains(&place(&world, &agent)), "seed {seed}");
-        let said = world.agent(holder, &agent).unwrap().waiting;
-        assert_eq!(said[0], "runs only with a majority: 2 of 5 members are reachable");
+        let reason = world.agent(holder, &agent).unwrap().waiting;
+        assert_eq!(reason[0], "runs only with a majority: 2 of 5 members are reachable");
         Ok(())
     });
 }
@@ -95,7 +95,7 @@ fn two_members_that_are_split_both_stop() {
         world.run_for(Duration::from_secs(30));
 
         assert_eq!(world.copies(&agent), [], "seed {seed}");
-        world.mend(cut);
+        world.restore_link(cut);
         settle(&mut world, Duration::from_secs(15)).unwrap();
         assert_eq!(world.copies(&agent).len(), 1);
         Ok(())
@@ -132,10 +132,10 @@ fn start_on_a_minority_waits() {
     want(&mut world, 0, majority_only(&agent));
     world.run_for(Duration::from_secs(5));
     assert_eq!(world.copies(&agent), []);
-    let said = world.agent(0, &agent).unwrap().waiting;
-    assert_eq!(said[0], "runs only with a majority: 1 of 3 members are reachable");
+    let reason = world.agent(0, &agent).unwrap().waiting;
+    assert_eq!(reason[0], "runs only with a majority: 1 of 3 members are reachable");
 
-    world.mend(cut);
+    world.restore_link(cut);
 
     assert!(all_run(&mut world, std::slice::from_ref(&agent), Duration::from_secs(15)));
     assert_eq!(waiting(&world, &agent), Some(Vec::new()));

@@ -13,16 +13,16 @@ mod world;
 use covey_sim::invariant::Violation;
 
 use crate::harness::each_seed;
-use world::{Bazaar, KINDS, Storm};
+use world::{KINDS, MarketWorld, Storm};
 
 /// $1, $2: checked after every entry, under all faults.
 #[test]
 fn credits_are_conserved_and_every_hold_ends_for_every_seed() {
     each_seed("market::credits_are_conserved", 0..1_000, |seed| {
-        let mut bazaar = Bazaar::new(seed, Storm::everything());
-        bazaar.mixed_traffic();
-        bazaar.run()?;
-        bazaar.all_is_over()
+        let mut world = MarketWorld::new(seed, Storm::everything());
+        world.mixed_traffic();
+        world.run()?;
+        world.all_is_over()
     });
 }
 
@@ -43,9 +43,9 @@ fn auction_has_one_outcome_wherever_its_steward_dies() {
 
 /// Runs one auction and returns the number of entries.
 fn one_auction(seed: u64, kind: &str, dies: Option<usize>) -> Result<usize, Violation> {
-    let mut bazaar = Bazaar::new(seed, Storm { dies, ..Storm::some() });
-    bazaar.one_auction(kind);
-    bazaar.run()?;
-    bazaar.all_is_over()?;
-    Ok(bazaar.entries())
+    let mut world = MarketWorld::new(seed, Storm { dies, ..Storm::some() });
+    world.one_auction(kind);
+    world.run()?;
+    world.all_is_over()?;
+    Ok(world.entries())
 }

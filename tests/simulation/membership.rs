@@ -150,7 +150,7 @@ fn node_revoked_behind_a_split_is_out_once_it_heals() {
         let node = world.id(3);
         assert!(matches!(world.ask(0, Command::Revoke { node }), Some(Ok(_))));
 
-        world.mend(cut);
+        world.restore_link(cut);
 
         let out = world.run_until(Duration::from_secs(10), |world| {
             [0, 1, 2].iter().all(|index| {
@@ -233,7 +233,7 @@ fn sees(world: &World, other: usize) -> Vec<(usize, Option<NodeState>)> {
 
 /// Checks that no node was ever reported as down, according to the events on all disks.
 fn check_no_node_down(world: &World) -> Result<(), Violation> {
-    let fell = |fact: &EventKind| matches!(fact, EventKind::MemberDown { .. });
+    let fell = |kind: &EventKind| matches!(kind, EventKind::MemberDown { .. });
     let disks = world.machines().iter().map(|machine| &machine.disk.events);
     let found: Vec<_> = disks.flatten().filter(|event| fell(&event.fact)).collect();
     expect(&found, found.is_empty())

@@ -12,9 +12,9 @@ use covey_core::{
 use covey_sim::{
     World,
     fault::{Fault, Faults},
-    host::{Life, count_of},
+    host::{InstanceState, count_of},
     invariant::Violation,
-    network::Weather,
+    network::LinkQuality,
     workload,
 };
 use covey_types::{
@@ -51,7 +51,7 @@ fn moved_agent_keeps_its_count_and_pauses_only_briefly() {
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
         // Up to 50 ms for pending calls, 20 ms to restore the state, and the network latency.
         assert!(gap < 120, "seed {seed}: no answer for {gap} ms");
-        let lost = events(&world, holder, |fact| matches!(fact, EventKind::ClaimLost { .. }));
+        let lost = events(&world, holder, |kind| matches!(kind, EventKind::ClaimLost { .. }));
         assert_eq!(lost, 0, "seed {seed}");
         Ok(())
     });
@@ -99,7 +99,7 @@ fn hand_off_with_a_kill_at_any_step_leaves_one_instance_for_every_seed() {
         };
         world.run_for(Duration::from_secs(10));
         if let Some(cut) = cut {
-            world.mend(cut);
+            world.restore_link(cut);
         }
         world.boot_all();
 
@@ -129,7 +129,7 @@ fn failed_hand_off_leaves_the_agent_running_with_its_count() {
         }
 
         let failed =
-            events(&world, holder, |fact| matches!(fact, EventKind::HandOverFailed { .. }));
+            events(&world, holder, |kind| matches!(kind, EventKind::HandOverFailed { .. }));
         assert!(failed == 1 || seed % 2 == 1, "no state was taken, and nobody was told");
         let stays = if failed == 1 { holder } else { to };
         assert_eq!(world.copies(&agent).len(), 1, "seed {seed}");
@@ -152,7 +152,7 @@ fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
                 world.call(0, &agent);
             }
             let holder = holder_of(&world, &agent);
-            let said = newest_elsewhere(&world, &agent, holder);
+            let newest = newest_elsewhere(&world, &agent, holder);
 
             world.kill(holder);
 
@@ -161,10 +161,10 @@ fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
             if !runs {
                 return Err(Violation::new("arrangement", format!("{:?}", world.copies(&agent))));
             }
-            at_least(&world, &agent, said)?;
+            at_least(&world, &agent, newest)?;
             world.boot(holder);
             settle(&mut world, Duration::from_secs(20))?;
-            at_least(&world, &agent, said)?;
+            at_least(&world, &agent, newest)?;
         }
         Ok(())
     });
@@ -197,11 +197,11 @@ fn two_nodes_keep_the_snapshot() {
         world.boot(holder);
         settle(&mut world, Duration::from_secs(20)).unwrap();
 
-        let keepers: Vec<_> =
+        let holders: Vec<_> =
             (0..5).filter_map(|index| world.node(index)?.snapshot_version(&agent)).collect();
 
-        assert_eq!(keepers.len(), 2, "seed {seed}: {keepers:?}");
-        assert_eq!(keepers[0], keepers[1], "seed {seed}");
+        assert_eq!(holders.len(), 2, "seed {seed}: {holders:?}");
+        assert_eq!(holders[0], holders[1], "seed {seed}");
         Ok(())
     });
 }
@@ -220,7 +220,7 @@ fn state_of_the_losing_instance_is_offered_to_the_winner_once_for_every_seed() {
         // By then both sides have detected the partition, and the isolated instance will lose.
         world.run_for(Duration::from_micros(3_000_000 + seed * 6_131 % 1_000_000));
         let counted = world.machine(loser).process.as_ref().and_then(|it| it.host.count(&agent));
-        world.mend(cut);
+        world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(20))?;
         let offered = world.merges.iter().filter(|it| Some(it.count) == counted);
@@ -363,8 +363,8 @@ fn node_that_leaves_hands_its_agents_over_first() {
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
         for index in others {
             assert_eq!(world.sees(index, holder).unwrap().state, NodeState::Left, "seed {seed}");
-            let alarm = |fact: &EventKind| {
-                matches!(fact, EventKind::MemberDown { .. } | EventKind::MemberSuspected { .. })
+            let alarm = |kind: &EventKind| {
+                matches!(kind, EventKind::MemberDown { .. } | EventKind::MemberSuspected { .. })
             };
             assert_eq!(events(&world, index, alarm), 0, "seed {seed}");
         }
@@ -549,7 +549,7 @@ fn move_about(seed: u64) -> Result<(), Violation> {
     let first = usize::try_from(seed).unwrap_or(0);
     let machines = 3 + first % 3;
     let mut setup = setup(seed, machines);
-    setup.weather = Weather::FAIR;
+    setup.link_quality = LinkQuality::FAIR;
     let mut world = World::cluster(setup);
     let agents: Vec<_> = (0..4).map(|n| name(&format!("agent-{n}"))).collect();
     for agent in &agents {
@@ -593,8 +593,10 @@ fn newest_elsewhere(world: &World, agent: &Name, holder: usize) -> u64 {
 
 /// Number of running instances of an agent.
 fn running(world: &World, agent: &Name) -> usize {
-    let lives = world.live().flat_map(|(_, process)| process.host.lives());
-    lives.filter(|(name, _, life)| *name == agent && *life == Life::Running).count()
+    let instances = world.live().flat_map(|(_, process)| process.host.instances());
+    instances
+        .filter(|(name, _, boot_count)| *name == agent && *boot_count == InstanceState::Running)
+        .count()
 }
 
 /// Number of agents on a node, as the first node reports.

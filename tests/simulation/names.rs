@@ -54,8 +54,8 @@ fn names_of_a_crashed_agent_are_released_everywhere_for_every_seed() {
         let agent = name("printer");
         let machine = run_agent(&mut world, 0, &agent);
         let names = (0..20).map(|n| (name(&format!("queue-{n}")), Metadata::new())).collect();
-        let wish = NameCommand::RegisterFor { holder: agent.clone(), names };
-        let outcome = world.ask(machine, Command::Name(wish));
+        let command = NameCommand::RegisterFor { holder: agent.clone(), names };
+        let outcome = world.ask(machine, Command::Name(command));
         let held = matches!(&outcome, Some(Ok(CommandOutcome::Names(all))) if all.iter().all(Result::is_ok));
         expect("all are held", held)?;
         let seen = world.run_until(Duration::from_secs(1), |world| {
@@ -83,8 +83,8 @@ fn joined_clusters_have_one_winner_for_every_seed() {
         let name = name("printer");
         for index in [0, 1] {
             let value = Metadata::from([("of".to_owned(), index.to_string().into())]);
-            let wish = Command::Register { names: vec![(name.clone(), value)] };
-            let outcome = world.ask(index, wish);
+            let command = Command::Register { names: vec![(name.clone(), value)] };
+            let outcome = world.ask(index, command);
             expect("both claim it", outcome == Some(Ok(CommandOutcome::Names(vec![Ok(())]))))?;
         }
 
@@ -159,7 +159,7 @@ fn names_of_a_node_that_was_away_come_back_for_every_seed() {
             world.run_until(Duration::from_secs(10), |world| world.route(0, &names[0]).is_none());
         expect("the node is held to be down", gone)?;
 
-        world.mend(cut);
+        world.restore_link(cut);
 
         let id = world.id(2);
         let back = world.run_until(Duration::from_secs(5), |world| {
@@ -194,7 +194,7 @@ fn group_has_equal_members_everywhere_for_every_seed() {
         world.ask(1, Command::Name(quit));
         world.crash_agent(machine, &agent);
         world.run_for(Duration::from_millis(seed % 9_000));
-        world.mend(cut);
+        world.restore_link(cut);
         world.kill(2);
 
         settle_to(&mut world, Duration::from_secs(15), |world| {
@@ -254,7 +254,7 @@ fn namespace_is_cleaned_up_everywhere_for_every_seed() {
         let clean = NameCommand::CleanUp { namespace: "test".to_owned() };
         world.ask(0, Command::Name(clean));
         world.run_for(Duration::from_secs(1));
-        world.mend(cut);
+        world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(15))?;
         for index in 0..3 {
@@ -278,7 +278,7 @@ fn metadata_is_replicated_everywhere() {
     let mut world = World::cluster(setup(1, 3));
     let printer = name("printer");
     claim(&mut world, 0, &printer).unwrap();
-    let tell = |room: Option<&str>| {
+    let set_room = |room: Option<&str>| {
         let room = room.map(|room| ("room".to_owned(), room.into()));
         let metadata = room.into_iter().collect();
         let name = printer.clone();
@@ -294,11 +294,11 @@ fn metadata_is_replicated_everywhere() {
         (0..3).map(room).collect()
     };
 
-    world.ask(0, tell(Some("")));
+    world.ask(0, set_room(Some("")));
     world.run_for(Duration::from_secs(1));
     assert_eq!(rooms(&world), BTreeSet::from([Some(String::new())]));
 
-    world.ask(0, tell(None));
+    world.ask(0, set_room(None));
     world.run_for(Duration::from_secs(1));
     assert_eq!(rooms(&world), BTreeSet::from([None]));
 }

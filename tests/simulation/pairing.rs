@@ -170,7 +170,7 @@ fn member_admitted_by_an_admin_is_known_to_all() {
 fn pairing_succeeds_over_a_bad_radio_link() {
     for seed in 0..50 {
         let (mut world, request) = asked(seed);
-        world.network.weather = covey_sim::network::Weather::STORM;
+        world.network.link_quality = covey_sim::network::LinkQuality::STORM;
 
         world.command(0, Command::Accept { node: request.node, role: Role::Operator });
 
@@ -187,7 +187,7 @@ fn joiner_whose_answer_was_lost_asks_again_and_is_let_in() {
         let accept = Command::Accept { node: request.node, role: Role::Operator };
         world.command(0, accept.clone());
         world.run_for(Duration::from_secs(60));
-        world.mend(cut);
+        world.restore_link(cut);
         world.run_until(Duration::from_secs(15), |world| {
             !world.node(1).unwrap().pairing().nearby.is_empty()
         });

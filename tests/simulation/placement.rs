@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, time::Duration};
 use covey_core::{Command, CommandError, CommandOutcome};
 use covey_sim::{
     World,
-    dice::Dice,
     invariant::{self, Violation},
+    rng::SimRng,
     workload,
     world::Start,
 };
@@ -110,24 +110,24 @@ fn start_amid_disagreement_runs_once_for_every_seed() {
 /// Starts agents while nodes disagree on the members, after a partition or random one-way cuts.
 pub(crate) fn start_amid_disagreement(seed: u64) -> Result<(), Violation> {
     let mut world = World::cluster(setup(seed, 5));
-    let mut dice = Dice::new(seed, 9);
-    let sides: Vec<_> = (0..5).map(|_| dice.below(3)).collect();
+    let mut rng = SimRng::new(seed, 9);
+    let sides: Vec<_> = (0..5).map(|_| rng.below(3)).collect();
     let pairs = (0..5).flat_map(|from| (0..5).map(move |to| (from, to)));
     let apart = |(from, to): &(usize, usize)| {
-        if seed.is_multiple_of(2) { sides[*from] != sides[*to] } else { dice.chance(400) }
+        if seed.is_multiple_of(2) { sides[*from] != sides[*to] } else { rng.chance(400) }
     };
     let cut = pairs.filter(|(from, to)| from != to).filter(apart).collect();
     let cut = world.cut(cut);
     // Some nodes have detected the cuts by then, others have not.
-    world.run_for(Duration::from_micros(dice.micros(6_000_000, 12_000_000)));
+    world.run_for(Duration::from_micros(rng.micros(6_000_000, 12_000_000)));
     let agents: Vec<_> = (0..10).map(|n| name(&format!("agent-{n}"))).collect();
     let mut start =
-        |agent: &Name| world.command(dice.index(5), workload::start(agent.clone(), false));
+        |agent: &Name| world.command(rng.index(5), workload::start(agent.clone(), false));
     let asked: Vec<_> = agents.iter().map(&mut start).collect();
     let again = start(&agents[0]);
-    world.run_for(Duration::from_micros(dice.micros(1_000, 6_000_000)));
+    world.run_for(Duration::from_micros(rng.micros(1_000, 6_000_000)));
     let apart = world.starts.len();
-    world.mend(cut);
+    world.restore_link(cut);
 
     settle(&mut world, Duration::from_secs(30))?;
     let again = world.reply(again);
@@ -138,9 +138,9 @@ pub(crate) fn start_amid_disagreement(seed: u64) -> Result<(), Violation> {
         return Err(Violation::new("run or refused", format!("{again:?}")));
     }
     for agent in &agents {
-        let lives = |starts: &[Start]| starts.iter().filter(|it| it.name == *agent).count();
+        let instances = |starts: &[Start]| starts.iter().filter(|it| it.name == *agent).count();
         let (before, after) = world.starts.split_at(apart);
-        if lives(before) > 5 || lives(after) > 3 {
+        if instances(before) > 5 || instances(after) > 3 {
             return Err(Violation::new("three moves", format!("{agent}: {:?}", world.starts)));
         }
     }
@@ -247,8 +247,8 @@ fn pinned_agent_waits_for_its_node() {
     world.run_for(Duration::from_secs(10));
 
     assert_eq!(world.copies(&agent), []);
-    let said = waiting(&world, &agent).unwrap_or_default().concat();
-    assert!(said.contains("only on machine 2"), "{said}");
+    let reason = waiting(&world, &agent).unwrap_or_default().concat();
+    assert!(reason.contains("only on machine 2"), "{reason}");
     world.boot(2);
     assert!(all_run(&mut world, std::slice::from_ref(&agent), Duration::from_secs(10)));
     assert_eq!(place(&world, &agent), 2);
@@ -267,8 +267,8 @@ fn affinity_and_anti_affinity_hold() {
         near.placement.near = vec![b.clone()];
         want(&mut world, 2, near);
         world.run_for(Duration::from_secs(1));
-        let said = waiting(&world, &c).unwrap_or_default();
-        assert_eq!(said, ["waits for b, which does not exist", "no eligible node"]);
+        let reason = waiting(&world, &c).unwrap_or_default();
+        assert_eq!(reason, ["waits for b, which does not exist", "no eligible node"]);
         want(&mut world, 0, apart);
         want(&mut world, 1, workload::spec(a.clone()));
 
@@ -459,7 +459,7 @@ fn placed(name: &Name, strategy: PlacementStrategy) -> AgentSpec {
 fn on_each(world: &World) -> Vec<usize> {
     let mut counts = vec![0; world.machines().len()];
     for (index, process) in world.live() {
-        counts[index] = process.host.lives().count();
+        counts[index] = process.host.instances().count();
     }
     counts
 }

@@ -6,7 +6,7 @@ use covey_sim::{
     World,
     fault::{Fault, Faults},
     invariant::{self, Violation},
-    network::Weather,
+    network::LinkQuality,
     planted::Planted,
     workload::Workload,
 };
@@ -45,7 +45,7 @@ fn early_acknowledgement_breaks_durability() {
 fn range_that_skips_changes_breaks_contiguity() {
     let found = first_failure(SEEDS, |seed| {
         let mut setup = setup(seed, 3);
-        setup.weather = Weather::STORM;
+        setup.link_quality = LinkQuality::STORM;
         let mut world = World::cluster(setup);
         world.plant(Planted::SkippedChanges);
         world.start_workload(Workload::new(seed));
@@ -67,7 +67,7 @@ fn cleanup_by_a_later_incarnation_violates_one_winner() {
 
 fn storm(seed: u64, planted: Planted, property: invariant::Invariant) -> Result<(), Violation> {
     let mut setup = setup(seed, 5);
-    setup.weather = Weather::FAIR;
+    setup.link_quality = LinkQuality::FAIR;
     let mut world = World::cluster(setup);
     world.plant(planted);
     world.start_workload(Workload::new(seed));

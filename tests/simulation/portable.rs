@@ -78,7 +78,7 @@ fn laptop_in_a_cafe_runs_only_what_belongs_there() {
         want(&mut world, LAPTOP, workload::spec(name("fresh")));
         assert!(world.run_until(SOON, |world| runs(world, &name("fresh"))));
 
-        world.mend(cut);
+        world.restore_link(cut);
         connect(&mut world, LAPTOP, HOME);
         assert!(!is_away(&world, LAPTOP));
     });
@@ -102,8 +102,8 @@ fn lack_of_a_network_changes_nothing() {
     let mut world = home(0);
     let guest = start(&mut world, DESKTOP, workload::spec(name("guest")), Some(LAPTOP));
 
-    world.tell(LAPTOP, Input::Networks(Vec::new()));
-    world.tell(LAPTOP, Input::Networks(vec![NetworkId { router: None, ..network(HOME) }]));
+    world.send_input(LAPTOP, Input::Networks(Vec::new()));
+    world.send_input(LAPTOP, Input::Networks(vec![NetworkId { router: None, ..network(HOME) }]));
     world.run_for(SOON);
     assert!(!is_away(&world, LAPTOP) && runs(&world, &guest));
 
@@ -190,7 +190,7 @@ fn agents_leave_before_a_sleep_with_their_last_writes() {
             limit: LIMIT,
         });
         let stayed = [&notes, &pinned, &mail].map(|agent| runs(&world, agent));
-        world.tell(LAPTOP, Input::Suspending);
+        world.send_input(LAPTOP, Input::Suspending);
         world.run_for(Duration::from_millis(100));
         world.sleep(LAPTOP, false);
         world.run_for(SOON);
@@ -231,7 +231,7 @@ fn node_accepts_agents_again_after_a_cancelled_sleep() {
         let ticket = world
             .command(LAPTOP, Command::HandOver { before: HandOverReason::Sleep, limit: LIMIT });
         world.run_for(Duration::from_millis(1));
-        world.tell(LAPTOP, Input::Resumed);
+        world.send_input(LAPTOP, Input::Resumed);
         world.run_for(SOON);
 
         assert_eq!(world.reply(ticket), Some(Ok(CommandOutcome::Done)));
@@ -284,7 +284,7 @@ fn network(router: u8) -> NetworkId {
 }
 
 fn connect(world: &mut World, index: usize, router: u8) {
-    world.tell(index, Input::Networks(vec![network(router)]));
+    world.send_input(index, Input::Networks(vec![network(router)]));
 }
 
 fn run(world: &mut World, index: usize, command: impl FnOnce(&World) -> Command) {

@@ -20,7 +20,7 @@ fn name_claimed_on_both_sides_has_one_winner_for_every_seed() {
         claim(&mut world, 0, &name)?;
         claim(&mut world, 2, &name)?;
 
-        world.mend(cut);
+        world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(15))?;
         let owner = world.route(0, &name).map(|route| route.node);
@@ -43,7 +43,7 @@ fn agent_started_on_both_sides_runs_once_for_every_seed() {
         let twice = world.run_until(Duration::from_secs(2), |w| w.copies(&name).len() == 2);
         expect(&world.copies(&name), twice)?;
 
-        world.mend(cut);
+        world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(15))?;
         expect(&world.copies(&name), world.copies(&name).len() == 1)
@@ -62,7 +62,7 @@ fn agent_that_survives_on_both_sides_runs_once_after_healing() {
         let twice = world.run_until(Duration::from_secs(10), |w| w.copies(&name).len() == 2);
         expect(&world.copies(&name), twice)?;
 
-        world.mend(cut);
+        world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(15))
     });

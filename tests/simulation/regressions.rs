@@ -16,7 +16,7 @@ fn joiner_outlasts_a_network_that_is_gone_for_twelve_seconds() {
     world.command(0, Command::Accept { node: request.node, role: Role::Operator });
     world.run_for(Duration::from_secs(12));
 
-    world.mend(cut);
+    world.restore_link(cut);
 
     assert!(world.run_until(Duration::from_secs(10), World::one_cluster));
 }

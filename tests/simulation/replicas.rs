@@ -64,7 +64,7 @@ fn replicas_on_one_node_move_apart_once_another_is_free() {
 
         let cut = world.cut(vec![(0, 1), (1, 0), (0, 2), (2, 0)]);
         world.run_for(SOON * 4);
-        world.mend(cut);
+        world.restore_link(cut);
         apart(&mut world, seed);
         Ok(())
     });

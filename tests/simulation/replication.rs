@@ -11,7 +11,7 @@ use covey_sim::{
     Setup, World,
     fault::{Fault, Faults},
     invariant::{self, Violation},
-    network::Weather,
+    network::LinkQuality,
     workload::{self, Workload},
 };
 use covey_types::{Name, NodeId, wire};
@@ -24,7 +24,7 @@ fn replicas_of_one_version_are_equal_under_faults_for_every_seed() {
     each_seed("replication::replicas_of_one_version", 0..1_000, |seed| {
         let machines = 3 + usize::try_from(seed % 2).unwrap();
         let mut setup = setup(seed, machines);
-        setup.weather = Weather::STORM;
+        setup.link_quality = LinkQuality::STORM;
         let mut world = World::cluster(setup);
         world.start_workload(Workload::new(seed));
         world.start_faults(Faults::new(seed, &[Fault::Kill, Fault::Partition, Fault::PowerOff]));
@@ -49,7 +49,7 @@ fn name_removed_during_a_split_does_not_come_back() {
         }
         world.run_for(Duration::from_secs(8));
 
-        world.mend(cut);
+        world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(20))?;
         let owner = |name: &Name| world.route(2, name).map(|route| route.node);
@@ -71,11 +71,11 @@ fn ten_idle_nodes_with_ten_thousand_names_send_little() {
     }
     assert!(world.run_until(Duration::from_secs(20), one_fingerprint));
     world.run_for(Duration::from_secs(5));
-    let before = world.tallies();
+    let before = world.traffic_by_node();
 
     world.run_for(Duration::from_secs(30));
 
-    let sent = world.tallies() - before;
+    let sent = world.traffic_by_node() - before;
     let rate = (sent.repair.bytes + sent.gossip.bytes) / (30 * 10);
     assert!(rate < 3_000, "{rate} bytes a second a node");
 }
@@ -111,12 +111,12 @@ fn returning_node_gets_the_changes() {
     let missed = names("missed", 1_000);
     register(&mut world, 0, &missed);
     world.run_for(Duration::from_secs(2));
-    let before = world.tallies();
+    let before = world.traffic_by_node();
 
-    world.mend(cut);
+    world.restore_link(cut);
     assert!(world.run_until(Duration::from_secs(10), one_fingerprint));
 
-    let sent = world.tallies() - before;
+    let sent = world.traffic_by_node() - before;
     let id = world.id(0);
     let size: usize = missed.iter().map(|name| size_of_claim(&world, id, name)).sum();
     let sent = usize::try_from(sent.repair.bytes + sent.gossip.bytes).unwrap();

@@ -32,7 +32,7 @@ fn cluster_that_was_off_runs_its_agents_again() {
                 return Err(Violation::new("restart", format!("{agent} does not run")));
             }
         }
-        let wanted = |fact: &EventKind| matches!(fact, EventKind::AgentStartRequested { .. });
+        let wanted = |kind: &EventKind| matches!(kind, EventKind::AgentStartRequested { .. });
         let known = world.machine(0).disk.events.iter().filter(|event| wanted(&event.fact)).count();
         if known != 4 {
             return Err(Violation::new("restart", format!("{known} of 4 wishes are known")));

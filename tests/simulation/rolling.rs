@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_core::Command;
-use covey_sim::{World, invariant::Violation, network::Weather, workload};
+use covey_sim::{World, invariant::Violation, network::LinkQuality, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, Handoff},
@@ -13,7 +13,8 @@ use crate::harness::{all_run, each_seed, name, settle, setup, want};
 
 const COUNTERS: usize = 12;
 /// Overloaded machine: one message in ten is lost.
-const BUSY: Weather = Weather { loss: 100, duplication: 50, spikes: 20, ..Weather::CALM };
+const BUSY: LinkQuality =
+    LinkQuality { loss: 100, duplication: 50, spikes: 20, ..LinkQuality::CALM };
 /// Maximum time until a changed count is replicated.
 const COPIED: Duration = Duration::from_secs(2);
 /// Maximum duration of a graceful leave.
@@ -28,7 +29,7 @@ fn rolling_restart_keeps_every_count_for_every_seed() {
 /// Restarts every node in turn and checks every count.
 pub(crate) fn restart(seed: u64) -> Result<(), Violation> {
     let mut setup = setup(seed, 4);
-    setup.weather = if seed.is_multiple_of(3) { Weather::FAIR } else { BUSY };
+    setup.link_quality = if seed.is_multiple_of(3) { LinkQuality::FAIR } else { BUSY };
     let mut world = World::cluster(setup);
     let counters: Vec<Name> = (0..COUNTERS).map(|n| name(&format!("counter-{n}"))).collect();
     for counter in &counters {

@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use covey_sim::{dice::Dice, invariant::Violation};
+use covey_sim::{invariant::Violation, rng::SimRng};
 use covey_state::sessions::{
     JournalEvent, ParticipantAnswer, ParticipantResponse, ParticipantState, Session,
     SessionCommand, SessionContext, SessionEnd, SessionPlan, Sessions,
@@ -31,10 +31,10 @@ fn session_ends_once_whichever_step_its_steward_is_killed_at_for_every_seed() {
     each_seed("sessions::session_ends_once", 0..500, |seed| {
         let protocols = ["vote", "weighted", "contract_net", "allocation"];
         let protocol = protocols[usize::try_from(seed % 4).unwrap_or(0)];
-        let mut whole = Scene::new(seed, protocol, Planted::Nothing);
+        let mut whole = Scenario::new(seed, protocol, Planted::Nothing);
         whole.run(None)?;
         for step in 0..whole.steps {
-            Scene::new(seed, protocol, Planted::Nothing).run(Some(step))?;
+            Scenario::new(seed, protocol, Planted::Nothing).run(Some(step))?;
         }
         Ok(())
     });
@@ -43,7 +43,7 @@ fn session_ends_once_whichever_step_its_steward_is_killed_at_for_every_seed() {
 #[test]
 fn steward_that_restarts_instead_of_continuing_is_detected() {
     let found = first_failure(0..50, |seed| {
-        (0..40).try_for_each(|step| Scene::new(seed, "vote", Planted::Restart).run(Some(step)))
+        (0..40).try_for_each(|step| Scenario::new(seed, "vote", Planted::Restart).run(Some(step)))
     });
 
     assert!(found.is_some());
@@ -65,7 +65,7 @@ struct Node {
     taken: usize,
     up: bool,
     /// Nodes that this node reports as alive.
-    sees: BTreeSet<usize>,
+    reachable: BTreeSet<usize>,
     /// Participants asked since the start of the process, by round.
     asked: BTreeSet<(u32, Name)>,
     heard: Vec<(u32, ParticipantResponse)>,
@@ -74,44 +74,44 @@ struct Node {
 }
 
 /// Message in flight.
-enum Travelling {
+enum InFlight {
     Question { to: usize, from: usize, round: u32 },
-    Answer { to: usize, agent: usize, round: u32, word: String, life: u64 },
+    Answer { to: usize, agent: usize, round: u32, word: String, boot_count: u64 },
     Proposal { from: usize, command: SessionCommand },
 }
 
-struct Scene {
-    dice: Dice,
+struct Scenario {
+    rng: SimRng,
     nodes: Vec<Node>,
     log: Vec<(SessionContext, SessionCommand)>,
-    truth: Sessions,
-    facts: Vec<EventKind>,
+    committed: Sessions,
+    events: Vec<EventKind>,
     session: u64,
     clock: u64,
-    travelling: VecDeque<Travelling>,
+    in_flight: VecDeque<InFlight>,
     /// Responses of each agent by key, since the last restart.
     answer: BTreeMap<(usize, u32), String>,
-    lives: [u64; 5],
+    boot_counts: [u64; 5],
     /// Acknowledged answers.
     taken: Vec<(u32, Name, String)>,
     planted: Planted,
     steps: usize,
 }
 
-impl Scene {
+impl Scenario {
     fn new(seed: u64, protocol: &str, planted: Planted) -> Self {
-        let node = || Node { up: true, sees: (0..NODES).collect(), ..Node::default() };
-        let mut scene = Self {
-            dice: Dice::new(seed, 31),
+        let node = || Node { up: true, reachable: (0..NODES).collect(), ..Node::default() };
+        let mut scenario = Self {
+            rng: SimRng::new(seed, 31),
             nodes: (0..NODES).map(|_| node()).collect(),
             log: Vec::new(),
-            truth: Sessions::default(),
-            facts: Vec::new(),
+            committed: Sessions::default(),
+            events: Vec::new(),
             session: 1,
             clock: MS,
-            travelling: VecDeque::new(),
+            in_flight: VecDeque::new(),
             answer: BTreeMap::new(),
-            lives: [1; 5],
+            boot_counts: [1; 5],
             taken: Vec::new(),
             planted,
             steps: 0,
@@ -120,8 +120,8 @@ impl Scene {
         if protocol == "allocation" {
             plan.options = [("resources".to_owned(), "cpu=7".to_owned())].into();
         }
-        scene.land(0, SessionCommand::Start(Box::new(plan)));
-        scene
+        scenario.commit(0, SessionCommand::Start(Box::new(plan)));
+        scenario
     }
 
     /// Runs until all nodes know the result. Kills the steward after `kill` steps, and restarts it
@@ -146,24 +146,24 @@ impl Scene {
     /// Executes one random step: a steward acts, a message arrives, a node applies log entries, or
     /// an agent restarts.
     fn step(&mut self) {
-        self.clock += MS * (1 + self.dice.below(100));
-        let node = self.dice.index(NODES);
-        match self.dice.below(4) {
-            0 | 1 => self.look(node),
+        self.clock += MS * (1 + self.rng.below(100));
+        let node = self.rng.index(NODES);
+        match self.rng.below(4) {
+            0 | 1 => self.run_steward(node),
             2 => {
-                let place = self.dice.index(self.travelling.len());
-                if let Some(one) = self.travelling.remove(place)
-                    && !self.dice.chance(100)
+                let place = self.rng.index(self.in_flight.len());
+                if let Some(one) = self.in_flight.remove(place)
+                    && !self.rng.chance(100)
                 {
                     self.arrive(one);
                 }
             }
             _ => {
                 self.follow(node);
-                if self.dice.chance(20) {
+                if self.rng.chance(20) {
                     // The new instance chooses its answers again.
-                    let agent = self.dice.index(AGENTS.len());
-                    self.lives[agent] += 1;
+                    let agent = self.rng.index(AGENTS.len());
+                    self.boot_counts[agent] += 1;
                     self.answer.retain(|(who, _), _| *who != agent);
                 }
             }
@@ -177,23 +177,23 @@ impl Scene {
         }
         let upto = self.log.len();
         let from = self.nodes[node].taken;
-        let more = self.dice.index(upto - from + 1);
-        for (mark, act) in &self.log[from..from + more] {
-            drop(self.nodes[node].copy.apply(*mark, act.clone(), &mut Vec::new()));
+        let more = self.rng.index(upto - from + 1);
+        for (mark, command) in &self.log[from..from + more] {
+            drop(self.nodes[node].copy.apply(*mark, command.clone(), &mut Vec::new()));
         }
         self.nodes[node].taken += more;
-        if self.dice.chance(300) {
-            self.nodes[node].sees = (0..NODES).filter(|other| self.nodes[*other].up).collect();
+        if self.rng.chance(300) {
+            self.nodes[node].reachable = (0..NODES).filter(|other| self.nodes[*other].up).collect();
         }
     }
 
     /// Acts for a node that considers itself the steward: asks participants, submits answers, and
     /// reports the time.
-    fn look(&mut self, node: usize) {
+    fn run_steward(&mut self, node: usize) {
         self.follow(node);
         let here = &self.nodes[node];
         // The steward is the first visible node, from the session's position on.
-        let leads = here.up && here.sees.iter().min() == Some(&node);
+        let leads = here.up && here.reachable.iter().min() == Some(&node);
         let begins = leads && !std::mem::replace(&mut self.nodes[node].leads, leads);
         if !leads {
             return;
@@ -204,70 +204,70 @@ impl Scene {
         }
         if self.planted == Planted::Restart && begins && !session.journal.is_empty() && node > 0 {
             self.session += 1_000;
-            self.land(node, SessionCommand::Start(Box::new(session.plan)));
+            self.commit(node, SessionCommand::Start(Box::new(session.plan)));
             return;
         }
         let round = session.round;
         for place in session.places.iter().filter(|place| place.state == ParticipantState::Awaited)
         {
-            if self.nodes[node].asked.insert((round, place.agent.clone())) || self.dice.chance(50) {
+            if self.nodes[node].asked.insert((round, place.agent.clone())) || self.rng.chance(50) {
                 let to = AGENTS.iter().position(|agent| *agent == place.agent.as_str());
-                let question = Travelling::Question { to: to.unwrap_or(0), from: node, round };
-                self.travelling.push_back(question);
+                let question = InFlight::Question { to: to.unwrap_or(0), from: node, round };
+                self.in_flight.push_back(question);
             }
         }
-        let heard: Vec<ParticipantResponse> = std::mem::take(&mut self.nodes[node].heard)
+        let received: Vec<ParticipantResponse> = std::mem::take(&mut self.nodes[node].heard)
             .into_iter()
             .filter(|(of, _)| *of == round)
-            .map(|(_, heard)| heard)
+            .map(|(_, received)| received)
             .collect();
-        if !heard.is_empty() {
-            let act = SessionCommand::Hear { session: self.session, round, heard };
-            self.travelling.push_back(Travelling::Proposal { from: node, command: act });
+        if !received.is_empty() {
+            let command = SessionCommand::Hear { session: self.session, round, heard: received };
+            self.in_flight.push_back(InFlight::Proposal { from: node, command });
         }
         if self.clock >= session.round_deadline {
-            let act = SessionCommand::Time { session: self.session, round };
-            self.travelling.push_back(Travelling::Proposal { from: node, command: act });
+            let command = SessionCommand::Time { session: self.session, round };
+            self.in_flight.push_back(InFlight::Proposal { from: node, command });
         }
     }
 
-    fn arrive(&mut self, one: Travelling) {
+    fn arrive(&mut self, one: InFlight) {
         match one {
-            Travelling::Question { to, from, round } => {
-                let session = self.truth.get(self.session).cloned();
+            InFlight::Question { to, from, round } => {
+                let session = self.committed.get(self.session).cloned();
                 let Some(session) = session.filter(|it| it.round == round) else { return };
-                let fresh = self.think(&session);
+                let fresh = self.produce_answer(&session);
                 let word = self.answer.entry((to, round)).or_insert(fresh).clone();
-                let life = self.lives[to];
-                self.travelling.push_back(Travelling::Answer {
+                let boot_count = self.boot_counts[to];
+                self.in_flight.push_back(InFlight::Answer {
                     to: from,
                     agent: to,
                     round,
                     word,
-                    life,
+                    boot_count,
                 });
             }
-            Travelling::Answer { to, agent, round, word, life } if self.nodes[to].up => {
-                let epoch = Epoch(life);
+            InFlight::Answer { to, agent, round, word, boot_count } if self.nodes[to].up => {
+                let epoch = Epoch(boot_count);
                 let node = NodeId([9; 32]);
-                let said = ParticipantAnswer::Word { epoch, node, word, seal: None };
-                let heard = ParticipantResponse { agent: name(AGENTS[agent]), answer: said };
-                self.nodes[to].heard.push((round, heard));
+                let response = ParticipantAnswer::Word { epoch, node, word, seal: None };
+                let received = ParticipantResponse { agent: name(AGENTS[agent]), answer: response };
+                self.nodes[to].heard.push((round, received));
             }
             // A proposal in flight arrives even if its proposer was killed, and perhaps twice.
-            Travelling::Proposal { from, command: act } => {
-                self.land(from, act.clone());
-                if self.dice.chance(200) {
-                    self.land(from, act);
+            InFlight::Proposal { from, command } => {
+                self.commit(from, command.clone());
+                if self.rng.chance(200) {
+                    self.commit(from, command);
                 }
             }
-            Travelling::Answer { .. } => {}
+            InFlight::Answer { .. } => {}
         }
     }
 
     /// Random answer of an agent.
-    fn think(&mut self, session: &Session) -> String {
-        let number = self.dice.below(9);
+    fn produce_answer(&mut self, session: &Session) -> String {
+        let number = self.rng.below(9);
         let word: Value = match session.question().0 {
             "session.vote" => json!({ "option": if number < 5 { "approve" } else { "reject" } }),
             "session.weigh" => json!({ "vote": number * 12 }),
@@ -278,28 +278,28 @@ impl Scene {
         word.to_string()
     }
 
-    fn land(&mut self, by: usize, act: SessionCommand) {
-        let revision = if matches!(act, SessionCommand::Start(_)) {
+    fn commit(&mut self, by: usize, command: SessionCommand) {
+        let revision = if matches!(command, SessionCommand::Start(_)) {
             self.session
         } else {
             self.log.len() as u64 + 10_000
         };
         let actor = NodeId([u8::try_from(by).unwrap_or(0); 32]);
         let mark = SessionContext { revision, actor, at: Wall(self.clock / MS), clock: self.clock };
-        let before = self.words();
-        drop(self.truth.apply(mark, act.clone(), &mut self.facts));
-        self.log.push((mark, act));
-        let after = self.words();
+        let before = self.responses();
+        drop(self.committed.apply(mark, command.clone(), &mut self.events));
+        self.log.push((mark, command));
+        let after = self.responses();
         self.taken.extend(after.into_iter().skip(before.len()));
     }
 
-    fn words(&self) -> Vec<(u32, Name, String)> {
-        let journal = self.truth.get(self.session).map(|session| session.journal.clone());
-        let said = journal.into_iter().flatten().filter_map(|note| {
+    fn responses(&self) -> Vec<(u32, Name, String)> {
+        let journal = self.committed.get(self.session).map(|session| session.journal.clone());
+        let response = journal.into_iter().flatten().filter_map(|note| {
             let JournalEvent::Said { agent, word, .. } = note.what else { return None };
             Some((note.round, agent, word))
         });
-        said.collect()
+        response.collect()
     }
 
     /// Kills the node that considers itself the steward, else the first.
@@ -315,19 +315,20 @@ impl Scene {
         let old = std::mem::take(&mut self.nodes[node]);
         let sees = (0..NODES).collect();
         self.nodes[node] =
-            Node { copy: old.copy, taken: old.taken, up: true, sees, ..Node::default() };
+            Node { copy: old.copy, taken: old.taken, up: true, reachable: sees, ..Node::default() };
     }
 
     fn all_know(&self) -> bool {
         let over = |sessions: &Sessions| {
             sessions.get(self.session).is_some_and(|session| session.end.is_some())
         };
-        over(&self.truth) && self.nodes.iter().filter(|node| node.up).all(|node| over(&node.copy))
+        over(&self.committed)
+            && self.nodes.iter().filter(|node| node.up).all(|node| over(&node.copy))
     }
 
     fn check(&self) -> Result<(), Violation> {
         let wrong = |what: &str| Err(Violation::new("one end", what.to_owned()));
-        let Some(session) = self.truth.get(self.session) else { return wrong("it is lost") };
+        let Some(session) = self.committed.get(self.session) else { return wrong("it is lost") };
         let Some(SessionEnd::Finished { .. } | SessionEnd::NoQuorum { .. } | SessionEnd::Expired) =
             &session.end
         else {
@@ -338,7 +339,7 @@ impl Scene {
                 return wrong("another end on one node");
             }
         }
-        if self.words() != self.taken {
+        if self.responses() != self.taken {
             return wrong("words that were taken are not those that are there");
         }
         let mut speakers: Vec<_> = self.taken.iter().map(|(round, who, _)| (round, who)).collect();
@@ -347,8 +348,8 @@ impl Scene {
         if speakers.len() != self.taken.len() {
             return wrong("a word counts twice");
         }
-        if self.facts.len() != 2 {
-            return wrong(&format!("{} facts are told", self.facts.len()));
+        if self.events.len() != 2 {
+            return wrong(&format!("{} facts are told", self.events.len()));
         }
         Ok(())
     }

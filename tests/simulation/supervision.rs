@@ -102,7 +102,7 @@ fn agent_behind_a_pulled_cable_runs_elsewhere_within_eight_seconds() {
 
             assert!(moved, "seed {seed} round {round}: {:?}", seen(&world, &agent));
             world.run_for(Duration::from_secs(2));
-            world.mend(cut);
+            world.restore_link(cut);
             settle(&mut world, Duration::from_secs(15)).unwrap();
             holder = world.copies(&agent)[0].0;
         }
@@ -162,7 +162,7 @@ fn blip_restarts_nothing_and_moves_nothing() {
             for round in 0..ROUNDS {
                 let cut = world.isolate(&[round % 3]);
                 world.run_for(blip);
-                world.mend(cut);
+                world.restore_link(cut);
                 world.run_for(Duration::from_secs(8));
             }
 
@@ -421,7 +421,7 @@ fn nodes_on_one_computer_leave_the_tcp_ports_of_their_agents_alone() {
     let mut world = World::cluster(setup(1, 3));
     for index in [0, 1] {
         let addresses = vec![format!("/ip4/10.0.0.9/tcp/{}", 4_701 + index)];
-        world.tell(index, Input::Listening { addresses });
+        world.send_input(index, Input::Listening { addresses });
     }
     world.run_for(Duration::from_secs(1));
     let agent = name("db");

@@ -162,7 +162,7 @@ fn node_that_slept_has_not_seen_the_loss_for_every_seed() {
 fn announced_loss_counts_until_this_node_is_cut_off() {
     let mut home = Home::new(0, 2, Gateway::Router);
 
-    home.world.tell(0, Input::Suspending);
+    home.world.send_input(0, Input::Suspending);
     home.world.run_for(Duration::from_millis(100));
     home.world.sleep(0, false);
     let announced = home.loss();

@@ -5,7 +5,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use covey_core::{Command, Input, Node, migration::HandOverReason};
-use covey_sim::{World, dice::Dice, invariant::Violation, trace::Trace, workload, world::Gateway};
+use covey_sim::{World, invariant::Violation, rng::SimRng, trace::Trace, workload, world::Gateway};
 use covey_types::{Name, agent::PartitionClass, network::NetworkId};
 
 use crate::{
@@ -71,7 +71,7 @@ fn year(seed: u64) -> Result<(), Violation> {
     let days = if is_sampled() { SAMPLED_DAYS } else { DAYS };
     let mut home = Home::new(seed, PartitionClass::default());
     (0..days).try_for_each(|_| {
-        let fault = FAULTS[home.dice.index(FAULTS.len())];
+        let fault = FAULTS[home.rng.index(FAULTS.len())];
         home.day(fault)
     })
 }
@@ -97,7 +97,7 @@ const FAULTS: &[Fault] = &[
 
 struct Home {
     world: World,
-    dice: Dice,
+    rng: SimRng,
     /// Agents with data; the second writes when it starts, as a database does.
     agents: [Name; 2],
     web: Name,
@@ -120,20 +120,20 @@ struct Home {
 
 impl Home {
     fn new(seed: u64, class: PartitionClass) -> Self {
-        let mut dice = Dice::new(seed, 77);
-        let mut world = World::cluster(setup(seed, [2, 3, 5][dice.index(3)]));
+        let mut rng = SimRng::new(seed, 77);
+        let mut world = World::cluster(setup(seed, [2, 3, 5][rng.index(3)]));
         if std::env::var_os("COVEY_TRACE").is_none() {
             // Nothing reads the hash, which would take a fifth of the time.
             world.trace = Trace::none();
         }
-        let has_router = !dice.chance(150);
+        let has_router = !rng.chance(150);
         if !has_router {
             world.set_gateway(Gateway::Member(0));
         }
         world.found_group();
-        let laptop = dice.chance(500).then(|| world.machines().len() - 1);
+        let laptop = rng.chance(500).then(|| world.machines().len() - 1);
         for machine in 0..world.machines().len() {
-            world.tell(machine, network(0));
+            world.send_input(machine, network(0));
         }
         if let Some(laptop) = laptop {
             drop(world.ask(laptop, Command::SetPortable { portable: Some(true) }));
@@ -153,7 +153,7 @@ impl Home {
         let uncopied = [None; 2];
         Self {
             world,
-            dice,
+            rng,
             agents,
             web,
             lost,
@@ -172,13 +172,13 @@ impl Home {
         self.lost.clear();
         self.is_busy = true;
         self.pass(8);
-        self.is_busy = self.dice.chance(700);
+        self.is_busy = self.rng.chance(700);
         fault(self);
         self.world.start_router();
         self.world.full.clear();
         self.machines().for_each(|machine| self.world.plug(machine));
         self.world.heal();
-        self.machines().for_each(|machine| self.world.tell(machine, network(self.router)));
+        self.machines().for_each(|machine| self.world.send_input(machine, network(self.router)));
         let checked = self.recover().and_then(|()| self.check_data());
         let checked = self.violation.take().map_or(checked, Err);
         checked
@@ -294,7 +294,7 @@ impl Home {
 
     fn router_restarts(&mut self) {
         self.world.stop_router(&[]);
-        if self.dice.chance(200) {
+        if self.rng.chance(200) {
             self.world.replace_router();
             self.router += 1;
         }
@@ -315,7 +315,7 @@ impl Home {
         let machine = self.victim();
         self.world.unplug(machine);
         if self.laptop == Some(machine) {
-            self.world.tell(machine, network(CAFE));
+            self.world.send_input(machine, network(CAFE));
         }
         self.pass_without(machine, 40, 120);
     }
@@ -327,10 +327,10 @@ impl Home {
             let before = HandOverReason::Sleep;
             drop(self.world.ask(machine, Command::HandOver { before, limit: SLEEP_DELAY }));
         }
-        self.world.sleep(machine, self.dice.chance(500));
+        self.world.sleep(machine, self.rng.chance(500));
         self.pass_without(machine, 10, 90);
         self.world.unplug(machine);
-        self.world.wake_up(machine, self.dice.chance(500));
+        self.world.wake_up(machine, self.rng.chance(500));
         self.pass_without(machine, 0, 40);
         // The two absences count as one.
         self.lost.insert(machine);
@@ -405,7 +405,7 @@ impl Home {
     }
 
     fn moves(&mut self) {
-        let agent = self.agents[self.dice.index(2)].clone();
+        let agent = self.agents[self.rng.index(2)].clone();
         let machine = self.any();
         self.move_to(&agent, machine);
         self.pass(10);
@@ -414,7 +414,7 @@ impl Home {
 
     /// Its user first waits until no data is on this computer alone, as the command line does.
     fn leaves_and_joins(&mut self) {
-        let machine = 1 + self.dice.index(self.machines().len() - 1);
+        let machine = 1 + self.rng.index(self.machines().len() - 1);
         let node = self.world.id(machine);
         drop(self.world.ask(0, Command::Drain { node, deadline: Duration::from_mins(1) }));
         self.pass(20);
@@ -429,7 +429,7 @@ impl Home {
     /// Nothing may start from the snapshot that the standby had before its sleep.
     fn standby_wakes_late(&mut self) {
         let holder = self.holder();
-        let wait = self.dice.below(4_000);
+        let wait = self.rng.below(4_000);
         let others: Vec<usize> = self.machines().filter(|machine| *machine != holder).collect();
         others.iter().for_each(|machine| self.world.sleep(*machine, false));
         self.is_busy = true;
@@ -476,7 +476,7 @@ impl Home {
     }
 
     fn pass_between(&mut self, least: u64, most: u64) -> u64 {
-        let seconds = least + self.dice.below(most - least + 1);
+        let seconds = least + self.rng.below(most - least + 1);
         self.pass(seconds);
         seconds
     }
@@ -489,7 +489,7 @@ impl Home {
 
     /// Returns the machine of the first agent, or any.
     fn victim(&mut self) -> usize {
-        if self.dice.chance(600) { self.holder() } else { self.any() }
+        if self.rng.chance(600) { self.holder() } else { self.any() }
     }
 
     fn holder(&self) -> usize {
@@ -501,12 +501,12 @@ impl Home {
     }
 
     fn any(&mut self) -> usize {
-        self.dice.index(self.machines().len())
+        self.rng.index(self.machines().len())
     }
 
     fn shuffled(&mut self) -> Vec<usize> {
         let mut left: Vec<usize> = self.machines().collect();
-        self.machines().map(|_| left.swap_remove(self.dice.index(left.len()))).collect()
+        self.machines().map(|_| left.swap_remove(self.rng.index(left.len()))).collect()
     }
 
     fn machines(&self) -> std::ops::Range<usize> {

@@ -346,7 +346,7 @@ const ALONE: [&str; 3] = ["cpu_load", "many_agents", "tasks"];
 /// Cluster tests that run in pairs: they mostly wait, and depend on short time limits.
 const PUNCTUAL: [&str; 12] = [
     "rolling",
-    "agreement",
+    "consensus",
     "coordination",
     "exclusive",
     "failover",

@@ -72,7 +72,7 @@ async fn log_of_large_entries_is_purged_up_to_a_snapshot() {
         value: "x".repeat(64_000),
         expected: None,
     };
-    site.act(0, long()).await.unwrap();
+    site.execute(0, long()).await.unwrap();
     let entry = site.group(0).log.bytes();
     assert!(entry > 64_000, "{entry}");
 
@@ -83,7 +83,7 @@ async fn log_of_large_entries_is_purged_up_to_a_snapshot() {
     for _ in 0..2 * RaftGroup::LOG_BYTES / 64_000 {
         let before = version(&site);
         // A stalled disk may leave the outcome unknown for a while, but nothing is lost.
-        let written = site.act(0, long()).await;
+        let written = site.execute(0, long()).await;
         assert!(matches!(written, Ok(_) | Err(ProposeError::Unknown)), "{written:?}");
         site.until("it is written", |site| version(site) > before).await;
     }
@@ -107,7 +107,7 @@ async fn proposal_that_is_too_large_is_refused_and_blocks_no_other() {
             value: "x".repeat(5_000_000),
             expected: None,
         };
-        let refused = site.act(node, large).await;
+        let refused = site.execute(node, large).await;
         assert!(matches!(refused, Err(ProposeError::TooLarge { .. })), "{refused:?}");
     }
 
@@ -128,7 +128,7 @@ async fn entry_that_takes_longer_than_a_heartbeat_is_committed() {
         value: "x".repeat(64_000),
         expected: None,
     };
-    site.act(leader, long).await.unwrap();
+    site.execute(leader, long).await.unwrap();
 
     assert_eq!(site.add(leader, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
 }
@@ -146,7 +146,7 @@ async fn follower_that_was_away_gets_long_entries_in_small_messages() {
             value: "x".repeat(64_000),
             expected: None,
         };
-        site.act((away + 1) % 3, long).await.unwrap();
+        site.execute((away + 1) % 3, long).await.unwrap();
     }
     site.add((away + 1) % 3, 1).await.unwrap();
 
@@ -309,9 +309,9 @@ async fn proposal_in_the_name_of_another_node_is_refused() {
     let mut site = Site::new();
     site.three().await;
     let other = (site.leader().unwrap() + 1) % 3;
-    let act = CoordinationCommand::Add { counter: name("hits"), by: 1 };
+    let command = CoordinationCommand::Add { counter: name("hits"), by: 1 };
     let actor = id(site.leader().unwrap());
-    let entry = ProposalEntry::new(actor, Wall(0), act);
+    let entry = ProposalEntry::new(actor, Wall(0), command);
 
     let refused = site.group(other).submit_to_leader(entry, PATIENCE).await;
 
@@ -365,17 +365,17 @@ async fn lock_of_a_dead_holder_passes_on() {
     let dead = (site.leader().unwrap() + 1) % 3;
     let next = (dead + 1) % 3;
     let lock = |node: usize| CoordinationCommand::Acquire {
-        lock: door(),
+        lock: door_lock(),
         holder: holder(node),
         permits: 1,
         lease: Duration::from_secs(2),
         wait: true,
     };
-    let Ok(CoordinationResponse::Held { token }) = site.act(dead, lock(dead)).await else {
+    let Ok(CoordinationResponse::Held { token }) = site.execute(dead, lock(dead)).await else {
         panic!("not held")
     };
     assert!(matches!(
-        site.act(next, lock(next)).await,
+        site.execute(next, lock(next)).await,
         Ok(CoordinationResponse::Waits { ahead: 0, .. })
     ));
 
@@ -383,16 +383,16 @@ async fn lock_of_a_dead_holder_passes_on() {
 
     let begun = Instant::now();
     site.until("the next holds it", |site| {
-        let held = |agreed: &ClusterState| {
-            let seats = agreed.coordination().lock_state(&door());
+        let held = |state: &ClusterState| {
+            let seats = state.coordination().lock_state(&door_lock());
             seats.is_some_and(|seats| seats.leases[0].holder.node == id(next))
         };
         site.group(next).read_local(held).0
     })
     .await;
     println!("the lock passed on after {} ms", begun.elapsed().as_millis());
-    let stale = site.act(next, CoordinationCommand::Renew { lock: door(), token }).await;
-    assert_eq!(stale, Err(CoordinationError::Fenced { lock: door(), token }.into()));
+    let stale = site.execute(next, CoordinationCommand::Renew { lock: door_lock(), token }).await;
+    assert_eq!(stale, Err(CoordinationError::Fenced { lock: door_lock(), token }.into()));
 }
 
 /// The leases of a lost node expire together, not in separate commits.
@@ -407,11 +407,12 @@ async fn leases_that_end_at_once_share_log_entries() {
         lease: Duration::from_secs(2),
         wait: false,
     };
-    let held = futures::future::join_all((0..200).map(|number| site.act(0, acquire(number)))).await;
+    let held =
+        futures::future::join_all((0..200).map(|number| site.execute(0, acquire(number)))).await;
     assert!(held.iter().all(Result::is_ok), "{:?}", held.iter().find(|held| held.is_err()));
     let before = site.view(0).unwrap().last;
 
-    let held = |agreed: &ClusterState| agreed.coordination().places().count();
+    let held = |state: &ClusterState| state.coordination().places().count();
     site.until("all are free", |site| site.group(0).read_local(held).0 == 0).await;
 
     let entries = site.view(0).unwrap().last - before;
@@ -423,11 +424,11 @@ async fn leases_that_end_at_once_share_log_entries() {
 async fn repeated_proposal_is_applied_once_by_any_member() {
     let mut site = Site::new();
     site.three().await;
-    let act = CoordinationCommand::Add { counter: name("hits"), by: 1 };
+    let command = CoordinationCommand::Add { counter: name("hits"), by: 1 };
 
     for node in 0..3 {
         let done =
-            site.group(node).propose(act.clone(), IdempotencyKey::new("once"), PATIENCE).await;
+            site.group(node).propose(command.clone(), IdempotencyKey::new("once"), PATIENCE).await;
         assert_eq!(
             done,
             Ok(ApplyResponse::Coordination(CoordinationResponse::Counted { value: 1 }))
@@ -446,7 +447,7 @@ async fn reads_see_what_was_acknowledged() {
         site.add(node, 1).await.unwrap();
         let other = (node + 1) % 3;
         let seen =
-            site.group(other).read_linearizable(PATIENCE, |agreed| hits(agreed.coordination()));
+            site.group(other).read_linearizable(PATIENCE, |state| hits(state.coordination()));
         assert_eq!(seen.await.unwrap().0, i64::try_from(value).unwrap());
     }
 
@@ -455,7 +456,7 @@ async fn reads_see_what_was_acknowledged() {
         let Ok(ApplyResponse::Tasks(done)) = done else { panic!("{done:?}") };
         for group in site.groups.values() {
             group.follow_tasks(&done.ids()).await.unwrap();
-            let known = |agreed: &ClusterState| agreed.tasks().views(&done.ids(), 0).is_ok();
+            let known = |state: &ClusterState| state.tasks().views(&done.ids(), 0).is_ok();
             assert!(group.read_local(known).0, "task {number} is not known");
         }
     }
@@ -682,21 +683,21 @@ impl Site {
     }
 
     fn count(&self, node: usize) -> i64 {
-        self.group(node).read_local(|agreed| hits(agreed.coordination())).0
+        self.group(node).read_local(|state| hits(state.coordination())).0
     }
 
-    async fn act(
+    async fn execute(
         &self,
         node: usize,
-        act: CoordinationCommand,
+        command: CoordinationCommand,
     ) -> Result<CoordinationResponse, ProposeError> {
-        let granted = self.group(node).propose(act, None, Duration::from_secs(10)).await?;
+        let granted = self.group(node).propose(command, None, Duration::from_secs(10)).await?;
         let ApplyResponse::Coordination(done) = granted else { panic!("{granted:?}") };
         Ok(done)
     }
 
     async fn add(&self, node: usize, by: i64) -> Result<CoordinationResponse, ProposeError> {
-        self.act(node, CoordinationCommand::Add { counter: name("hits"), by }).await
+        self.execute(node, CoordinationCommand::Add { counter: name("hits"), by }).await
     }
 
     async fn until(&self, what: &str, done: impl Fn(&Self) -> bool) {
@@ -713,7 +714,7 @@ fn hits(state: &Coordination) -> i64 {
     state.counter(&name("hits")).value
 }
 
-fn door() -> LockKey {
+fn door_lock() -> LockKey {
     LockKey::lock(name("door"))
 }
 

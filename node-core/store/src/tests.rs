@@ -47,7 +47,7 @@ async fn appended_records_survive_reopening() {
     store.save_addresses(addresses.clone()).await;
     store.append(1, vec![revoked(A, 5), event(A, 1, 10, started())]).await;
     store.append(2, vec![event(A, 2, 20, started()), event(B, 1, 15, started())]).await;
-    assert_eq!(store.said(2).await, [appended(1), appended(2)]);
+    assert_eq!(store.notifications(2).await, [appended(1), appended(2)]);
     store.close().await;
 
     let (_store, loaded) = open(&folder.database()).await;
@@ -66,7 +66,7 @@ async fn acknowledged_records_outlive_a_crash() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, vec![event(A, 1, 10, started())]).await;
-    assert_eq!(store.said(1).await, [appended(1)]);
+    assert_eq!(store.notifications(1).await, [appended(1)]);
 
     // Copies the files of the open database, as a crash would leave them.
     let crashed = Folder::new();
@@ -100,9 +100,9 @@ async fn later_value_of_a_key_wins() {
 
     store.append(1, vec![revoked(A, 1), revoked(B, 2)]).await;
     store.append(2, vec![deleted(A, 3)]).await;
-    store.said(2).await;
+    store.notifications(2).await;
     store.append(3, vec![deleted(B, 4), revoked(B, 5)]).await;
-    store.said(1).await;
+    store.notifications(1).await;
     store.close().await;
 
     let (_store, mut loaded) = open(&folder.database()).await;
@@ -123,7 +123,7 @@ async fn clearing_removes_only_earlier_shared_values() {
 
     store.append(1, vec![revoked(A, 1), event(A, 1, 1, started())]).await;
     store.append(2, vec![revoked(A, 2), StoreRecord::ClearShared, revoked(B, 3)]).await;
-    store.said(2).await;
+    store.notifications(2).await;
     store.close().await;
 
     let (_store, loaded) = open(&folder.database()).await;
@@ -145,14 +145,14 @@ async fn clearing_forgets_the_writer_and_keeps_the_variables_of_this_node() {
     let local = |text, own: Option<&LocalVariable>| StoreRecord::Local(name(text), own.cloned());
 
     store.append(1, vec![since(1), local("kept", Some(&own)), local("gone", Some(&own))]).await;
-    store.said(1).await;
+    store.notifications(1).await;
     store.append(2, vec![local("gone", None)]).await;
-    store.said(1).await;
+    store.notifications(1).await;
     store.close().await;
     let (mut store, loaded) = open(&folder.database()).await;
     assert_eq!(loaded.writes_since, Some((Wall(1), 7)));
     store.append(3, vec![StoreRecord::ClearShared]).await;
-    store.said(1).await;
+    store.notifications(1).await;
     store.close().await;
 
     let (_store, loaded) = open(&folder.database()).await;
@@ -177,19 +177,19 @@ async fn incarnation_counts_up_over_restarts() {
 #[tokio::test]
 async fn full_disk_fails_this_append_whole_and_every_later_one() {
     let folder = Folder::new();
-    let (events, said) = mpsc::channel(16);
+    let (events, notified) = mpsc::channel(16);
     let options = writing(&folder.database()).pragma("max_page_count", "60");
     let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
-    let mut store = Told { store, said };
+    let mut store = TestStore { store, receiver: notified };
 
     store.append(1, vec![event(A, 1, 1, started())]).await;
-    assert_eq!(store.said(1).await, [appended(1)]);
+    assert_eq!(store.notifications(1).await, [appended(1)]);
     let many = (2..5_000).map(|seq| event(A, seq, seq, started())).collect();
     store.append(2, many).await;
     store.append(3, vec![event(A, 5_000, 5_000, started())]).await;
 
-    for (ticket, said) in [2, 3].into_iter().zip(store.said(2).await) {
-        let StoreEvent::Failed { ticket: of, reason } = said else { panic!("{said:?}") };
+    for (ticket, notified) in [2, 3].into_iter().zip(store.notifications(2).await) {
+        let StoreEvent::Failed { ticket: of, reason } = notified else { panic!("{notified:?}") };
         assert_eq!(of, Ticket(ticket));
         assert!(reason.contains("full"), "{reason}");
     }
@@ -215,7 +215,7 @@ async fn damaged_page_is_refused_and_left_unchanged() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, (1..500).map(|seq| event(A, seq, seq, started())).collect()).await;
-    store.said(1).await;
+    store.notifications(1).await;
     store.close().await;
     closed(&folder.database()).await;
     let mut bytes = std::fs::read(folder.database()).unwrap();
@@ -233,7 +233,7 @@ async fn row_that_does_not_decode_counts_as_damage() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, vec![revoked(A, 1)]).await;
-    store.said(1).await;
+    store.notifications(1).await;
     store.close().await;
     edit(&folder.database(), "UPDATE shared SET value = x'ff'").await;
 
@@ -252,16 +252,16 @@ async fn row_that_does_not_decode_counts_as_damage() {
 #[tokio::test]
 async fn unread_acknowledgements_do_not_stop_appends() {
     let folder = Folder::new();
-    let (events, said) = mpsc::channel(1);
+    let (events, notified) = mpsc::channel(1);
     let (store, _) = Store::open(&folder.database(), A, events).await.unwrap();
-    let mut store = Told { store, said };
+    let mut store = TestStore { store, receiver: notified };
 
     for ticket in 0..10_000 {
         store.append(ticket, vec![event(A, ticket + 1, ticket, started())]).await;
     }
 
     let expected: Vec<_> = (0..10_000).map(appended).collect();
-    assert_eq!(store.said(10_000).await, expected);
+    assert_eq!(store.notifications(10_000).await, expected);
 }
 
 /// Temporary folder of a test.
@@ -288,12 +288,12 @@ impl Drop for Folder {
 }
 
 /// Store with the receiver of its notifications.
-struct Told {
+struct TestStore {
     store: Store,
-    said: mpsc::Receiver<StoreEvent>,
+    receiver: mpsc::Receiver<StoreEvent>,
 }
 
-impl Told {
+impl TestStore {
     async fn append(&self, ticket: u64, records: Vec<StoreRecord>) {
         self.store.append(Ticket(ticket), records).await;
     }
@@ -306,12 +306,12 @@ impl Told {
         self.store.next_incarnation().await
     }
 
-    async fn said(&mut self, count: usize) -> Vec<StoreEvent> {
-        let mut said = Vec::new();
-        while said.len() < count {
-            said.push(self.said.recv().await.unwrap());
+    async fn notifications(&mut self, count: usize) -> Vec<StoreEvent> {
+        let mut notified = Vec::new();
+        while notified.len() < count {
+            notified.push(self.receiver.recv().await.unwrap());
         }
-        said
+        notified
     }
 
     async fn close(self) {
@@ -319,14 +319,14 @@ impl Told {
     }
 }
 
-async fn open(path: &Path) -> (Told, StoredState) {
-    let (events, said) = mpsc::channel(16);
+async fn open(path: &Path) -> (TestStore, StoredState) {
+    let (events, notified) = mpsc::channel(16);
     let (store, loaded) = Store::open(path, A, events).await.unwrap();
-    (Told { store, said }, loaded)
+    (TestStore { store, receiver: notified }, loaded)
 }
 
 /// Events at 10 to 50, of both nodes and of three kinds.
-async fn with_history(folder: &Folder) -> Told {
+async fn with_history(folder: &Folder) -> TestStore {
     let (mut store, _) = open(&folder.database()).await;
     let error = "No such file: 100 percent".to_owned();
     let exited = EventKind::AgentExited {
@@ -342,7 +342,7 @@ async fn with_history(folder: &Folder) -> Told {
         event(B, 2, 50, started()),
     ];
     store.append(1, records).await;
-    store.said(1).await;
+    store.notifications(1).await;
     store
 }
 
@@ -381,9 +381,9 @@ fn stamp(node: NodeId, wall: u64) -> Stamp {
     Stamp { wall: Wall(wall), counter: 0, node }
 }
 
-fn event(origin: NodeId, seq: u64, wall: u64, fact: EventKind) -> StoreRecord {
+fn event(origin: NodeId, seq: u64, wall: u64, kind: EventKind) -> StoreRecord {
     let stamp = stamp(origin, wall);
-    StoreRecord::Event(Arc::new(EventRecord { origin, seq, stamp, actor: None, fact }))
+    StoreRecord::Event(Arc::new(EventRecord { origin, seq, stamp, actor: None, fact: kind }))
 }
 
 fn revoked(node: NodeId, wall: u64) -> StoreRecord {

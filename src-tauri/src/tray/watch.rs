@@ -337,21 +337,21 @@ mod tests {
         let second = crashing("mail", Some(9));
 
         let is_signalled =
-            told(&[&[], &[&open], &[&alerted], &[], &[&alerted], &[&again, &second]]);
+            notified(&[&[], &[&open], &[&alerted], &[], &[&alerted], &[&again, &second]]);
 
         assert_eq!(
             is_signalled,
             ["2 photos keeps crashing: cause", "5 photos keeps crashing: And 1 more"]
         );
-        assert_eq!(self::told(&[&[&alerted], &[&alerted]]), [""; 0]);
+        assert_eq!(notified(&[&[&alerted], &[&alerted]]), [""; 0]);
     }
 
     #[test]
     fn load_alerts_stay_in_the_panel_and_user_rules_notify() {
         let threshold = |rule: Value| json!({"kind": "threshold", "severity": "warning", "rule": rule, "text": "x", "alerted": 1});
 
-        assert_eq!(told(&[&[], &[&threshold(json!("cpu"))]]), [""; 0]);
-        assert_eq!(told(&[&[], &[&threshold(json!({"own": "late"}))]]).len(), 1);
+        assert_eq!(notified(&[&[], &[&threshold(json!("cpu"))]]), [""; 0]);
+        assert_eq!(notified(&[&[], &[&threshold(json!({"own": "late"}))]]).len(), 1);
     }
 
     fn crashing(agent: &str, alerted: Option<u64>) -> Value {
@@ -363,7 +363,7 @@ mod tests {
     }
 
     /// Returns the notifications for a series of lists, each with the index of its list.
-    fn told(lists: &[&[&Value]]) -> Vec<String> {
+    fn notified(lists: &[&[&Value]]) -> Vec<String> {
         let mut last = None;
         let mut is_signalled = Vec::new();
         for (index, problems) in lists.iter().enumerate() {

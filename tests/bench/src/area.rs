@@ -26,7 +26,7 @@ use crate::{
     error::BenchError,
     figure::Report,
     node::{Node, Place},
-    site::{Company, Site},
+    site::{Discovery, Site},
 };
 
 /// Measured runs, after one warm-up run.
@@ -150,7 +150,7 @@ impl Area {
 async fn cluster(site: &Site, names: &[&str]) -> Result<Vec<Node>, BenchError> {
     let mut nodes = Vec::new();
     for name in names {
-        let mut node = Node::new(site, name, Company::Keyed, Place::Here)?;
+        let mut node = Node::new(site, name, Discovery::Keyed, Place::Here)?;
         node.start().await?;
         nodes.push(node);
     }

@@ -54,7 +54,7 @@ impl Report {
             return;
         };
         let [value, min, max] = [*value, *min, *max].map(rounded);
-        self.tell(Figure { area: self.area, name, value, unit, n, min, max });
+        self.print_figure(Figure { area: self.area, name, value, unit, n, min, max });
     }
 
     /// Reports the reason for a missing measurement.
@@ -76,7 +76,7 @@ impl Report {
         }
     }
 
-    fn tell(&mut self, figure: Figure) {
+    fn print_figure(&mut self, figure: Figure) {
         if !self.json {
             self.table.push(figure);
             return;
@@ -118,7 +118,7 @@ fn rounded(value: f64) -> f64 {
 mod tests {
     use super::*;
 
-    fn told(samples: &[f64], percent: usize) -> Figure {
+    fn figure_of(samples: &[f64], percent: usize) -> Figure {
         let mut report = Report::new(false);
         report.quantile("name", "ms", samples, percent);
         report.table.pop().unwrap()
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn median_of_five_is_the_third() {
-        let figure = told(&[5.0, 1.0, 4.0, 2.0, 3.0], 50);
+        let figure = figure_of(&[5.0, 1.0, 4.0, 2.0, 3.0], 50);
 
         assert_eq!((figure.value.to_bits(), figure.n), (3.0_f64.to_bits(), 5));
         assert_eq!(
@@ -139,7 +139,7 @@ mod tests {
     fn p99_of_two_hundred_leaves_two_above() {
         let samples: Vec<f64> = (1..=200_u32).map(f64::from).collect();
 
-        assert_eq!(told(&samples, 99).value.to_bits(), 198.0_f64.to_bits());
+        assert_eq!(figure_of(&samples, 99).value.to_bits(), 198.0_f64.to_bits());
     }
 
     #[test]

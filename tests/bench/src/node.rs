@@ -18,7 +18,7 @@ use tokio::{net::TcpStream, runtime::Handle};
 use crate::{
     control_client,
     error::BenchError,
-    site::{self, Company, Site},
+    site::{self, Discovery, Site},
     wait::{PATIENCE, until},
 };
 
@@ -57,10 +57,10 @@ impl Node {
     pub(crate) fn new(
         site: &Site,
         name: &str,
-        company: Company,
+        discovery: Discovery,
         place: Place,
     ) -> Result<Self, BenchError> {
-        let data = site.data(name, company)?;
+        let data = site.data(name, discovery)?;
         let name = name.to_owned();
         let id = String::new();
         Ok(Self { name, data, place, process: None, endpoint: None, id })

@@ -14,7 +14,7 @@ use crate::error::BenchError;
 
 /// Discovery and admission of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Company {
+pub(crate) enum Discovery {
     /// No discovery.
     Alone,
     /// Discovery through the shared folder; each join request is accepted by hand.
@@ -41,20 +41,20 @@ impl Site {
     }
 
     /// Creates the data folder and the settings file of a node.
-    pub(crate) fn data(&self, node: &str, company: Company) -> Result<PathBuf, BenchError> {
+    pub(crate) fn data(&self, node: &str, discovery: Discovery) -> Result<PathBuf, BenchError> {
         let data = self.path().join(node);
         let meeting = format!("same_machine = {:?}", self.path().join("meeting"));
         let loopback = "mdns = false\nlisten = [\"127.0.0.1\"]";
         let apart = "same_machine = false";
         let key = "join_key = \"key-of-the-bench\"";
-        let company = match company {
-            Company::Alone => format!("{loopback}\n{apart}"),
-            Company::Asking => format!("{loopback}\n{meeting}"),
-            Company::Keyed => format!("{loopback}\n{meeting}\n{key}"),
-            Company::Multicast => apart.to_owned(),
-            Company::KeyedMulticast => format!("{apart}\n{key}"),
+        let discovery = match discovery {
+            Discovery::Alone => format!("{loopback}\n{apart}"),
+            Discovery::Asking => format!("{loopback}\n{meeting}"),
+            Discovery::Keyed => format!("{loopback}\n{meeting}\n{key}"),
+            Discovery::Multicast => apart.to_owned(),
+            Discovery::KeyedMulticast => format!("{apart}\n{key}"),
         };
-        let settings = format!("name = {node:?}\nprograms = \"cluster\"\n{company}\n");
+        let settings = format!("name = {node:?}\nprograms = \"cluster\"\n{discovery}\n");
         DirBuilder::new()
             .mode(0o700)
             .create(&data)

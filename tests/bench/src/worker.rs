@@ -67,7 +67,7 @@ impl Worker {
         prefix: &str,
         count: usize,
     ) -> Result<(), BenchError> {
-        self.say(&format!("{verb} {prefix} {count}\n")).await
+        self.write_line(&format!("{verb} {prefix} {count}\n")).await
     }
 
     /// Sends the command to wait until the names resolve to a node other than `lost`.
@@ -77,10 +77,10 @@ impl Worker {
         count: usize,
         lost: NodeId,
     ) -> Result<(), BenchError> {
-        self.say(&format!("resolve {prefix} {count} {lost}\n")).await
+        self.write_line(&format!("resolve {prefix} {count} {lost}\n")).await
     }
 
-    async fn say(&mut self, line: &str) -> Result<(), BenchError> {
+    async fn write_line(&mut self, line: &str) -> Result<(), BenchError> {
         self.orders.write_all(line.as_bytes()).await.map_err(BenchError::io("order a worker"))
     }
 

@@ -13,7 +13,7 @@ fn messages(command: &Value, files: &Value) -> Value {
 /// A program with the methods `where`, `say` and `crash`. With the argument `stillborn` it exits
 /// during initialization.
 #[must_use]
-pub fn pupil(name: &str, arguments: &[&str]) -> Value {
+pub fn test_program(name: &str, arguments: &[&str]) -> Value {
     let program = STANDARD.encode(include_bytes!("../agents/pupil.py"));
     let command: Vec<_> = ["python3", "pupil.py"].iter().chain(arguments).collect();
     let files = json!([{ "path": "pupil.py", "contents": program }]);

@@ -51,13 +51,13 @@ impl Tap {
         let wanted = Arc::new(AtomicBool::new(true));
         let goes_on = Arc::clone(&wanted);
         let thread = thread::spawn(move || {
-            let mut heard = Vec::new();
+            let mut captured = Vec::new();
             let mut frame = vec![0_u8; FRAME];
             loop {
                 match recv(&socket, &mut frame[..], RecvFlags::empty()) {
-                    Ok((length, _)) => heard.extend(frame.iter().take(length)),
+                    Ok((length, _)) => captured.extend(frame.iter().take(length)),
                     Err(Errno::AGAIN | Errno::INTR) if goes_on.load(Ordering::Relaxed) => {}
-                    Err(Errno::AGAIN | Errno::INTR) => return heard,
+                    Err(Errno::AGAIN | Errno::INTR) => return captured,
                     Err(error) => panic!("a tap is deaf: {error}"),
                 }
             }
@@ -71,7 +71,7 @@ impl Tap {
     ///
     /// If the capture failed.
     #[must_use]
-    pub fn heard(self) -> Vec<u8> {
+    pub fn captured(self) -> Vec<u8> {
         self.wanted.store(false, Ordering::Relaxed);
         self.thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }

@@ -14,7 +14,7 @@ use crate::Lan;
 
 /// Address and token of a control endpoint.
 #[derive(Clone, Debug)]
-pub(crate) struct Door {
+pub(crate) struct ControlEndpoint {
     pub(crate) address: SocketAddr,
     pub(crate) token: String,
 }
@@ -25,7 +25,7 @@ pub(crate) struct Door {
 pub struct Caller {
     pub(crate) lan: Arc<Lan>,
     pub(crate) host: u8,
-    pub(crate) door: Door,
+    pub(crate) endpoint: ControlEndpoint,
 }
 
 impl Caller {
@@ -35,7 +35,7 @@ impl Caller {
     ///
     /// The error of the node, or a timeout.
     pub fn ask(&self, command: &str, arguments: &Value, limit: Duration) -> Result<Value, Refused> {
-        self.lan.inside(self.host, || self.door.ask(command, arguments, limit))
+        self.lan.inside(self.host, || self.endpoint.ask(command, arguments, limit))
     }
 
     /// Sends a request to an address of the content store. Returns the connection, from which the
@@ -51,7 +51,7 @@ impl Caller {
         body: &[u8],
         limit: Duration,
     ) -> io::Result<TcpStream> {
-        self.lan.inside(self.host, || self.door.content(method, address, body, limit))
+        self.lan.inside(self.host, || self.endpoint.content(method, address, body, limit))
     }
 }
 
@@ -65,7 +65,7 @@ pub struct Refused {
     pub text: String,
 }
 
-impl Door {
+impl ControlEndpoint {
     /// Parses `control.json`.
     pub(crate) fn of(file: &Value) -> Option<Self> {
         let address = file.get("url")?.as_str()?.strip_prefix("http://")?.parse().ok()?;
@@ -120,7 +120,7 @@ impl Door {
     }
 }
 
-impl Door {
+impl ControlEndpoint {
     /// Subscribes to a topic over a WebSocket (RFC 6455), until the returned stream is dropped.
     pub(crate) fn watch(&self, topic: &str) -> io::Result<TcpStream> {
         let mut stream = TcpStream::connect(self.address)?;
@@ -133,12 +133,13 @@ impl Door {
             self.address, self.token
         )?;
         read_head(&mut stream, " 101 ")?;
-        let wish = json!({ "subscribe": { "id": 1, "topic": topic, "params": null } }).to_string();
-        let length = u8::try_from(wish.len()).ok().filter(|length| *length < 126);
+        let request =
+            json!({ "subscribe": { "id": 1, "topic": topic, "params": null } }).to_string();
+        let length = u8::try_from(request.len()).ok().filter(|length| *length < 126);
         let length = length.ok_or_else(|| io::Error::other("too long a topic"))?;
         // A single text frame with a zero mask.
         stream.write_all(&[0x81, 0x80 | length, 0, 0, 0, 0])?;
-        stream.write_all(wish.as_bytes())?;
+        stream.write_all(request.as_bytes())?;
         Ok(stream)
     }
 

@@ -8,8 +8,8 @@ use std::{
 pub(crate) fn ip(args: &[&str]) {
     let output = Command::new("ip").args(args).output();
     let output = output.unwrap_or_else(|error| panic!("`ip` does not run: {error}"));
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "`ip {}` failed: {said}", args.join(" "));
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "`ip {}` failed: {stderr}", args.join(" "));
 }
 
 /// Runs `ip` commands, one per line, in a namespace.
@@ -36,6 +36,6 @@ fn feed(command: &mut Command, input: &str) {
     }
     let output = child.wait_with_output();
     let output = output.unwrap_or_else(|error| panic!("{command:?} was lost: {error}"));
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{command:?} failed: {said}\nit was told:\n{input}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{command:?} failed: {stderr}\nit was told:\n{input}");
 }

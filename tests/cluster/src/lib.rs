@@ -36,8 +36,8 @@ mod volume;
 mod wait;
 
 pub use agent::{
-    author, builtin, bystander, clerk, delegate, front, keeper, messenger, pupil, scribe, site,
-    worker,
+    author, builtin, bystander, clerk, delegate, front, keeper, messenger, scribe, site,
+    test_program, worker,
 };
 pub use capture::Tap;
 pub use census::{AgentProcess, all_processes, processes_of};

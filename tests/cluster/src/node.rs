@@ -17,7 +17,7 @@ use tempfile::TempDir;
 use crate::{
     Lan,
     cleanup::{NODE_FOLDER, remove_folder},
-    control_client::{Caller, Door, Refused},
+    control_client::{Caller, ControlEndpoint, Refused},
     eventually,
 };
 
@@ -40,7 +40,7 @@ pub struct Node {
     preparation: String,
     folder: TempDir,
     process: Option<Child>,
-    door: Option<Door>,
+    endpoint: Option<ControlEndpoint>,
     id: String,
 }
 
@@ -80,7 +80,7 @@ impl Node {
             preparation: String::new(),
             folder,
             process: None,
-            door: None,
+            endpoint: None,
             id: String::new(),
         };
         // The battery of the machine that runs the test does not count.
@@ -157,16 +157,16 @@ impl Node {
         let what = format!("{} opens its control door", self.name);
         let pid = self.pid();
         let file = self.data().join("control.json");
-        let (door, _) = eventually(&what, START_TIMEOUT, || {
+        let (endpoint, _) = eventually(&what, START_TIMEOUT, || {
             if let Some(status) = self.process.as_mut().and_then(|child| child.try_wait().ok()?) {
                 panic!("{} ended: {status}", self.name);
             }
             let text = fs::read_to_string(&file).map_err(|error| error.to_string())?;
             let posted: Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
             let ours = posted.get("pid").and_then(Value::as_u64) == Some(u64::from(pid));
-            Door::of(&posted).filter(|_| ours).ok_or(text)
+            ControlEndpoint::of(&posted).filter(|_| ours).ok_or(text)
         });
-        self.door = Some(door);
+        self.endpoint = Some(endpoint);
         let status = self.get("status.get", &json!({}));
         self.id = status.get("node").and_then(Value::as_str).unwrap_or_default().to_owned();
     }
@@ -182,7 +182,7 @@ impl Node {
             let ended = child.wait();
             ended.unwrap_or_else(|error| panic!("{} is lost: {error}", self.name));
         }
-        self.door = None;
+        self.endpoint = None;
     }
 
     /// Waits for the process to end and returns its exit code; `None` after a signal.
@@ -197,7 +197,7 @@ impl Node {
             status.ok_or_else(|| "it runs".to_owned())
         });
         self.process = None;
-        self.door = None;
+        self.endpoint = None;
         status.code()
     }
 
@@ -301,16 +301,17 @@ impl Node {
         arguments: &Value,
         limit: Duration,
     ) -> Result<Value, Refused> {
-        let door = self.door.as_ref();
-        let door = door.unwrap_or_else(|| panic!("{} has no door: it does not run", self.name));
-        self.lan.inside(self.host, || door.ask(command, arguments, limit))
+        let endpoint = self.endpoint.as_ref();
+        let endpoint =
+            endpoint.unwrap_or_else(|| panic!("{} has no door: it does not run", self.name));
+        self.lan.inside(self.host, || endpoint.ask(command, arguments, limit))
     }
 
     /// Client of the control endpoint; `None` if the node does not run.
     #[must_use]
     pub fn caller(&self) -> Option<Caller> {
-        let door = self.door.clone()?;
-        Some(Caller { lan: Arc::clone(&self.lan), host: self.host, door })
+        let endpoint = self.endpoint.clone()?;
+        Some(Caller { lan: Arc::clone(&self.lan), host: self.host, endpoint })
     }
 
     /// Returns the address of the panel, including the access token.
@@ -320,9 +321,10 @@ impl Node {
     /// If the node does not run.
     #[must_use]
     pub fn panel(&self) -> String {
-        let door = self.door.as_ref();
-        let door = door.unwrap_or_else(|| panic!("{} has no door: it does not run", self.name));
-        format!("http://{}/#token={}", door.address, door.token)
+        let endpoint = self.endpoint.as_ref();
+        let endpoint =
+            endpoint.unwrap_or_else(|| panic!("{} has no door: it does not run", self.name));
+        format!("http://{}/#token={}", endpoint.address, endpoint.token)
     }
 
     /// Subscribes to a topic like the panel, until the returned stream is dropped.
@@ -332,9 +334,10 @@ impl Node {
     /// If the node does not run, or rejects the subscription.
     #[must_use]
     pub fn watch(&self, topic: &str) -> TcpStream {
-        let door = self.door.as_ref();
-        let door = door.unwrap_or_else(|| panic!("{} has no door: it does not run", self.name));
-        let watched = self.lan.inside(self.host, || door.watch(topic));
+        let endpoint = self.endpoint.as_ref();
+        let endpoint =
+            endpoint.unwrap_or_else(|| panic!("{} has no door: it does not run", self.name));
+        let watched = self.lan.inside(self.host, || endpoint.watch(topic));
         watched.unwrap_or_else(|error| panic!("{} shows no {topic}: {error}", self.name))
     }
 
@@ -379,7 +382,7 @@ impl Node {
     /// Returns `true` between start and kill.
     #[must_use]
     pub fn runs(&self) -> bool {
-        self.door.is_some()
+        self.endpoint.is_some()
     }
 
     /// Node id, after the first start.

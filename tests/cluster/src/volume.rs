@@ -106,8 +106,8 @@ impl Volume {
         let found = Command::new("findmnt").args(["-no", "SOURCE"]).arg(&self.path).output();
         let found = found.unwrap_or_else(|error| panic!("findmnt: {error}"));
         let device = String::from_utf8_lossy(&found.stdout).trim().replace("/dev/", "");
-        let told = fs::write(format!("/sys/fs/ext4/{device}/trigger_fs_error"), "1");
-        told.unwrap_or_else(|error| panic!("{device} does not break: {error}"));
+        let written = fs::write(format!("/sys/fs/ext4/{device}/trigger_fs_error"), "1");
+        written.unwrap_or_else(|error| panic!("{device} does not break: {error}"));
     }
 
     /// Mounts the volume again after a breakdown.

@@ -1,6 +1,6 @@
 //! Planted bugs in clients and stewards: the invariants detect each.
 
-use super::world::{Bazaar, Planted, Storm};
+use super::world::{MarketWorld, Planted, Storm};
 use crate::harness::first_failure;
 
 #[test]
@@ -26,10 +26,11 @@ fn local_clock_instead_of_entry_time_makes_nodes_diverge() {
 
 fn found(planted: Planted) -> Option<String> {
     let failure = first_failure(0..50, |seed| {
-        let mut bazaar = Bazaar::new(seed, Storm { planted: Some(planted), ..Storm::everything() });
-        bazaar.mixed_traffic();
-        bazaar.run()?;
-        bazaar.all_is_over()
+        let mut world =
+            MarketWorld::new(seed, Storm { planted: Some(planted), ..Storm::everything() });
+        world.mixed_traffic();
+        world.run()?;
+        world.all_is_over()
     });
     failure.map(|(_, why)| why)
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use covey_core::supervision::placement::steward;
-use covey_sim::{dice::Dice, invariant::Violation};
+use covey_sim::{invariant::Violation, rng::SimRng};
 use covey_state::{
     cluster_state::{ApplyResponse, ApplyResult, ClusterState, ProposalEntry, ProposalId},
     economics::{
@@ -63,17 +63,17 @@ pub(super) struct Node {
     up: bool,
     reaches: bool,
     /// State machine of this node.
-    agreed: ClusterState,
+    cluster_state: ClusterState,
     applied: usize,
     /// Clock offset, for the planted bug.
     skew: u64,
     /// Nodes that this node reports as alive.
-    sees: BTreeSet<usize>,
+    reachable: BTreeSet<usize>,
 }
 
 /// Request of a bidder or seller, until it is answered.
 #[derive(Clone, Debug)]
-pub(super) struct Wanted {
+pub(super) struct Request {
     by: usize,
     command: EconomicsCommand,
     tries: u64,
@@ -91,7 +91,7 @@ pub(super) enum Turn {
     /// A response arrives.
     Answer(usize),
     /// The proposal of a steward arrives.
-    Said(usize, usize),
+    StewardProposal(usize, usize),
     /// A node applies log entries.
     Follow(usize),
     /// Bidders act.
@@ -99,22 +99,22 @@ pub(super) enum Turn {
     /// A node fails.
     Fail,
     /// A node recovers.
-    Mend(usize),
+    RestoreLink(usize),
 }
 
-pub(super) struct Bazaar {
-    pub(super) dice: Dice,
+pub(super) struct MarketWorld {
+    pub(super) rng: SimRng,
     storm: Storm,
     pub(super) now: u64,
     turns: BinaryHeap<std::cmp::Reverse<(u64, u64, Turn)>>,
     count: u64,
     pub(super) nodes: Vec<Node>,
-    pub(super) truth: ClusterState,
+    pub(super) committed: ClusterState,
     log: Vec<ProposalEntry>,
     /// Request behind each log entry, and `true` if the entry had an effect.
     done: Vec<(Option<usize>, bool)>,
-    pub(super) wanted: Vec<Wanted>,
-    said: Vec<EconomicsCommand>,
+    pub(super) wanted: Vec<Request>,
+    steward_proposals: Vec<EconomicsCommand>,
     /// Amount and nonce of each sealed bid.
     pub(super) sealed: BTreeMap<(u64, usize), (Credits, [u8; 32])>,
     pub(super) trades: bool,
@@ -122,29 +122,29 @@ pub(super) struct Bazaar {
     killed: bool,
 }
 
-impl Bazaar {
+impl MarketWorld {
     pub(super) fn new(seed: u64, storm: Storm) -> Self {
         let node = |place: usize| Node {
             id: NodeId([u8::try_from(place + 1).unwrap_or(u8::MAX); 32]),
             up: true,
             reaches: true,
-            agreed: ClusterState::default(),
+            cluster_state: ClusterState::default(),
             applied: 0,
             skew: 0,
-            sees: (0..NODES).collect(),
+            reachable: (0..NODES).collect(),
         };
         let mut new = Self {
-            dice: Dice::new(seed, 21),
+            rng: SimRng::new(seed, 21),
             storm,
             now: 0,
             turns: BinaryHeap::new(),
             count: 0,
             nodes: (0..NODES).map(node).collect(),
-            truth: ClusterState::default(),
+            committed: ClusterState::default(),
             log: Vec::new(),
             done: Vec::new(),
             wanted: Vec::new(),
-            said: Vec::new(),
+            steward_proposals: Vec::new(),
             sealed: BTreeMap::new(),
             trades: false,
             kind: None,
@@ -168,7 +168,7 @@ impl Bazaar {
         if storm.planted != Some(Planted::NoSuccessor) {
             // After the faults, members see each other again.
             for node in 0..NODES {
-                new.after(STORM_ENDS + 5 * SECOND, Turn::Mend(node));
+                new.after(STORM_ENDS + 5 * SECOND, Turn::RestoreLink(node));
             }
         }
         new
@@ -214,21 +214,21 @@ impl Bazaar {
         for node in 0..NODES {
             self.follow(node, usize::MAX);
         }
-        let economics = self.truth.economics();
+        let economics = self.committed.economics();
         let open = economics.auctions().open().count();
         let holds = economics.ledger().holds().count();
         if open + holds > 0 {
             return Err(violation("everything ends", format!("{open} auctions, {holds} holds")));
         }
         for node in &self.nodes {
-            if node.agreed.economics() != economics {
+            if node.cluster_state.economics() != economics {
                 return Err(violation("all nodes are alike", format!("{:?}", node.id)));
             }
         }
         self.check_acknowledged()?;
-        let told = self.truth.change_log().after(0, NodeId([0; 32]));
+        let events = self.committed.change_log().after(0, NodeId([0; 32]));
         let mut ended = BTreeMap::<u64, u32>::new();
-        for event in told {
+        for event in events {
             if let EventKind::AuctionClosed { auction, .. }
             | EventKind::AuctionCancelled { auction, .. } = event.fact
             {
@@ -245,7 +245,7 @@ impl Bazaar {
 
     /// Checks $1 and $2, and that no price exceeds the winning bid.
     fn check_books(&self) -> Result<(), Violation> {
-        let economics = self.truth.economics();
+        let economics = self.committed.economics();
         if !economics.ledger().audit().faults.is_empty() {
             return Err(violation("$1, $2", format!("after entry {}", self.log.len())));
         }
@@ -281,48 +281,48 @@ impl Bazaar {
 
     fn take(&mut self, turn: Turn) {
         match turn {
-            Turn::Look(node) => self.look(node),
+            Turn::Look(node) => self.run_steward(node),
             Turn::Ask(number) => self.ask(number),
             Turn::Arrive(number, tries) => self.arrive(number, tries),
             Turn::Answer(number) => self.answer(number),
-            Turn::Said(node, number) => {
+            Turn::StewardProposal(node, number) => {
                 if self.reaches(node) {
-                    let act = self.said[number].clone();
-                    drop(self.agree(node, None, None, act));
+                    let command = self.steward_proposals[number].clone();
+                    drop(self.commit(node, None, None, command));
                 }
             }
             Turn::Follow(node) => {
-                let most = self.dice.index(100);
+                let most = self.rng.index(100);
                 self.follow(node, most);
-                let delay = self.dice.log_micros(1_000, 300_000) * 1_000;
+                let delay = self.rng.log_micros(1_000, 300_000) * 1_000;
                 self.after(delay, Turn::Follow(node));
             }
             Turn::Trade => self.trade(),
             Turn::Fail => self.fail(),
-            Turn::Mend(node) => {
+            Turn::RestoreLink(node) => {
                 self.nodes[node].up = true;
                 self.nodes[node].reaches = true;
-                self.sight();
+                self.update_views();
             }
         }
     }
 
     /// Proposes the due steps for which the node considers itself the steward.
-    fn look(&mut self, node: usize) {
-        let delay = self.dice.micros(5_000, 100_000) * 1_000;
+    fn run_steward(&mut self, node: usize) {
+        let delay = self.rng.micros(5_000, 100_000) * 1_000;
         self.after(delay, Turn::Look(node));
         if !self.nodes[node].up {
             return;
         }
         let clock = self.now;
-        let due = self.nodes[node].agreed.economics().due(clock);
-        for (key, act) in due.acts {
-            let seen = self.nodes[node].sees.iter().map(|place| self.nodes[*place].id);
+        let due = self.nodes[node].cluster_state.economics().due(clock);
+        for (key, command) in due.acts {
+            let seen = self.nodes[node].reachable.iter().map(|place| self.nodes[*place].id);
             if steward(&key, seen) == Some(self.nodes[node].id) && !self.lost() {
-                let number = self.said.len();
-                self.said.push(act);
-                let delay = self.dice.log_micros(200, 200_000) * 1_000;
-                self.after(delay, Turn::Said(node, number));
+                let number = self.steward_proposals.len();
+                self.steward_proposals.push(command);
+                let delay = self.rng.log_micros(200, 200_000) * 1_000;
+                self.after(delay, Turn::StewardProposal(node, number));
             }
         }
     }
@@ -337,41 +337,41 @@ impl Bazaar {
         }
         wanted.tries += 1;
         let tries = wanted.tries;
-        let again = self.dice.micros(50_000, 400_000) * 1_000;
+        let again = self.rng.micros(50_000, 400_000) * 1_000;
         self.after(again, Turn::Ask(number));
         if self.nodes[self.wanted[number].by].up && !self.lost() {
-            let delay = self.dice.log_micros(200, 200_000) * 1_000;
+            let delay = self.rng.log_micros(200, 200_000) * 1_000;
             self.after(delay, Turn::Arrive(number, tries));
         }
     }
 
     fn arrive(&mut self, number: usize, tries: u64) {
-        let Wanted { by, command: act, .. } = self.wanted[number].clone();
+        let Request { by, command, .. } = self.wanted[number].clone();
         if !self.reaches(by) {
             return;
         }
         let fresh = self.storm.planted == Some(Planted::FreshNumbers);
         let process = if fresh { tries } else { 0 };
         let id = ProposalId { process, number: number.try_into().unwrap(), oldest: 0 };
-        let outcome = self.agree(by, Some(number), Some(id), act);
+        let outcome = self.commit(by, Some(number), Some(id), command);
         if !self.lost() && self.wanted[number].answered.is_none() {
             self.wanted[number].answered = Some(outcome);
-            let delay = self.dice.log_micros(200, 200_000) * 1_000;
+            let delay = self.rng.log_micros(200, 200_000) * 1_000;
             self.after(delay, Turn::Answer(number));
         }
     }
 
     /// Reveals a sealed bid after its commitment was accepted.
     fn answer(&mut self, number: usize) {
-        let Wanted { by, command: act, answered, .. } = self.wanted[number].clone();
-        let EconomicsCommand::Auction(auction::AuctionCommand::Offer { auction, offers }) = act
+        let Request { by, command, answered, .. } = self.wanted[number].clone();
+        let EconomicsCommand::Auction(auction::AuctionCommand::Offer { auction, offers }) = command
         else {
             return;
         };
         let Some((_, AuctionOffer::Commit(_))) = offers.first() else { return };
         let committed = answered.as_ref().is_some_and(changed);
         // Some bidders never reveal.
-        if committed && !self.dice.chance(150) {
+        if committed && !self.rng.chance(150) {
             let (amount, nonce) = self.sealed[&(auction, by)];
             self.offer_when(
                 by,
@@ -384,10 +384,10 @@ impl Bazaar {
 
     /// Makes an offer some time after the auction has reached `phase`.
     fn offer_when(&mut self, by: usize, auction: u64, phase: AuctionPhase, offer: AuctionOffer) {
-        let economics = self.truth.economics();
+        let economics = self.committed.economics();
         let Some(it) = economics.auctions().get(auction) else { return };
         let due = if it.phase == phase { self.now } else { it.due().max(self.now) };
-        let delay = due - self.now + self.dice.micros(1_000, 900_000) * 1_000;
+        let delay = due - self.now + self.rng.micros(1_000, 900_000) * 1_000;
         let offers = vec![(Party::Owner, offer)];
         self.want_after(delay, by, auction::AuctionCommand::Offer { auction, offers }.into());
     }
@@ -400,22 +400,22 @@ impl Bazaar {
         for entry in self.log.iter().skip(follower.applied).take(most) {
             let mut entry = entry.clone();
             entry.clock += follower.skew;
-            drop(follower.agreed.apply(entry));
+            drop(follower.cluster_state.apply(entry));
             follower.applied += 1;
         }
     }
 
-    fn agree(
+    fn commit(
         &mut self,
         node: usize,
         wanted: Option<usize>,
         id: Option<ProposalId>,
-        act: EconomicsCommand,
+        command: EconomicsCommand,
     ) -> ApplyResult {
         let actor = self.nodes[node].id;
         let at = Wall(self.now / MILLISECOND);
-        let entry = ProposalEntry { id, clock: self.now, ..ProposalEntry::new(actor, at, act) };
-        let outcome = self.truth.apply(entry.clone());
+        let entry = ProposalEntry { id, clock: self.now, ..ProposalEntry::new(actor, at, command) };
+        let outcome = self.committed.apply(entry.clone());
         // A repeated response has no effect.
         let repeated = id.is_some() && self.log.iter().any(|entry| entry.id == id);
         self.log.push(entry);
@@ -427,24 +427,24 @@ impl Bazaar {
         if self.now > STORM_ENDS {
             return;
         }
-        let next = self.dice.micros(1, self.storm.every_ms * 2_000) * 1_000;
+        let next = self.rng.micros(1, self.storm.every_ms * 2_000) * 1_000;
         self.after(next, Turn::Fail);
-        let node = self.dice.index(NODES);
-        if self.dice.chance(500) {
+        let node = self.rng.index(NODES);
+        if self.rng.chance(500) {
             self.nodes[node].up = false;
         } else {
             self.nodes[node].reaches = false;
         }
-        self.sight();
+        self.update_views();
         if self.storm.planted == Some(Planted::NoSuccessor) {
             // Planted bug: the dead node stays the steward for all others.
             for other in &mut self.nodes {
-                other.sees.insert(node);
+                other.reachable.insert(node);
             }
             return;
         }
-        let delay = self.dice.micros(200_000, 4_000_000) * 1_000;
-        self.after(delay, Turn::Mend(node));
+        let delay = self.rng.micros(200_000, 4_000_000) * 1_000;
+        self.after(delay, Turn::RestoreLink(node));
     }
 
     /// Kills the steward of the first auction for a while.
@@ -457,20 +457,20 @@ impl Bazaar {
         let chosen = steward("auction/1", up.map(|node| self.nodes[node].id));
         if let Some(node) = (0..NODES).find(|node| Some(self.nodes[*node].id) == chosen) {
             self.nodes[node].up = false;
-            self.sight();
-            let delay = self.dice.micros(1_000_000, 9_000_000) * 1_000;
-            self.after(delay, Turn::Mend(node));
+            self.update_views();
+            let delay = self.rng.micros(1_000_000, 9_000_000) * 1_000;
+            self.after(delay, Turn::RestoreLink(node));
         }
     }
 
     /// Updates the nodes' views of the cluster, some late: there may be two stewards, or none.
-    fn sight(&mut self) {
+    fn update_views(&mut self) {
         let up: BTreeSet<usize> =
             (0..NODES).filter(|node| self.nodes[*node].up && self.nodes[*node].reaches).collect();
         for node in 0..NODES {
-            if self.now > STORM_ENDS || !self.dice.chance(200) {
-                self.nodes[node].sees = up.clone();
-                self.nodes[node].sees.insert(node);
+            if self.now > STORM_ENDS || !self.rng.chance(200) {
+                self.nodes[node].reachable = up.clone();
+                self.nodes[node].reachable.insert(node);
             }
         }
     }
@@ -480,16 +480,16 @@ impl Bazaar {
     }
 
     fn lost(&mut self) -> bool {
-        self.now < STORM_ENDS && self.dice.chance(self.storm.lost)
+        self.now < STORM_ENDS && self.rng.chance(self.storm.lost)
     }
 
-    pub(super) fn want(&mut self, by: usize, act: EconomicsCommand) {
-        self.want_after(0, by, act);
+    pub(super) fn want(&mut self, by: usize, command: EconomicsCommand) {
+        self.want_after(0, by, command);
     }
 
-    pub(super) fn want_after(&mut self, delay: u64, by: usize, act: EconomicsCommand) {
+    pub(super) fn want_after(&mut self, delay: u64, by: usize, command: EconomicsCommand) {
         let number = self.wanted.len();
-        self.wanted.push(Wanted { by, command: act, tries: 0, answered: None });
+        self.wanted.push(Request { by, command, tries: 0, answered: None });
         self.after(delay, Turn::Ask(number));
     }
 

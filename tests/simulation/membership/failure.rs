@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use covey_core::node::NodeState;
-use covey_sim::{World, dice::Dice, invariant::Violation, network::Weather};
+use covey_sim::{World, invariant::Violation, network::LinkQuality, rng::SimRng};
 use covey_types::event::EventKind;
 
 use super::{check_no_node_down, everyone_sees, expect, sees};
@@ -54,7 +54,7 @@ fn frozen_process_that_resumes_in_time_restarts_nothing() {
         let (mut world, _) = world_and_victim(seed, 3);
         let victim = run_agent(&mut world, 0, &name("counter"));
         let before = world.starts.clone();
-        let span = Dice::new(seed, 9).duration(Duration::from_secs(2), Duration::from_secs(6));
+        let span = SimRng::new(seed, 9).duration(Duration::from_secs(2), Duration::from_secs(6));
 
         world.freeze(victim);
         world.run_for(span);
@@ -83,7 +83,7 @@ fn link_loss_up_to_six_seconds_moves_nothing() {
 
         let cut = world.isolate(&[victim]);
         world.run_for(span);
-        world.mend(cut);
+        world.restore_link(cut);
         world.run_for(Duration::from_secs(8));
 
         expect(&world.starts, world.starts == before)?;
@@ -96,7 +96,7 @@ fn link_loss_up_to_six_seconds_moves_nothing() {
 fn loss_of_half_of_all_heartbeats_kills_none_of_ten_nodes() {
     each_seed("membership::failure::loss_of_half_of", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 10));
-        world.network.weather = Weather { lost_signs: 500, ..Weather::CALM };
+        world.network.link_quality = LinkQuality { heartbeat_loss: 500, ..LinkQuality::CALM };
 
         world.run_for(Duration::from_secs(30));
 
@@ -114,8 +114,8 @@ fn bad_network_moves_no_agent() {
             run_agent(&mut world, 0, &name(&format!("agent-{agent}")));
         }
         let before = world.starts.clone();
-        world.network.weather =
-            Weather { loss: 200, lost_signs: 200, jitter_ms: 200, ..Weather::CALM };
+        world.network.link_quality =
+            LinkQuality { loss: 200, heartbeat_loss: 200, jitter_ms: 200, ..LinkQuality::CALM };
 
         world.run_for(Duration::from_mins(minutes));
 
@@ -129,17 +129,17 @@ fn bad_network_moves_no_agent() {
 fn starved_node_declares_no_peer_dead() {
     each_seed("membership::failure::starved", 0..1_000, |seed| {
         let (mut world, starved) = world_and_victim(seed, 4);
-        let mut dice = Dice::new(seed, 9);
-        world.network.weather = Weather { lost_signs: 300, ..Weather::CALM };
+        let mut rng = SimRng::new(seed, 9);
+        world.network.link_quality = LinkQuality { heartbeat_loss: 300, ..LinkQuality::CALM };
 
         for _ in 0..60 {
             world.freeze(starved);
-            world.run_for(dice.duration(Duration::from_millis(100), Duration::from_millis(800)));
+            world.run_for(rng.duration(Duration::from_millis(100), Duration::from_millis(800)));
             world.thaw(starved);
             world.run_for(Duration::from_millis(10));
         }
 
-        let wrong = |fact: &EventKind| matches!(fact, EventKind::MemberDown { .. });
+        let wrong = |kind: &EventKind| matches!(kind, EventKind::MemberDown { .. });
         let id = world.id(starved);
         let events = &world.machine(starved).disk.events;
         let accused: Vec<_> =
@@ -150,7 +150,7 @@ fn starved_node_declares_no_peer_dead() {
 
 fn world_and_victim(seed: u64, machines: usize) -> (World, usize) {
     let mut world = World::cluster(setup(seed, machines));
-    world.network.weather = Weather::FAIR;
-    let victim = Dice::new(seed, 8).index(machines);
+    world.network.link_quality = LinkQuality::FAIR;
+    let victim = SimRng::new(seed, 8).index(machines);
     (world, victim)
 }

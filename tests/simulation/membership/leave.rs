@@ -7,7 +7,7 @@ use covey_core::{
     node::NodeState,
     problems::{ProblemKind, ProblemView},
 };
-use covey_sim::{World, dice::Dice, invariant::Violation, network::Weather};
+use covey_sim::{World, invariant::Violation, network::LinkQuality, rng::SimRng};
 use covey_types::event::EventKind;
 
 use super::{check_no_node_down, everyone_sees, expect, sees};
@@ -19,8 +19,8 @@ fn leave_shows_as_left_everywhere_within_a_second_and_alarms_nobody() {
     each_seed("membership::leave::leave", 0..1_000, |seed| {
         let machines = 2 + usize::try_from(seed % 5).unwrap();
         let mut world = World::cluster(setup(seed, machines));
-        world.network.weather = Weather::FAIR;
-        let leaver = Dice::new(seed, 8).index(machines);
+        world.network.link_quality = LinkQuality::FAIR;
+        let leaver = SimRng::new(seed, 8).index(machines);
         let start = world.now();
 
         world.command(leaver, Command::Leave);
@@ -55,7 +55,7 @@ fn earlier_incarnation_is_gone_within_two_seconds_and_never_comes_back() {
             world.ask(2, register(name));
         }
         world.run_for(Duration::from_secs(1));
-        world.network.weather = Weather::FAIR;
+        world.network.link_quality = LinkQuality::FAIR;
         let known = |world: &World, index: usize| {
             names.iter().filter(|name| world.route(index, name).is_some()).count()
         };
@@ -69,7 +69,7 @@ fn earlier_incarnation_is_gone_within_two_seconds_and_never_comes_back() {
         expect(&"an earlier life", world.run_until(Duration::from_secs(2), gone))?;
         let back = world.run_until(Duration::from_secs(1), |world| !gone(world));
         expect(&"back", !back)?;
-        world.mend(cut);
+        world.restore_link(cut);
         let back = world.run_until(Duration::from_secs(8), |world| !gone(world));
         expect(&"back with the one that was cut off", !back)?;
         expect(&known(&world, 3), known(&world, 3) == 0)
@@ -82,12 +82,12 @@ fn rediscovered_member_is_neither_reconnected_nor_reported() {
     each_seed("membership::leave::rediscovered_member_is_neither", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 4));
         world.run_for(Duration::from_secs(12));
-        let before = (connections(&world), facts(&world));
+        let before = (connections(&world), events(&world));
 
         world.run_for(Duration::from_secs(60));
 
         expect(&connections(&world), connections(&world) == before.0)?;
-        expect(&facts(&world), facts(&world) == before.1)
+        expect(&events(&world), events(&world) == before.1)
     });
 }
 
@@ -98,12 +98,12 @@ fn empty_discovery_source_removes_no_member() {
         let mut world = World::cluster(setup(seed, 4));
         run_agent(&mut world, 0, &name("counter"));
         world.run_for(Duration::from_secs(12));
-        let before = facts(&world);
+        let before = events(&world);
 
         world.silence_discovery();
         world.run_for(Duration::from_mins(5));
 
-        expect(&facts(&world), facts(&world) == before)?;
+        expect(&events(&world), events(&world) == before)?;
         for index in 0..4 {
             expect(&sees(&world, index), everyone_sees(&world, index, &[NodeState::Alive]))?;
         }
@@ -116,6 +116,6 @@ fn connections(world: &World) -> Vec<usize> {
     pairs.map(|(index, other)| world.connections(index, other)).collect()
 }
 
-fn facts(world: &World) -> Vec<EventKind> {
+fn events(world: &World) -> Vec<EventKind> {
     world.machine(0).disk.events.iter().map(|event| event.fact.clone()).collect()
 }

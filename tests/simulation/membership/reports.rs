@@ -35,14 +35,14 @@ fn false_accusation_ends_with_everyone_agreeing_on_alive() {
         let accused = run_agent(&mut world, 0, &name("counter"));
         let accuser = (accused + 1) % 4;
         let before = world.starts.clone();
-        let sign =
+        let stamp =
             LivenessStamp { incarnation: world.machine(accused).disk.incarnation, refuted: 0 };
-        let accusation = DetectorMessage::Accusation { target: world.id(accused), stamp: sign };
+        let accusation = DetectorMessage::Accusation { target: world.id(accused), stamp };
 
         for index in (0..4).filter(|index| *index != accuser) {
             let from = world.id(accuser);
             let message = Message::Detector(accusation);
-            world.tell(index, Input::Message { from, message });
+            world.send_input(index, Input::Message { from, message });
         }
 
         let fell = world.run_until(Duration::from_secs(4), |world| {
@@ -68,12 +68,12 @@ fn differing_views_are_shown_with_their_reporters() {
         let mine = world.sees(0, 2).unwrap();
         let theirs = world.sees(1, 2).unwrap();
         assert_eq!((mine.state, theirs.state), (NodeState::Down, NodeState::Alive), "{seed}");
-        let say = |index: usize, other: usize| {
+        let reported_state = |index: usize, other: usize| {
             let views = world.sees(index, other).unwrap().seen_by;
             views.into_iter().map(|view| (view.node, view.state)).collect::<Vec<_>>()
         };
-        assert_eq!(say(0, 2), [(world.id(1), NodeState::Alive)], "seed {seed}");
-        assert_eq!(say(1, 2), [(world.id(0), NodeState::Down)], "seed {seed}");
+        assert_eq!(reported_state(0, 2), [(world.id(1), NodeState::Alive)], "seed {seed}");
+        assert_eq!(reported_state(1, 2), [(world.id(0), NodeState::Down)], "seed {seed}");
         Ok(())
     });
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use covey_core::{Command, Input, node::NodeState};
-use covey_sim::{World, dice::Dice, invariant::Violation};
+use covey_sim::{World, invariant::Violation, rng::SimRng};
 use covey_types::event::EventKind;
 
 use super::{everyone_sees, expect, sees};
@@ -16,7 +16,7 @@ const GRACE: Duration = Duration::from_millis(7_000);
 #[test]
 fn resumed_machine_syncs_before_it_acts() {
     each_seed("membership::sleep::resumed_machine_syncs_before", 0..1_000, |seed| {
-        let span = Dice::new(seed, 9).duration(Duration::from_secs(7), Duration::from_secs(30));
+        let span = SimRng::new(seed, 9).duration(Duration::from_secs(7), Duration::from_secs(30));
         sleep_and_wake(seed, span)
     });
 }
@@ -35,7 +35,7 @@ fn announced_sleep_is_no_death_and_its_agents_run_elsewhere_at_once() {
         let agent = name("counter");
         let sleeper = run_agent(&mut world, 0, &agent);
 
-        world.tell(sleeper, Input::Suspending);
+        world.send_input(sleeper, Input::Suspending);
         world.run_for(Duration::from_millis(50));
         world.sleep(sleeper, false);
 
@@ -50,8 +50,8 @@ fn announced_sleep_is_no_death_and_its_agents_run_elsewhere_at_once() {
             let problems = world.node(index).map(|node| node.status().problems);
             expect(&problems, problems.as_ref().is_some_and(Vec::is_empty))?;
         }
-        let alarm = |fact: &EventKind| {
-            matches!(fact, EventKind::MemberDown { .. } | EventKind::MemberSuspected { .. })
+        let alarm = |kind: &EventKind| {
+            matches!(kind, EventKind::MemberDown { .. } | EventKind::MemberSuspected { .. })
         };
         let alarms = world.machine((sleeper + 1) % 3).disk.events.iter();
         let alarms: Vec<_> = alarms.filter(|event| alarm(&event.fact)).collect();
@@ -65,14 +65,14 @@ fn node_returns_after_a_cancelled_sleep() {
         let mut world = World::cluster(setup(seed, 3));
         run_agent(&mut world, 0, &name("counter"));
 
-        world.tell(1, Input::Suspending);
+        world.send_input(1, Input::Suspending);
 
-        let said = |world: &World| {
+        let reported = |world: &World| {
             [0, 2].iter().all(|index| {
                 world.sees(*index, 1).is_some_and(|view| view.state == NodeState::Sleeping)
             })
         };
-        expect(&sees(&world, 1), world.run_until(Duration::from_secs(1), said))?;
+        expect(&sees(&world, 1), world.run_until(Duration::from_secs(1), reported))?;
         settle(&mut world, Duration::from_secs(30))
     });
 }
@@ -83,13 +83,13 @@ fn sleep_and_wake(seed: u64, span: Duration) -> Result<(), Violation> {
     for agent in &agents {
         run_agent(&mut world, 0, agent);
     }
-    let sleeper = Dice::new(seed, 8).index(3);
-    let told = seed.is_multiple_of(2);
-    let stood = (seed / 2).is_multiple_of(2);
+    let sleeper = SimRng::new(seed, 8).index(3);
+    let announced = seed.is_multiple_of(2);
+    let clock_paused = (seed / 2).is_multiple_of(2);
 
-    world.sleep(sleeper, told);
+    world.sleep(sleeper, announced);
     world.run_for(span);
-    world.wake_up(sleeper, stood);
+    world.wake_up(sleeper, clock_paused);
 
     let resumed = world.now();
     let claim = name("claim");
@@ -99,7 +99,7 @@ fn sleep_and_wake(seed: u64, span: Duration) -> Result<(), Violation> {
         world.run_for(Duration::from_millis(100));
         for other in &others {
             let state = world.sees(sleeper, *other).map(|view| view.state);
-            expect(&(*other, state), state == Some(NodeState::Alive) || told_asleep(state))?;
+            expect(&(*other, state), state == Some(NodeState::Alive) || announce_sleep(state))?;
         }
         let started = world.starts.iter().find(|s| s.machine == sleeper && s.at >= resumed);
         expect(&started, started.is_none())?;
@@ -115,6 +115,6 @@ fn sleep_and_wake(seed: u64, span: Duration) -> Result<(), Violation> {
     Ok(())
 }
 
-fn told_asleep(state: Option<NodeState>) -> bool {
+fn announce_sleep(state: Option<NodeState>) -> bool {
     matches!(state, Some(NodeState::Resuming | NodeState::Sleeping))
 }

@@ -6,7 +6,7 @@ use covey_types::{Epoch, Name, agent::AgentState};
 
 /// Actual state of an agent instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Life {
+pub enum InstanceState {
     /// Start requested.
     Starting,
     /// Started, and waiting for its state.
@@ -22,7 +22,7 @@ pub enum Life {
 /// Agent instance.
 #[derive(Clone, Debug)]
 struct Agent {
-    life: Life,
+    state: InstanceState,
     /// Requires a state before it handles messages.
     waits: bool,
     /// State that arrived before the instance was warm.
@@ -38,7 +38,7 @@ struct Agent {
 /// Agent instances of one process; they end with the process.
 #[derive(Clone, Debug, Default)]
 pub struct Host {
-    lives: BTreeMap<(Name, Epoch), Agent>,
+    instances: BTreeMap<(Name, Epoch), Agent>,
     newest: BTreeMap<Name, Epoch>,
 }
 
@@ -60,26 +60,27 @@ impl Host {
     ///
     /// If another instance of the agent has not ended here, or had this epoch or a later one.
     pub(crate) fn start(&mut self, name: &Name, epoch: Epoch, waits: bool) {
-        let other = self.lives.keys().find(|(other, _)| other == name);
+        let other = self.instances.keys().find(|(other, _)| other == name);
         assert!(other.is_none(), "host: {name} starts as {epoch:?} while {other:?} has not ended");
         let newest = self.newest.insert(name.clone(), epoch);
         assert!(newest < Some(epoch), "host: {name} starts as {epoch:?} after {newest:?}");
-        let life = Life::Starting;
-        let agent = Agent { life, waits, given: None, count: 0, told: 0, suspensions: 0 };
-        self.lives.insert((name.clone(), epoch), agent);
+        let state = InstanceState::Starting;
+        let agent = Agent { state, waits, given: None, count: 0, told: 0, suspensions: 0 };
+        self.instances.insert((name.clone(), epoch), agent);
     }
 
     /// Completes the start of an instance.
     pub(crate) fn started(&mut self, name: &Name, epoch: Epoch) -> Begun {
-        let Some(agent) = self.agent(name, epoch).filter(|agent| agent.life == Life::Starting)
+        let Some(agent) =
+            self.agent(name, epoch).filter(|agent| agent.state == InstanceState::Starting)
         else {
             return Begun::Not;
         };
         if agent.waits && agent.given.is_none() {
-            agent.life = Life::Warm;
+            agent.state = InstanceState::Warm;
             return Begun::Warm;
         }
-        agent.life = Life::Running;
+        agent.state = InstanceState::Running;
         let count = agent.given.take().flatten().map_or(0, |state| count_of(&state));
         (agent.count, agent.told) = (count, count);
         Begun::Running
@@ -90,17 +91,18 @@ impl Host {
     pub(crate) fn give(&mut self, name: &Name, epoch: Epoch, state: Option<AgentState>) -> bool {
         let Some(agent) = self.agent(name, epoch) else { return false };
         agent.given = Some(state);
-        let ready = agent.life == Life::Warm;
+        let ready = agent.state == InstanceState::Warm;
         if ready {
-            agent.life = Life::Starting;
+            agent.state = InstanceState::Starting;
         }
         ready
     }
 
     /// Suspends an instance and returns the number of the suspension.
     pub(crate) fn suspend(&mut self, name: &Name, epoch: Epoch) -> Option<u64> {
-        let agent = self.agent(name, epoch).filter(|agent| agent.life == Life::Running)?;
-        agent.life = Life::Suspended;
+        let agent =
+            self.agent(name, epoch).filter(|agent| agent.state == InstanceState::Running)?;
+        agent.state = InstanceState::Suspended;
         agent.suspensions += 1;
         Some(agent.suspensions)
     }
@@ -108,21 +110,23 @@ impl Host {
     /// State of an instance if suspension number `nth` still lasts.
     pub(crate) fn suspended(&mut self, name: &Name, epoch: Epoch, nth: u64) -> Option<AgentState> {
         let agent = self.agent(name, epoch)?;
-        let still = agent.life == Life::Suspended && agent.suspensions == nth;
+        let still = agent.state == InstanceState::Suspended && agent.suspensions == nth;
         still.then(|| state_of(agent.count))
     }
 
     /// Resumes a suspended instance.
     pub(crate) fn resume(&mut self, name: &Name, epoch: Epoch) {
-        if let Some(agent) = self.agent(name, epoch).filter(|agent| agent.life == Life::Suspended) {
-            agent.life = Life::Running;
+        if let Some(agent) =
+            self.agent(name, epoch).filter(|agent| agent.state == InstanceState::Suspended)
+        {
+            agent.state = InstanceState::Running;
         }
     }
 
     /// State of a running instance if its count has changed since the last snapshot.
     pub(crate) fn snapshot(&mut self, name: &Name, epoch: Epoch) -> Option<AgentState> {
         let agent = self.agent(name, epoch).filter(|agent| agent.waits)?;
-        let changed = agent.life == Life::Running && agent.count != agent.told;
+        let changed = agent.state == InstanceState::Running && agent.count != agent.told;
         agent.told = agent.count;
         changed.then(|| state_of(agent.count))
     }
@@ -130,7 +134,8 @@ impl Host {
     /// Delivers a message to an instance and returns its count; `None` if the instance handles no
     /// messages.
     pub(crate) fn call(&mut self, name: &Name, epoch: Epoch) -> Option<u64> {
-        let agent = self.agent(name, epoch).filter(|agent| agent.life == Life::Running)?;
+        let agent =
+            self.agent(name, epoch).filter(|agent| agent.state == InstanceState::Running)?;
         agent.count += 1;
         Some(agent.count)
     }
@@ -138,11 +143,11 @@ impl Host {
     /// Stops an instance. Returns `false` if there is none to stop; and the final state, for an
     /// agent that hands its state over.
     pub(crate) fn stop(&mut self, name: &Name, epoch: Epoch) -> (bool, Option<AgentState>) {
-        let runs = |agent: &&mut Agent| agent.waits && agent.life == Life::Running;
+        let runs = |agent: &&mut Agent| agent.waits && agent.state == InstanceState::Running;
         let last = self.agent(name, epoch).filter(runs).map(|agent| state_of(agent.count));
         match self.agent(name, epoch) {
-            Some(agent) if agent.life != Life::Stopping => {
-                agent.life = Life::Stopping;
+            Some(agent) if agent.state != InstanceState::Stopping => {
+                agent.state = InstanceState::Stopping;
                 (true, last)
             }
             Some(_) | None => (false, None),
@@ -151,24 +156,26 @@ impl Host {
 
     /// Removes an ended instance; `false` if there was none.
     pub(crate) fn ended(&mut self, name: &Name, epoch: Epoch) -> bool {
-        self.lives.remove(&(name.clone(), epoch)).is_some()
+        self.instances.remove(&(name.clone(), epoch)).is_some()
     }
 
     /// Instances that have not ended.
-    pub fn lives(&self) -> impl Iterator<Item = (&Name, Epoch, Life)> {
-        self.lives.iter().map(|((name, epoch), agent)| (name, *epoch, agent.life))
+    pub fn instances(&self) -> impl Iterator<Item = (&Name, Epoch, InstanceState)> {
+        self.instances.iter().map(|((name, epoch), agent)| (name, *epoch, agent.state))
     }
 
     /// Messages that the running instance of an agent has handled.
     #[must_use]
     pub fn count(&self, name: &Name) -> Option<u64> {
-        let runs = |agent: &Agent| matches!(agent.life, Life::Running | Life::Suspended);
-        let mut lives = self.lives.iter().filter(|((other, _), _)| other == name);
-        lives.find(|(_, agent)| runs(agent)).map(|(_, agent)| agent.count)
+        let runs = |agent: &Agent| {
+            matches!(agent.state, InstanceState::Running | InstanceState::Suspended)
+        };
+        let mut instances = self.instances.iter().filter(|((other, _), _)| other == name);
+        instances.find(|(_, agent)| runs(agent)).map(|(_, agent)| agent.count)
     }
 
     fn agent(&mut self, name: &Name, epoch: Epoch) -> Option<&mut Agent> {
-        self.lives.get_mut(&(name.clone(), epoch))
+        self.instances.get_mut(&(name.clone(), epoch))
     }
 }
 

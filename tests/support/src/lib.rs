@@ -17,7 +17,6 @@
 //! Real sockets and files: `tests/cluster`.
 
 pub mod corpus;
-pub mod dice;
 pub mod disk;
 pub mod host;
 pub mod invariant;
@@ -28,6 +27,7 @@ pub mod network;
 pub mod oracle;
 pub mod planted;
 pub mod process;
+pub mod rng;
 pub mod trace;
 pub mod traffic;
 pub mod world;

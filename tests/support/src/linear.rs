@@ -25,6 +25,6 @@ mod variable;
 pub use call::Call;
 pub use check::{Model, Unexplained, check};
 pub use counter::{Counter, CounterOp};
-pub use history::{Asked, History, Place, Said};
+pub use history::{CallHandle, History, OpResult, Operation};
 pub use lock::{Lock, LockOp, LockRet, LockState, with_ends};
 pub use variable::{Variable, VariableOp, VariableRet, VariableState};

@@ -3,7 +3,7 @@
 use covey_types::NodeId;
 use ed25519_dalek::SigningKey;
 
-use crate::{dice::Dice, disk::Disk, process::Process};
+use crate::{disk::Disk, process::Process, rng::SimRng};
 
 /// Simulated machine.
 pub struct Machine {
@@ -23,7 +23,7 @@ pub struct Machine {
     /// Drift of the wall clock, in microseconds per second.
     pub clock_drift_ppm: i64,
     /// Number of processes started so far.
-    pub(crate) life: u64,
+    pub(crate) boot_count: u64,
     pub(crate) unpowered_since: u64,
     pub(crate) key: SigningKey,
 }
@@ -31,10 +31,10 @@ pub struct Machine {
 impl Machine {
     /// Returns a machine that was never started. Its clock is up to a second off, and drifts like
     /// quartz.
-    pub(crate) fn new(index: usize, dice: &mut Dice) -> Self {
-        let key = SigningKey::from_bytes(&dice.bytes());
-        let signed = |dice: &mut Dice, most: u64| {
-            i64::try_from(dice.below(2 * most + 1)).unwrap_or(0) - i64::try_from(most).unwrap_or(0)
+    pub(crate) fn new(index: usize, rng: &mut SimRng) -> Self {
+        let key = SigningKey::from_bytes(&rng.bytes());
+        let signed = |rng: &mut SimRng, most: u64| {
+            i64::try_from(rng.below(2 * most + 1)).unwrap_or(0) - i64::try_from(most).unwrap_or(0)
         };
         Self {
             index,
@@ -42,9 +42,9 @@ impl Machine {
             disk: Disk::new(),
             process: None,
             powered: true,
-            clock_offset_ms: signed(dice, 1_000),
-            clock_drift_ppm: signed(dice, 50),
-            life: 0,
+            clock_offset_ms: signed(rng, 1_000),
+            clock_drift_ppm: signed(rng, 50),
+            boot_count: 0,
             unpowered_since: 0,
             key,
         }

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 use covey_core::message::{Lane, Message, Publication};
 use covey_types::NodeId;
 
-use crate::{dice::Dice, mesh::Meshes};
+use crate::{mesh::Meshes, rng::SimRng};
 
 /// Connection id; grows with each connection.
 pub type ConnectionId = u64;
@@ -101,7 +101,7 @@ pub(crate) struct Link {
 
 /// Fault rates of the network, per thousand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Weather {
+pub struct LinkQuality {
     /// Lost gossip messages, and stream segments that are retransmitted late.
     pub loss: u32,
     /// Duplicated gossip messages.
@@ -109,14 +109,15 @@ pub struct Weather {
     /// Transmissions that arrive 200 ms late.
     pub spikes: u32,
     /// Liveness messages of members that are lost without retransmission, as if sent by datagram.
-    pub lost_signs: u32,
+    pub heartbeat_loss: u32,
     /// Maximum random delay, in milliseconds rather than per thousand.
     pub jitter_ms: u32,
 }
 
-impl Weather {
+impl LinkQuality {
     /// Idle LAN.
-    pub const CALM: Self = Self { loss: 0, duplication: 0, spikes: 0, lost_signs: 0, jitter_ms: 0 };
+    pub const CALM: Self =
+        Self { loss: 0, duplication: 0, spikes: 0, heartbeat_loss: 0, jitter_ms: 0 };
     /// Busy LAN: the queue of a peer overflows now and then.
     pub const FAIR: Self = Self { loss: 5, duplication: 5, spikes: 2, ..Self::CALM };
     /// Poor radio link.
@@ -127,14 +128,14 @@ impl Weather {
 #[derive(Debug)]
 pub struct Network {
     /// Current fault rates.
-    pub weather: Weather,
+    pub link_quality: LinkQuality,
     machines: usize,
     links: Vec<Link>,
     pub(crate) connections: BTreeMap<ConnectionId, Connection>,
     /// Open connections of each machine, by peer.
     open: Vec<BTreeMap<usize, Vec<ConnectionId>>>,
     pub(crate) meshes: Meshes,
-    dice: Dice,
+    rng: SimRng,
     made: ConnectionId,
 }
 
@@ -147,17 +148,17 @@ impl Network {
 
     /// Returns the links among `machines`, with latencies from 50 µs to 5 ms.
     #[must_use]
-    pub fn new(machines: usize, mut dice: Dice, weather: Weather) -> Self {
-        let mut link = || Link { latency: dice.log_micros(50, 5_000), cuts: 0, cut_since: 0 };
+    pub fn new(machines: usize, mut rng: SimRng, link_quality: LinkQuality) -> Self {
+        let mut link = || Link { latency: rng.log_micros(50, 5_000), cuts: 0, cut_since: 0 };
         let links = (0..machines * machines).map(|_| link()).collect();
         Self {
-            weather,
+            link_quality,
             machines,
             links,
             connections: BTreeMap::new(),
             open: vec![BTreeMap::new(); machines],
             meshes: Meshes::new(machines),
-            dice,
+            rng,
             made: 0,
         }
     }
@@ -193,7 +194,7 @@ impl Network {
     }
 
     /// Removes one cut. Returns the duration of the outage if the direction passes again.
-    pub(crate) fn mend(&mut self, now: u64, from: usize, to: usize) -> Option<u64> {
+    pub(crate) fn restore_link(&mut self, now: u64, from: usize, to: usize) -> Option<u64> {
         let link = self.link_mut(from, to)?;
         link.cuts = link.cuts.checked_sub(1)?;
         (link.cuts == 0).then(|| now - link.cut_since)
@@ -202,19 +203,19 @@ impl Network {
     /// Latency of the next transmission.
     pub(crate) fn latency(&mut self, from: usize, to: usize) -> u64 {
         let base = self.link(from, to).map_or(1_000, |link| link.latency);
-        let spike = if self.dice.chance(self.weather.spikes) { Self::LATE } else { 0 };
-        let jitter = match self.weather.jitter_ms {
+        let spike = if self.rng.chance(self.link_quality.spikes) { Self::LATE } else { 0 };
+        let jitter = match self.link_quality.jitter_ms {
             0 => 0,
-            most => self.dice.below(u64::from(most) * 1_000),
+            most => self.rng.below(u64::from(most) * 1_000),
         };
-        base + self.dice.below(base) + spike + jitter
+        base + self.rng.below(base) + spike + jitter
     }
 
     /// Latency of the next stream segment, retransmissions included.
     pub(crate) fn stream_latency(&mut self, from: usize, to: usize) -> u64 {
         let mut latency = self.latency(from, to);
         let mut again = Self::LATE;
-        while self.dice.chance(self.weather.loss) && again < 8 * Self::LATE {
+        while self.rng.chance(self.link_quality.loss) && again < 8 * Self::LATE {
             latency += again;
             again *= 2;
         }
@@ -222,8 +223,8 @@ impl Network {
     }
 
     /// Random numbers of the network.
-    pub(crate) fn dice(&mut self) -> &mut Dice {
-        &mut self.dice
+    pub(crate) fn rng(&mut self) -> &mut SimRng {
+        &mut self.rng
     }
 
     /// Creates a connection with both ends closed.

@@ -23,7 +23,7 @@ pub struct Claims {
     /// Set if the release of the name was requested.
     given_up: bool,
     /// Process that was last granted the name.
-    told: Option<(usize, u64)>,
+    reported_range: Option<(usize, u64)>,
 }
 
 /// Pending commands, and promises given.
@@ -55,7 +55,7 @@ impl Oracle {
     pub fn undisputed(&self) -> impl Iterator<Item = (&Name, (usize, u64))> {
         self.claims.iter().filter_map(|(name, claims)| {
             let alone = claims.asked.len() == 1 && !claims.given_up;
-            claims.told.filter(|_| alone).map(|process| (name, process))
+            claims.reported_range.filter(|_| alone).map(|process| (name, process))
         })
     }
 
@@ -146,7 +146,7 @@ impl Oracle {
         if let Command::Register { names } = command {
             for ((name, _), result) in names.iter().zip(results) {
                 if result.is_ok() {
-                    self.claims.entry(name.clone()).or_default().told = Some(process);
+                    self.claims.entry(name.clone()).or_default().reported_range = Some(process);
                 }
             }
         }

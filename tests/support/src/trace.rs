@@ -15,15 +15,15 @@ use covey_types::wire;
 #[derive(Clone, Debug)]
 pub struct Trace {
     hash: u64,
-    told: bool,
+    verbose: bool,
     kept: bool,
 }
 
 impl Trace {
-    /// Returns an empty trace; `told` also prints each line to standard error.
+    /// Returns an empty trace; `verbose` also prints each line to standard error.
     #[must_use]
-    pub fn new(told: bool) -> Self {
-        Self { hash: 0xcbf2_9ce4_8422_2325, told, kept: true }
+    pub fn new(verbose: bool) -> Self {
+        Self { hash: 0xcbf2_9ce4_8422_2325, verbose, kept: true }
     }
 
     /// Returns a disabled trace.
@@ -103,7 +103,7 @@ impl Trace {
     }
 
     fn line(&self, at: u64, machine: usize, kind: &str, what: &dyn Debug) {
-        if self.told {
+        if self.verbose {
             let line = format!("{} ms n{machine} {kind} {what:?}\n", Millis(at));
             // A failed write to standard error is no reason to stop the run.
             std::io::stderr().write_all(line.as_bytes()).unwrap_or_default();

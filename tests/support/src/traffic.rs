@@ -13,7 +13,7 @@ pub struct Count {
 
 /// Traffic by purpose.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Tally {
+pub struct Traffic {
     /// Failure detection.
     pub detect: Count,
     /// Anti-entropy.
@@ -49,7 +49,7 @@ impl Count {
     }
 }
 
-impl Tally {
+impl Traffic {
     /// Total traffic.
     #[must_use]
     pub fn total(&self) -> Count {
@@ -74,7 +74,7 @@ impl Sub for Count {
     }
 }
 
-impl AddAssign for Tally {
+impl AddAssign for Traffic {
     fn add_assign(&mut self, other: Self) {
         self.detect += other.detect;
         self.repair += other.repair;
@@ -83,7 +83,7 @@ impl AddAssign for Tally {
     }
 }
 
-impl Sub for Tally {
+impl Sub for Traffic {
     type Output = Self;
 
     fn sub(self, other: Self) -> Self {

@@ -36,24 +36,24 @@ use covey_core::{
 };
 use covey_types::{Epoch, Name, NodeId, Ticket};
 
-pub(crate) use self::injection::Relief;
+pub(crate) use self::injection::Recovery;
 pub use self::{
     data::Write,
     router::Gateway,
     shell::{Merge, Start},
 };
 use crate::{
-    dice::{Dice, micros},
     disk::Disk,
     fault::Faults,
     machine::Machine,
-    network::{Network, Weather},
+    network::{LinkQuality, Network},
     oracle::Oracle,
     planted::Planted,
     process::Process,
+    rng::{SimRng, micros},
     trace::Trace,
     workload::Workload,
-    world::{fabric::Dial, shell::Happening},
+    world::{fabric::Dial, shell::SimEvent},
 };
 
 /// Options of a world.
@@ -66,9 +66,9 @@ pub struct Setup {
     /// Pairing settings of all nodes.
     pub pairing: PairingSettings,
     /// Fault rates of the network.
-    pub weather: Weather,
+    pub link_quality: LinkQuality,
     /// Prints the trace to standard error.
-    pub told: bool,
+    pub verbose: bool,
     /// Planted bug that the invariants must detect.
     pub planted: Option<Planted>,
     /// Counts bytes and transmits them over gigabit links. A measured world keeps no trace, and the
@@ -90,8 +90,8 @@ impl Setup {
             seed,
             machines,
             pairing: PairingSettings::default(),
-            weather: Weather::CALM,
-            told: false,
+            link_quality: LinkQuality::CALM,
+            verbose: false,
             planted: None,
             measured: false,
             decoding: None,
@@ -136,10 +136,10 @@ pub struct World {
     setup: Setup,
     now: u64,
     order: u64,
-    queue: BTreeMap<(u64, u64), Happening>,
+    queue: BTreeMap<(u64, u64), SimEvent>,
     machines: Vec<Machine>,
     ids: BTreeMap<NodeId, usize>,
-    dice: Dice,
+    rng: SimRng,
     tickets: u64,
     replies: BTreeMap<Ticket, Result<CommandOutcome, CommandError>>,
     cuts: BTreeMap<u64, Vec<(usize, usize)>>,
@@ -172,13 +172,13 @@ impl World {
     /// Returns a world with all machines off.
     #[must_use]
     pub fn new(setup: Setup) -> Self {
-        let mut dice = Dice::new(setup.seed, 0);
+        let mut rng = SimRng::new(setup.seed, 0);
         let machines: Vec<_> =
-            (0..setup.machines).map(|index| Machine::new(index, &mut dice)).collect();
+            (0..setup.machines).map(|index| Machine::new(index, &mut rng)).collect();
         let ids = machines.iter().map(|machine| (machine.id, machine.index)).collect();
-        let network = Network::new(setup.machines, Dice::new(setup.seed, 1), setup.weather);
+        let network = Network::new(setup.machines, SimRng::new(setup.seed, 1), setup.link_quality);
         let mut world = Self {
-            trace: if setup.measured { Trace::none() } else { Trace::new(setup.told) },
+            trace: if setup.measured { Trace::none() } else { Trace::new(setup.verbose) },
             meters: vec![meter::Meter::default(); if setup.measured { setup.machines } else { 0 }],
             network,
             starts: Vec::new(),
@@ -201,7 +201,7 @@ impl World {
             queue: BTreeMap::new(),
             machines,
             ids,
-            dice,
+            rng,
             tickets: 0,
             replies: BTreeMap::new(),
             cuts: BTreeMap::new(),
@@ -213,7 +213,7 @@ impl World {
             resting: false,
             group: group::Group::default(),
         };
-        world.after(Self::DISCOVERY_INTERVAL, Happening::Discover);
+        world.after(Self::DISCOVERY_INTERVAL, SimEvent::Discover);
         world
     }
 
@@ -308,8 +308,8 @@ impl World {
     #[must_use]
     pub fn copies(&self, name: &Name) -> Vec<(usize, Epoch)> {
         let of = |index: usize, process: &Process| {
-            let lives = process.host.lives().filter(|(other, _, _)| *other == name);
-            lives.map(|(_, epoch, _)| (index, epoch)).collect::<Vec<_>>()
+            let instances = process.host.instances().filter(|(other, _, _)| *other == name);
+            instances.map(|(_, epoch, _)| (index, epoch)).collect::<Vec<_>>()
         };
         self.live().flat_map(|(index, process)| of(index, process)).collect()
     }
@@ -318,7 +318,7 @@ impl World {
     #[must_use]
     pub fn running(&self) -> BTreeSet<Name> {
         self.live()
-            .flat_map(|(_, process)| process.host.lives().map(|(name, _, _)| name.clone()))
+            .flat_map(|(_, process)| process.host.instances().map(|(name, _, _)| name.clone()))
             .collect()
     }
 
@@ -339,9 +339,9 @@ impl World {
     }
 
     /// Delivers an input to the node of a machine at once.
-    pub fn tell(&mut self, index: usize, input: covey_core::Input) {
-        let life = self.machine(index).life;
-        self.deliver(index, life, input);
+    pub fn send_input(&mut self, index: usize, input: covey_core::Input) {
+        let boot_count = self.machine(index).boot_count;
+        self.deliver(index, boot_count, input);
     }
 
     /// Stops discovery from now on, without notifying the nodes.
@@ -353,11 +353,11 @@ impl World {
     pub fn command(&mut self, index: usize, command: Command) -> Ticket {
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
-        let life = self.machine(index).life;
+        let boot_count = self.machine(index).boot_count;
         let actor = self.id(index);
-        self.oracle.asked(ticket, (index, life), command.clone());
+        self.oracle.asked(ticket, (index, boot_count), command.clone());
         let input = covey_core::Input::Command { ticket, actor, command };
-        self.after(0, Happening::Deliver { machine: index, life, input });
+        self.after(0, SimEvent::Deliver { machine: index, boot_count, input });
         ticket
     }
 
@@ -395,20 +395,20 @@ impl World {
 
     /// Executes the next scheduled step.
     pub fn step(&mut self) {
-        let Some(((at, _), happening)) = self.queue.pop_first() else { return };
+        let Some(((at, _), event)) = self.queue.pop_first() else { return };
         self.now = at;
-        self.happen(happening);
+        self.handle_event(event);
     }
 
-    fn at(&mut self, at: u64, happening: Happening) -> (u64, u64) {
+    fn at(&mut self, at: u64, event: SimEvent) -> (u64, u64) {
         self.order += 1;
         let key = (at.max(self.now), self.order);
-        self.queue.insert(key, happening);
+        self.queue.insert(key, event);
         key
     }
 
-    fn after(&mut self, delay: u64, happening: Happening) -> (u64, u64) {
-        self.at(self.now + delay, happening)
+    fn after(&mut self, delay: u64, event: SimEvent) -> (u64, u64) {
+        self.at(self.now + delay, event)
     }
 
     fn passes(&self, from: usize, to: usize) -> bool {

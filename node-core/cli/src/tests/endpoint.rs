@@ -132,8 +132,8 @@ async fn panel_under_another_host_name_explains_port_forwarding() {
     let node = covey_node::start(options).await.unwrap();
     let control = Control::new(node.clone());
     let local = "127.0.0.1:0".parse().unwrap();
-    let door = HttpEndpoint::open(control, local, Token::new(TOKEN)).await.unwrap();
-    let address = door.address();
+    let endpoint = HttpEndpoint::open(control, local, Token::new(TOKEN)).await.unwrap();
+    let address = endpoint.address();
 
     let mut stream = tokio::net::TcpStream::connect(address).await.unwrap();
     let request = "GET / HTTP/1.1\r\nHost: shelf.lan\r\nConnection: close\r\n\r\n";
@@ -144,6 +144,6 @@ async fn panel_under_another_host_name_explains_port_forwarding() {
     assert!(page.starts_with("HTTP/1.1 403"), "{page}");
     let command = format!("\nssh -L {}:{address} USER@MACHINE\n", address.port());
     assert!(page.contains(&command), "{page}");
-    door.close().await;
+    endpoint.close().await;
     node.kill().await;
 }

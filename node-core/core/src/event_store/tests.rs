@@ -43,9 +43,9 @@ fn replicated_events_wait_until_another_disk_has_them() {
     store.sync();
     assert_eq!(store.settle(StoreContext::Accompanied), []);
 
-    store.hear_kept(OTHER, 1);
+    store.receive_ack(OTHER, 1);
     assert_eq!(store.settle(StoreContext::Accompanied), []);
-    store.hear_kept(OTHER, 2);
+    store.receive_ack(OTHER, 2);
 
     let receipt = Receipt { origin: ME, first: 1, count: 2, copies: 2 };
     assert_eq!(store.settle(StoreContext::Accompanied), [Ok(CommandOutcome::Reported(receipt))]);
@@ -53,15 +53,15 @@ fn replicated_events_wait_until_another_disk_has_them() {
 
 #[test]
 fn replicated_events_on_a_lone_node_report_one_replica() {
-    for standing in [StoreContext::Single, StoreContext::Lonely] {
+    for context in [StoreContext::Single, StoreContext::Lonely] {
         let mut store = Store::new();
         assert_eq!(store.report(vec![report()], EventClass::Replicated), Ok(None));
-        assert_eq!(store.settle(standing), []);
+        assert_eq!(store.settle(context), []);
 
         store.sync();
 
         let receipt = Receipt { origin: ME, first: 1, count: 1, copies: 1 };
-        assert_eq!(store.settle(standing), [Ok(CommandOutcome::Reported(receipt))]);
+        assert_eq!(store.settle(context), [Ok(CommandOutcome::Reported(receipt))]);
     }
 }
 
@@ -109,7 +109,7 @@ fn unknown_parent_is_refused() {
 fn origin_is_acknowledged_only_after_the_write() {
     let mut store = Store::new();
 
-    store.hear(vec![event(OTHER, 1, None)]);
+    store.receive(vec![event(OTHER, 1, None)]);
     assert_eq!(store.settle(StoreContext::Accompanied), []);
     assert!(store.sent().is_empty());
     store.sync();
@@ -121,13 +121,13 @@ fn origin_is_acknowledged_only_after_the_write() {
 #[test]
 fn acknowledgements_to_the_origin_are_batched() {
     let mut store = Store::new();
-    store.hear(vec![event(OTHER, 1, None)]);
+    store.receive(vec![event(OTHER, 1, None)]);
     store.sync();
     store.settle(StoreContext::Accompanied);
     store.sent();
 
     for seq in 2..10 {
-        store.hear(vec![event(OTHER, seq, None)]);
+        store.receive(vec![event(OTHER, seq, None)]);
         store.sync();
         store.settle(StoreContext::Accompanied);
     }
@@ -141,7 +141,7 @@ fn acknowledgements_to_the_origin_are_batched() {
 #[test]
 fn returning_origin_is_acknowledged_again() {
     let mut store = Store::new();
-    store.hear(vec![event(OTHER, 1, None)]);
+    store.receive(vec![event(OTHER, 1, None)]);
     store.sync();
     store.settle(StoreContext::Accompanied);
     store.sent();
@@ -159,9 +159,9 @@ fn partial_batch_is_not_accepted() {
     let batch: Vec<_> = (0..3).map(part).collect();
     let pushed = [vec![event(OTHER, 1, None)], batch.clone()].concat();
 
-    store.hear(pushed[..3].to_vec());
+    store.receive(pushed[..3].to_vec());
     assert_eq!(store.events.ranges()[&OTHER], SeqRange::up_to(1));
-    store.hear(batch);
+    store.receive(batch);
 
     assert_eq!(store.events.ranges()[&OTHER], SeqRange::up_to(4));
 }
@@ -187,10 +187,10 @@ fn batch_of_any_size_is_pushed_in_one_message() {
 #[test]
 fn peer_thousands_of_events_behind_is_served_from_memory() {
     let mut store = Store::new();
-    store.hear_kept(OTHER, 0);
+    store.receive_ack(OTHER, 0);
     for number in 1..=5 {
         store.report(vec![report(); 1_000], EventClass::Local).unwrap();
-        store.hear(vec![event(THIRD, number, None)]);
+        store.receive(vec![event(THIRD, number, None)]);
     }
     store.sync();
 
@@ -299,7 +299,7 @@ fn request_for_deleted_events_returns_the_remaining_ones() {
 #[test]
 fn gap_is_skipped_when_no_peer_fills_it() {
     let mut store = Store::new();
-    store.hear(vec![event(OTHER, 1, None)]);
+    store.receive(vec![event(OTHER, 1, None)]);
     let gone =
         EventBatch { origin: OTHER, held: SeqRange { first: 5, last: 9 }, events: Vec::new() };
 
@@ -323,7 +323,7 @@ fn gap_that_a_peer_fills_is_not_skipped() {
     store.events.on_chunk(store.now, THIRD, gone.clone(), &mut store.out);
     store.pass(Duration::from_secs(2));
 
-    store.hear(vec![event(OTHER, 1, None)]);
+    store.receive(vec![event(OTHER, 1, None)]);
     store.pass(Duration::from_secs(2));
     store.events.on_chunk(store.now, THIRD, gone, &mut store.out);
 
@@ -332,19 +332,19 @@ fn gap_that_a_peer_fills_is_not_skipped() {
 
 #[test]
 fn retention_deletes_own_events_only_if_replicated() {
-    for (standing, own) in
+    for (context, own) in
         [(StoreContext::Lonely, 3), (StoreContext::Accompanied, 3), (StoreContext::Single, 5)]
     {
         let mut store = Store::new();
         store.report(vec![report(); 5], EventClass::Local).unwrap();
         store.sync();
-        store.hear_kept(OTHER, 3);
+        store.receive_ack(OTHER, 3);
 
         store.pass(Duration::from_secs(60));
-        store.settle(standing);
+        store.settle(context);
 
         let expiry = store.dropped().unwrap();
-        assert_eq!(expiry.own, (ME, own), "{standing:?}");
+        assert_eq!(expiry.own, (ME, own), "{context:?}");
         assert_eq!(expiry.bytes, Retention::default().bytes);
     }
 }
@@ -369,7 +369,7 @@ fn revoked_member_counts_as_no_replica() {
     let mut store = Store::new();
     store.report(vec![report()], EventClass::Local).unwrap();
     store.sync();
-    store.hear_kept(OTHER, 1);
+    store.receive_ack(OTHER, 1);
 
     store.events.on_members(|node| node == ME);
 
@@ -406,12 +406,12 @@ impl Store {
         self.events.report(self.now, ASKED, ME, reports, class, &mut self.out)
     }
 
-    fn hear(&mut self, events: Vec<Arc<EventRecord>>) {
+    fn receive(&mut self, events: Vec<Arc<EventRecord>>) {
         let origin = events[0].origin;
         self.events.on_events(self.now, origin, events, &mut self.out);
     }
 
-    fn hear_kept(&mut self, from: NodeId, last: u64) {
+    fn receive_ack(&mut self, from: NodeId, last: u64) {
         self.events.on_event_sync(from, &EventSync::Kept(last), &mut self.out);
     }
 
@@ -431,8 +431,8 @@ impl Store {
     }
 
     /// Ends a step, and returns its responses.
-    fn settle(&mut self, standing: StoreContext) -> Vec<Result<CommandOutcome, CommandError>> {
-        self.events.finish_step(self.now, || standing, &mut self.out);
+    fn settle(&mut self, context: StoreContext) -> Vec<Result<CommandOutcome, CommandError>> {
+        self.events.finish_step(self.now, || context, &mut self.out);
         self.collect();
         let is_reply = |effect: &mut Effect| matches!(effect, Effect::Reply { .. });
         let replies: Vec<_> = self.effects.extract_if(.., is_reply).collect();
@@ -460,8 +460,10 @@ impl Store {
 
     fn published(&mut self) -> Vec<Publication> {
         self.collect();
-        let said = |effect| if let Effect::Publish(said) = effect { Some(said) } else { None };
-        std::mem::take(&mut self.effects).into_iter().filter_map(said).collect()
+        let publication = |effect| {
+            if let Effect::Publish(publication) = effect { Some(publication) } else { None }
+        };
+        std::mem::take(&mut self.effects).into_iter().filter_map(publication).collect()
     }
 
     fn dropped(&mut self) -> Option<Expiry> {
@@ -485,6 +487,6 @@ fn place(index: u32, of: u32) -> Option<BatchPlace> {
 
 fn event(origin: NodeId, seq: u64, batch: Option<BatchPlace>) -> Arc<EventRecord> {
     let stamp = Stamp { wall: Wall(seq), counter: 0, node: origin };
-    let fact = EventKind::Reported(AppEvent { batch, ..report() });
-    Arc::new(EventRecord { origin, seq, stamp, actor: None, fact })
+    let kind = EventKind::Reported(AppEvent { batch, ..report() });
+    Arc::new(EventRecord { origin, seq, stamp, actor: None, fact: kind })
 }

@@ -31,9 +31,8 @@ fn message_round_trips() {
 
 #[test]
 fn heartbeat_encoding_is_stable() {
-    let sign = LivenessStamp { incarnation: Incarnation(7), refuted: 2 };
-    let message =
-        Message::Detector(DetectorMessage::Heartbeat { stamp: sign, seq: 300, resuming: true });
+    let stamp = LivenessStamp { incarnation: Incarnation(7), refuted: 2 };
+    let message = Message::Detector(DetectorMessage::Heartbeat { stamp, seq: 300, resuming: true });
 
     assert_eq!(encode(&message), [VERSION, 1, 8, 1, 6, 2, 7, 2, 0xac, 2, 1]);
 }

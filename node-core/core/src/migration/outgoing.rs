@@ -270,7 +270,7 @@ impl OutgoingHandOffs {
                 self.report_sent_state(&name, out);
             }
             MigrationMessage::Done { version: message, .. } => {
-                self.done(now, &name, Some(*message), out)
+                self.done(now, &name, Some(*message), out);
             }
             MigrationMessage::Failed { reason, .. } => self.fail(&name, reason.clone(), out),
             _ => {}

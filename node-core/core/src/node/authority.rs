@@ -237,7 +237,7 @@ impl Node {
             Command::NoteSettings { events } => self.record_settings_changes(actor, events),
             Command::NoteGuard { events } => self.record_guard_events(now, actor, events),
             Command::SetSecret { name, value } => {
-                secrets::set(actor, name, value, local_view!(self), &mut self.out)?;
+                secrets::set(actor, name, &value, local_view!(self), &mut self.out)?;
             }
             Command::RemoveSecret { name } => {
                 self.run_supervision(actor, name, without_supervision(secrets::remove))?;

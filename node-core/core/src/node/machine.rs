@@ -223,7 +223,7 @@ impl Node {
             }
             Input::NamesHeld { index, whole, names } => self.on_grants(now, index, whole, names),
             Input::NameLeaseResponse { ticket, result } => {
-                self.on_name_response(now, ticket, result)
+                self.on_name_response(now, ticket, result);
             }
             Input::Voters(voters) => self.on_voters(now, voters),
             Input::Uplink(uplink) => self.on_uplink(now, uplink),

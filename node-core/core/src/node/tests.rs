@@ -38,7 +38,7 @@ use crate::{
 
 #[test]
 fn first_start_founds_a_cluster_with_this_node_as_admin() {
-    let node = Alone::start();
+    let node = TestNode::start();
 
     assert_eq!(node.node.role_of(node.node.id()), Some(Role::Admin));
     assert_eq!(node.node.nodes().len(), 1);
@@ -46,7 +46,7 @@ fn first_start_founds_a_cluster_with_this_node_as_admin() {
 
 #[test]
 fn reply_waits_until_its_records_are_on_disk() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
 
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
 
@@ -57,7 +57,7 @@ fn reply_waits_until_its_records_are_on_disk() {
 
 #[test]
 fn lone_node_starts_desired_agents_at_once() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
 
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
 
@@ -68,7 +68,7 @@ fn lone_node_starts_desired_agents_at_once() {
 
 #[test]
 fn second_agent_of_one_name_is_refused() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     node.sync();
     node.replies.clear();
@@ -81,7 +81,7 @@ fn second_agent_of_one_name_is_refused() {
 
 #[test]
 fn flapping_agent_is_parked_after_its_restart_intensity() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
 
     for _ in 0..=RestartRule::default().max_restarts {
@@ -97,7 +97,7 @@ fn flapping_agent_is_parked_after_its_restart_intensity() {
 
 #[test]
 fn permanent_agent_keeps_trying_at_a_long_interval() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     for _ in 0..=RestartRule::default().max_restarts {
         node.report_crash("a");
@@ -122,7 +122,7 @@ fn restart_limit_is_final_for_a_transient_agent_and_in_a_group() {
     for (policy, group) in
         [(RestartPolicy::Transient, None), (RestartPolicy::Permanent, Some(group))]
     {
-        let mut node = Alone::start();
+        let mut node = TestNode::start();
         let restart = RestartRule { policy, max_restarts: 0, ..RestartRule::default() };
         let spec = AgentSpec { restart, group, ..echo("a") };
         node.command(Command::StartAgent { spec: Box::new(spec), pin: None, replace: false });
@@ -136,7 +136,7 @@ fn restart_limit_is_final_for_a_transient_agent_and_in_a_group() {
 
 #[test]
 fn failed_agent_starts_again_when_a_person_asks() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let restart = RestartRule { max_restarts: 0, ..RestartRule::default() };
     let spec = AgentSpec { restart, ..echo("a") };
     node.command(Command::StartAgent { spec: Box::new(spec), pin: None, replace: false });
@@ -150,7 +150,7 @@ fn failed_agent_starts_again_when_a_person_asks() {
 
 #[test]
 fn crash_after_a_manual_restart_waits_for_its_whole_delay() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let restart = RestartRule { backoff_ms: 10_000, ..RestartRule::default() };
     let spec = AgentSpec { restart, ..echo("a") };
     node.command(Command::StartAgent { spec: Box::new(spec), pin: None, replace: false });
@@ -168,7 +168,7 @@ fn crash_after_a_manual_restart_waits_for_its_whole_delay() {
 
 #[test]
 fn stopped_agent_is_released() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     node.report_started("a");
 
@@ -181,7 +181,7 @@ fn stopped_agent_is_released() {
 
 #[test]
 fn restarted_node_runs_desired_agents_under_a_higher_epoch() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     node.sync();
     let first = node.started[0].1;
@@ -194,7 +194,7 @@ fn restarted_node_runs_desired_agents_under_a_higher_epoch() {
 
 #[test]
 fn failed_disk_makes_the_node_read_only() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
 
     node.fail_disk();
@@ -207,7 +207,7 @@ fn failed_disk_makes_the_node_read_only() {
 
 #[test]
 fn recovered_disk_retries_failed_writes_and_accepts_commands() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     let failed = node.unsynced.clone();
     node.fail_disk();
@@ -225,7 +225,7 @@ fn recovered_disk_retries_failed_writes_and_accepts_commands() {
 
 #[test]
 fn non_member_may_run_no_command() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let stranger = covey_types::NodeId([9; 32]);
     let command = Command::StopAgent { name: Name::new("a").unwrap() };
 
@@ -236,7 +236,7 @@ fn non_member_may_run_no_command() {
 
 #[test]
 fn lost_majority_is_the_first_problem_and_an_alert_until_it_is_back() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.measure();
     assert_eq!((node.node.status().problems, node.alerts()), (vec![], vec![]), "nothing is known");
 
@@ -254,7 +254,7 @@ fn lost_majority_is_the_first_problem_and_an_alert_until_it_is_back() {
 }
 
 /// Node whose disk and host perform their effects when the test steps them.
-struct Alone {
+struct TestNode {
     node: Node,
     at_ms: u64,
     unsynced: Vec<(Ticket, Vec<StoreRecord>)>,
@@ -270,7 +270,7 @@ struct Alone {
     incarnation: u64,
 }
 
-impl Alone {
+impl TestNode {
     fn start() -> Self {
         Self::from_disk(1, 0, Vec::new(), 1)
     }

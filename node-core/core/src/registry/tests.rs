@@ -60,7 +60,7 @@ fn loser_is_notified_and_withdraws() {
 
     world.claim(SMALL, 1, (0, 100));
 
-    assert!(world.told.iter().any(|event| {
+    assert!(world.internal_events.iter().any(|event| {
         matches!(event, InternalEvent::ClaimLost { winner, .. } if *winner == SMALL)
     }));
     assert_eq!(world.gossip.record_of(ME, &key()), None);
@@ -102,12 +102,12 @@ fn loser_learns_both_values_and_the_reason() {
 
     world.claim_with(SMALL, 1, (0, 100), &[("room", "7")]);
 
-    let told = world.facts.iter().find_map(|fact| {
-        let EventKind::ClaimLost { winner, reason, lost, won, .. } = fact else { return None };
+    let reported = world.events.iter().find_map(|kind| {
+        let EventKind::ClaimLost { winner, reason, lost, won, .. } = kind else { return None };
         Some((*winner, *reason, lost.clone(), won.clone()))
     });
     let values = |room: &str| Metadata::from([("room".to_owned(), room.into())]);
-    assert_eq!(told, Some((SMALL, Precedence::Earlier, values("3"), values("7"))));
+    assert_eq!(reported, Some((SMALL, Precedence::Earlier, values("3"), values("7"))));
 }
 
 /// A hundred agents on one node claim one name. One wins, and 99 get the winner's id.

@@ -31,7 +31,7 @@ pub const MAX_SECRETS: usize = 100;
 pub fn set(
     actor: NodeId,
     name: SecretName,
-    value: SecretValue,
+    value: &SecretValue,
     view: LocalView<'_>,
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
@@ -39,7 +39,7 @@ pub fn set(
     if find(&name, gossip).is_none() && secrets(gossip).count() >= MAX_SECRETS {
         return Err(CommandError::TooManySecrets { max: MAX_SECRETS });
     }
-    for (key, value) in seal(actor, view.now.wall, &name, &value, readers(actor, view), out) {
+    for (key, value) in seal(actor, view.now.wall, &name, value, readers(actor, view), out) {
         out.write_shared(key, value);
     }
     out.event_by(actor, EventKind::SecretSet { name });

@@ -71,7 +71,7 @@ impl DecisionInputs<'_> {
                 holds.push(match self.agent_leases.refused(&desired.name) {
                     Some(holder) if node == self.me => HoldReason::Lease(holder),
                     _ => HoldReason::Starts(node),
-                })
+                });
             }
             TargetChoice::Assign(_) => holds.push(HoldReason::Steward(self.me)),
         }

@@ -319,7 +319,7 @@ impl DecisionInputs<'_> {
         };
         placement::highest(
             &desired.name,
-            &**desired.spec,
+            desired.spec,
             &desired.intent,
             self.candidates.iter().filter(untried),
         )

@@ -30,7 +30,7 @@ async fn publication_reaches_the_member() {
 
     // Gossip is lost until the member's subscription is known. Each attempt differs, because a
     // repeated message would be dropped as a duplicate.
-    let heard = loop {
+    let received = loop {
         a.net.publish(said.clone());
         match tokio::time::timeout(Duration::from_millis(100), b.events.recv()).await {
             Ok(Some(Ok(Input::Published { from, publication }))) => break (from, publication),
@@ -38,7 +38,7 @@ async fn publication_reaches_the_member() {
         }
     };
 
-    assert_eq!(heard, (a.node(), said));
+    assert_eq!(received, (a.node(), said));
 }
 
 #[tokio::test]

@@ -172,8 +172,8 @@ pub(super) async fn connected_pair() -> (Peer, Peer) {
 }
 
 pub(super) fn heartbeat(seq: u64) -> Message {
-    let sign = LivenessStamp { incarnation: Incarnation(1), refuted: 0 };
-    Message::Detector(DetectorMessage::Heartbeat { stamp: sign, seq, resuming: false })
+    let stamp = LivenessStamp { incarnation: Incarnation(1), refuted: 0 };
+    Message::Detector(DetectorMessage::Heartbeat { stamp, seq, resuming: false })
 }
 
 pub(super) fn hello(name: &str) -> Hello {

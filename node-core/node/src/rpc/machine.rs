@@ -138,7 +138,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let (permit, turn) = self
             .shared
             .guard
-            .enter(call.actor.as_ref(), &call.name, &*call.method, started, deadline)
+            .enter(call.actor.as_ref(), &call.name, &call.method, started, deadline)
             .await
             .map_err(Box::new)?;
         self.publish_breaker_change(&call.name, turn);

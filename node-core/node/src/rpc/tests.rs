@@ -54,13 +54,13 @@ fn routes_list_the_replicas_of_a_service_across_any_gap() {
 async fn call_is_answered_by_the_node_that_runs_the_agent() {
     let mut pair = Pair::new();
     pair.b.agents.run("echo", 1);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
 
-    let reply = pair.a.comms.call(call("echo", "echo")).await.unwrap();
+    let reply = pair.a.rpc.call(call("echo", "echo")).await.unwrap();
 
     assert_eq!((&reply.value[..], reply.node), (&b"{}"[..], B));
-    assert_eq!(pair.a.comms.counts()[&B], (1, 1));
-    assert_eq!(pair.b.comms.counts()[&A], (1, 1));
+    assert_eq!(pair.a.rpc.counts()[&B], (1, 1));
+    assert_eq!(pair.b.rpc.counts()[&A], (1, 1));
     assert!(pair.a.seeks.try_recv().is_err());
 }
 
@@ -68,20 +68,20 @@ async fn call_is_answered_by_the_node_that_runs_the_agent() {
 async fn agent_on_this_node_is_called_without_a_frame() {
     let pair = Pair::new();
     pair.a.agents.run("echo", 1);
-    pair.a.comms.routes().set(name("echo"), Some(route(A, 1)));
+    pair.a.rpc.routes().set(name("echo"), Some(route(A, 1)));
 
-    let reply = pair.a.comms.call(call("echo", "echo")).await.unwrap();
+    let reply = pair.a.rpc.call(call("echo", "echo")).await.unwrap();
 
     assert_eq!(reply.node, A);
-    assert_eq!(pair.a.comms.counts()[&B], (0, 0));
+    assert_eq!(pair.a.rpc.counts()[&B], (0, 0));
 }
 
 #[tokio::test]
 async fn call_to_an_older_instance_follows_the_new_route() {
     let mut pair = Pair::new();
     pair.a.agents.run("echo", 2);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
-    let rpc = pair.a.comms.clone();
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    let rpc = pair.a.rpc.clone();
     let waiting = tokio::spawn(async move { rpc.call(call("echo", "echo")).await });
 
     let seek = pair.a.seeks.recv().await.unwrap();
@@ -95,20 +95,20 @@ async fn call_to_an_older_instance_follows_the_new_route() {
 async fn call_for_one_instance_does_not_reach_the_next() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 2);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 2)));
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 2)));
     let call = |latest| RpcCall { latest: Some(Epoch(latest)), ..call("echo", "echo") };
 
-    let error = pair.a.comms.call(call(1)).await.unwrap_err();
+    let error = pair.a.rpc.call(call(1)).await.unwrap_err();
 
     assert_eq!(error, AgentCallError::Stopped { name: name("echo") });
-    pair.a.comms.call(call(2)).await.unwrap();
+    pair.a.rpc.call(call(2)).await.unwrap();
 }
 
 /// A message to an unknown name fails with a specific error instead of a timeout.
 #[tokio::test]
 async fn unknown_name_is_reported_as_unknown() {
     let mut pair = Pair::new();
-    let rpc = pair.a.comms.clone();
+    let rpc = pair.a.rpc.clone();
     let waiting = tokio::spawn(async move { rpc.call(call("nobody", "echo")).await });
 
     pair.a.seeks.recv().await.unwrap().reply.send(Err(RouteError::Unknown)).unwrap();
@@ -120,7 +120,7 @@ async fn unknown_name_is_reported_as_unknown() {
 async fn call_without_a_route_ends_at_its_deadline() {
     let pair = Pair::new();
 
-    let error = pair.a.comms.call(call("echo", "echo")).await.unwrap_err();
+    let error = pair.a.rpc.call(call("echo", "echo")).await.unwrap_err();
 
     assert_eq!(error, AgentCallError::Unreachable { name: name("echo"), node: None });
     assert!(!error.may_have_run());
@@ -130,9 +130,9 @@ async fn call_without_a_route_ends_at_its_deadline() {
 async fn agent_that_does_not_answer_times_out() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
 
-    let error = pair.a.comms.call(call("echo", "never")).await.unwrap_err();
+    let error = pair.a.rpc.call(call("echo", "never")).await.unwrap_err();
 
     assert_eq!(error, AgentCallError::TimedOut { name: name("echo"), node: B });
     assert!(error.may_have_run());
@@ -142,14 +142,14 @@ async fn agent_that_does_not_answer_times_out() {
 async fn lost_connection_ends_the_calls_that_wait() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
-    let rpc = pair.a.comms.clone();
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    let rpc = pair.a.rpc.clone();
     let waiting = tokio::spawn(async move { rpc.call(call("echo", "never")).await });
-    while pair.a.comms.counts()[&B].0 == 0 {
+    while pair.a.rpc.counts()[&B].0 == 0 {
         tokio::task::yield_now().await;
     }
 
-    pair.a.comms.disconnected(B);
+    pair.a.rpc.disconnected(B);
 
     assert_eq!(waiting.await.unwrap(), Err(AgentCallError::Lost { node: B }));
 }
@@ -159,8 +159,8 @@ async fn call_to_a_node_that_is_not_connected_waits_for_a_better_route() {
     let mut pair = Pair::new();
     pair.a.agents.run("echo", 2);
     let gone = NodeId([3; 32]);
-    pair.a.comms.routes().set(name("echo"), Some(route(gone, 1)));
-    let rpc = pair.a.comms.clone();
+    pair.a.rpc.routes().set(name("echo"), Some(route(gone, 1)));
+    let rpc = pair.a.rpc.clone();
     let waiting = tokio::spawn(async move { rpc.call(call("echo", "echo")).await });
 
     let seek = pair.a.seeks.recv().await.unwrap();
@@ -174,9 +174,9 @@ async fn call_to_a_node_that_is_not_connected_waits_for_a_better_route() {
 async fn agent_error_keeps_its_code() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
 
-    let error = pair.a.comms.call(call("echo", "fail")).await.unwrap_err();
+    let error = pair.a.rpc.call(call("echo", "fail")).await.unwrap_err();
 
     assert_eq!(
         error,
@@ -192,10 +192,10 @@ async fn agent_error_keeps_its_code() {
 async fn observer_may_not_call() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
-    pair.b.comms.set_callers(&BTreeSet::from([B]));
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    pair.b.rpc.set_callers(&BTreeSet::from([B]));
 
-    let error = pair.a.comms.call(call("echo", "echo")).await.unwrap_err();
+    let error = pair.a.rpc.call(call("echo", "echo")).await.unwrap_err();
 
     assert_eq!(error, AgentCallError::Refused);
 }
@@ -205,9 +205,9 @@ async fn flood_of_one_peer_is_refused_as_busy() {
     let pair = Pair::new();
     for agent in ["echo", "other"] {
         pair.b.agents.run(agent, 1);
-        pair.a.comms.routes().set(name(agent), Some(route(B, 1)));
+        pair.a.rpc.routes().set(name(agent), Some(route(B, 1)));
     }
-    let rpc = &pair.a.comms;
+    let rpc = &pair.a.rpc;
     let flood = (0..MAX_SERVED_CALLS).map(|_| {
         let rpc = rpc.clone();
         tokio::spawn(async move { rpc.call(call("echo", "never")).await })
@@ -229,7 +229,7 @@ async fn oversized_parameters_are_refused_before_sending() {
     let pair = Pair::new();
     let params = Bytes::from(vec![b' '; MAX_BODY_LEN + 1]);
 
-    let error = pair.a.comms.call(RpcCall { params, ..call("echo", "echo") }).await.unwrap_err();
+    let error = pair.a.rpc.call(RpcCall { params, ..call("echo", "echo") }).await.unwrap_err();
 
     assert_eq!(error, AgentCallError::TooBig);
 }
@@ -240,7 +240,7 @@ async fn logs_come_from_the_node_that_has_them() {
     pair.b.agents.run("echo", 1);
 
     let within = Duration::from_secs(60);
-    let lines = pair.a.comms.logs(B, &name("echo"), 2, None, within).await.unwrap();
+    let lines = pair.a.rpc.logs(B, &name("echo"), 2, None, within).await.unwrap();
 
     let lines: Vec<_> = lines.iter().map(|line| (line.text.as_str(), line.node)).collect();
     assert_eq!(lines, [("one", Some(B)), ("two", Some(B))]);
@@ -250,16 +250,16 @@ async fn logs_come_from_the_node_that_has_them() {
 async fn log_replicas_are_stored_for_their_sender_unless_it_runs_no_agents() {
     let pair = Pair::new();
     let agent = name("echo");
-    let copy = |room| pair.a.comms.copy_logs(B, &agent, pair.a.agents.logs(&agent, 2, None), room);
+    let copy = |room| pair.a.rpc.copy_logs(B, &agent, pair.a.agents.logs(&agent, 2, None), room);
 
     assert!(copy(100));
     assert!(copy(1_000));
-    pair.b.comms.set_callers(&BTreeSet::from([B]));
+    pair.b.rpc.set_callers(&BTreeSet::from([B]));
     assert!(copy(1_000));
 
     let copies = pair.b.agents.copies.lock().unwrap();
     assert_eq!(*copies, [(A, agent.clone(), vec![2]), (A, agent.clone(), vec![1, 2])]);
-    assert_eq!(pair.b.comms.counts()[&A], (0, 0), "they are no messages");
+    assert_eq!(pair.b.rpc.counts()[&A], (0, 0), "they are no messages");
 }
 
 #[tokio::test]
@@ -267,9 +267,9 @@ async fn garbage_of_a_peer_is_dropped() {
     let pair = Pair::new();
     let garbage = ["", "\u{1}", "\u{1}\u{0}", "\u{7}xyz", "\u{1}\u{4}\u{0}\u{3}"];
 
-    pair.a.comms.deliver(B, garbage.map(|text| Bytes::from_static(text.as_bytes())).to_vec());
+    pair.a.rpc.deliver(B, garbage.map(|text| Bytes::from_static(text.as_bytes())).to_vec());
 
-    assert_eq!(pair.a.comms.counts()[&B], (0, 5));
+    assert_eq!(pair.a.rpc.counts()[&B], (0, 5));
 }
 
 /// Failures on one node open the breaker on the other node, too.
@@ -278,9 +278,9 @@ async fn breaker_that_opens_stops_calls_on_the_other_node_too() {
     let pair = Pair::new();
     pair.b.agents.run("bad", 1);
     for side in [&pair.a, &pair.b] {
-        side.comms.routes().set(name("bad"), Some(route(B, 1)));
+        side.rpc.routes().set(name("bad"), Some(route(B, 1)));
     }
-    let fail = async |side: &Side| side.comms.call(call("bad", "break")).await.unwrap_err();
+    let fail = async |side: &Side| side.rpc.call(call("bad", "break")).await.unwrap_err();
 
     for _ in 0..Values::default().breaker_failures {
         assert!(matches!(fail(&pair.a).await, AgentCallError::Agent { .. }));
@@ -291,7 +291,7 @@ async fn breaker_that_opens_stops_calls_on_the_other_node_too() {
         let AgentCallError::Guarded(reason) = refused else { panic!("{refused}") };
         assert!(matches!(*reason, GuardError::Breaker { by: A, .. }), "{reason}");
     }
-    assert_eq!(pair.a.comms.reset_breakers(None), [name("bad")]);
+    assert_eq!(pair.a.rpc.reset_breakers(None), [name("bad")]);
     assert!(matches!(fail(&pair.b).await, AgentCallError::Agent { .. }), "both are closed");
 }
 
@@ -299,7 +299,7 @@ async fn breaker_that_opens_stops_calls_on_the_other_node_too() {
 #[tokio::test(start_paused = true)]
 async fn breaker_closes_after_a_failover_and_not_after_a_restart() {
     let pair = Pair::new();
-    let rpc = &pair.a.comms;
+    let rpc = &pair.a.rpc;
     let echo = name("echo");
     pair.b.agents.run("echo", 1);
     rpc.set_route(&echo, Some(route(B, 1)));
@@ -325,10 +325,10 @@ async fn breaker_closes_after_a_failover_and_not_after_a_restart() {
 async fn caller_errors_do_not_open_the_breaker() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
 
     for _ in 0..3 * Values::default().breaker_failures {
-        let error = pair.a.comms.call(call("echo", "fail")).await.unwrap_err();
+        let error = pair.a.rpc.call(call("echo", "fail")).await.unwrap_err();
         assert!(matches!(error, AgentCallError::Agent { code: -32_601, .. }), "{error}");
     }
 }
@@ -341,8 +341,8 @@ async fn call_with_an_idempotency_key_runs_once() {
         let pair = Pair::new();
         let side = if there == A { &pair.a } else { &pair.b };
         side.agents.run("echo", 1);
-        pair.a.comms.routes().set(name("echo"), Some(route(there, 1)));
-        let rpc = &pair.a.comms;
+        pair.a.rpc.routes().set(name("echo"), Some(route(there, 1)));
+        let rpc = &pair.a.rpc;
         let short = Duration::from_secs(1);
         let keyed = |timeout| RpcCall { timeout, ..keyed("later", "one") };
 
@@ -368,12 +368,12 @@ async fn call_timeout_can_start_when_the_agent_begins() {
         let pair = Pair::new();
         let side = if there == A { &pair.a } else { &pair.b };
         side.agents.run("echo", 1);
-        pair.a.comms.routes().set(name("echo"), Some(route(there, 1)));
+        pair.a.rpc.routes().set(name("echo"), Some(route(there, 1)));
         let within = async |key, timeout, handling| {
             let timeout = Duration::from_secs(timeout);
             let handling = Duration::from_secs(handling);
             let call = RpcCall { timeout, handling: Some(handling), ..keyed("waits", key) };
-            pair.a.comms.call(call).await
+            pair.a.rpc.call(call).await
         };
 
         assert_eq!(&within("one", 10, 4).await.unwrap().value[..], b"{}");
@@ -390,11 +390,11 @@ async fn call_timeout_can_start_when_the_agent_begins() {
 async fn key_of_another_call_is_refused() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
-    pair.a.comms.call(keyed("echo", "one")).await.unwrap();
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    pair.a.rpc.call(keyed("echo", "one")).await.unwrap();
 
-    let other = pair.a.comms.call(keyed("fail", "one")).await.unwrap_err();
-    let bad = pair.a.comms.call(keyed("echo", &"k".repeat(65))).await.unwrap_err();
+    let other = pair.a.rpc.call(keyed("fail", "one")).await.unwrap_err();
+    let bad = pair.a.rpc.call(keyed("echo", &"k".repeat(65))).await.unwrap_err();
 
     assert_eq!(other, AgentCallError::KeyReused { name: name("echo") });
     assert_eq!(bad, AgentCallError::BadKey);
@@ -407,11 +407,11 @@ async fn key_of_another_call_is_refused() {
 async fn notice_gets_no_response_and_its_loss_is_reported() {
     let mut pair = Pair::new();
     pair.b.agents.run("echo", 1);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
     let notice = |agent| RpcCall { answered: false, ..call(agent, "never") };
 
-    let reply = pair.a.comms.call(notice("echo")).await.unwrap();
-    let rpc = pair.a.comms.clone();
+    let reply = pair.a.rpc.call(notice("echo")).await.unwrap();
+    let rpc = pair.a.rpc.clone();
     let unknown = tokio::spawn(async move { rpc.call(notice("nobody")).await });
     pair.a.seeks.recv().await.unwrap().reply.send(Err(RouteError::Unknown)).unwrap();
 
@@ -424,8 +424,8 @@ async fn notice_gets_no_response_and_its_loss_is_reported() {
 async fn messages_of_one_caller_are_delivered_in_order() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
-    let rpc = &pair.a.comms;
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    let rpc = &pair.a.rpc;
     let message = |number: usize| {
         let method = if number.is_multiple_of(7) { "never" } else { "echo" };
         let key = number.is_multiple_of(3).then(|| number.to_string().into());
@@ -450,10 +450,10 @@ async fn messages_of_one_caller_are_delivered_in_order() {
 async fn response_is_signed_by_the_node_that_runs_the_agent() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
-    pair.a.comms.routes().set(name("echo"), Some(route(B, 1)));
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
     let call = RpcCall { signed: true, ..keyed("echo", "one") };
 
-    let reply = pair.a.comms.call(call).await.unwrap();
+    let reply = pair.a.rpc.call(call).await.unwrap();
 
     let agent = name("echo");
     let key = SigningKey::from_bytes(&B.0).verifying_key();
@@ -478,7 +478,7 @@ impl TokenSource for NoGroup {
 }
 
 struct Side {
-    comms: Rpc<Doubles, Cable>,
+    rpc: Rpc<Doubles, Cable>,
     agents: Doubles,
     seeks: mpsc::Receiver<RouteRequest>,
 }
@@ -501,10 +501,10 @@ impl Pair {
             let rpc = Rpc::new(id, identity, parts.0, parts.1, Arc::default(), sender, guard);
             rpc.set_callers(&BTreeSet::from([A, B]));
             cable.0.set((id, peer, OnceLock::new())).ok().unwrap();
-            Side { comms: rpc, agents, seeks: route_requests }
+            Side { rpc, agents, seeks: route_requests }
         });
         for (cable, end) in [(&cables[0], &b), (&cables[1], &a)] {
-            cable.0.get().unwrap().2.set(end.comms.clone()).ok().unwrap();
+            cable.0.get().unwrap().2.set(end.rpc.clone()).ok().unwrap();
         }
         Self { a, b }
     }

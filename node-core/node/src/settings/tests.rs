@@ -21,13 +21,13 @@ use crate::{
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A lone node and its data folder.
-struct Alone {
+struct TestNode {
     folder: TempDir,
     node: NodeHandle,
     control: Control,
 }
 
-impl Alone {
+impl TestNode {
     async fn start() -> Self {
         Self::start_with(|_| {}).await
     }

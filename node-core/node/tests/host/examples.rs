@@ -59,21 +59,21 @@ async fn bidding_example_bids_what_it_can_pay_and_opens_what_it_committed() {
     world.ask("collector", "value", r#"{"lot": "a vase", "credits": 70}"#).await;
 
     let bid = world.ask("collector", "auction.bid", &ask("english", 70, 500)).await;
-    let dear = world.ask("collector", "auction.bid", &ask("english", 71, 500)).await;
+    let expensive = world.ask("collector", "auction.bid", &ask("english", 71, 500)).await;
     let poor = world.ask("collector", "auction.bid", &ask("dutch", 0, 12)).await;
     let sealed = world.ask("collector", "auction.bid", &ask("vickrey", 0, 500)).await;
     let opened = world.ask("collector", "auction.open", &ask("vickrey", 0, 500)).await;
 
     assert_eq!(unvalued, serde_json::json!({ "pass": true }), "it makes no value up");
     assert_eq!(bid, serde_json::json!({ "bid": 70 }));
-    assert_eq!(dear, serde_json::json!({ "pass": true }));
+    assert_eq!(expensive, serde_json::json!({ "pass": true }));
     assert_eq!(poor, serde_json::json!({ "accept": 12 }));
     assert_eq!(opened["amount"], 70);
     let nonce = covey_types::ids::unhex(opened["nonce"].as_str().unwrap()).unwrap();
     let account = "agent/collector".parse().unwrap();
     let amount = covey_types::Credits::new(70);
-    let said = commitment(7, &account, amount.unwrap(), &nonce);
-    assert_eq!(sealed, serde_json::json!({ "commit": covey_types::ids::hex(&said) }));
+    let output = commitment(7, &account, amount.unwrap(), &nonce);
+    assert_eq!(sealed, serde_json::json!({ "commit": covey_types::ids::hex(&output) }));
 }
 
 /// These two need a person and a language model.

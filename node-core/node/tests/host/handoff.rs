@@ -81,8 +81,8 @@ async fn held_call_is_redirected_when_the_agent_stops() {
 
     world.stop("counter", PATIENCE);
 
-    let told = held.await.unwrap().unwrap_err();
-    assert!(matches!(told, LocalCallError::Stopping | LocalCallError::Unknown), "{told:?}");
+    let result = held.await.unwrap().unwrap_err();
+    assert!(matches!(result, LocalCallError::Stopping | LocalCallError::Unknown), "{result:?}");
 }
 
 /// The last snapshot includes every call that was answered before the stop.
@@ -144,8 +144,8 @@ async fn stateless_program_reports_no_state_and_keeps_running() {
 
     world.host.suspend_agent(&name("plain"), Epoch(1));
 
-    let told = suspended(&mut world).await.unwrap_err();
-    assert!(told.contains("-32601"), "{told}");
+    let result = suspended(&mut world).await.unwrap_err();
+    assert!(result.contains("-32601"), "{result}");
     world.host.resume_agent(&name("plain"), Epoch(1));
     assert!(world.call("plain", "echo", "1").await.is_ok());
 }

@@ -23,8 +23,8 @@ async fn agent_and_its_children_die_with_a_killed_node() {
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    let said = BufReader::new(node.stdout.take().unwrap());
-    let pids = said.lines().find_map(|line| {
+    let output = BufReader::new(node.stdout.take().unwrap());
+    let pids = output.lines().find_map(|line| {
         let line = line.unwrap();
         let (_, pids) = line.split_once("pids: ")?;
         Some(pids.split(' ').map(|pid| pid.parse::<u64>().unwrap()).collect::<Vec<_>>())
@@ -94,9 +94,9 @@ fn rerun(test: &str) -> Command {
 
 /// The live guard that a process started.
 fn guard_of(parent: u32) -> u64 {
-    let told = Command::new("ps").args(["-A", "-o", "pid=,ppid=,stat=,args="]).output().unwrap();
-    let told = String::from_utf8(told.stdout).unwrap();
-    let guard = told.lines().rev().find_map(|line| {
+    let result = Command::new("ps").args(["-A", "-o", "pid=,ppid=,stat=,args="]).output().unwrap();
+    let result = String::from_utf8(result.stdout).unwrap();
+    let guard = result.lines().rev().find_map(|line| {
         let mut words = line.split_whitespace();
         let pid = words.next()?;
         let ppid = words.next()?;

@@ -49,10 +49,10 @@ async fn notice_and_key_reach_the_program() {
     let notice = LocalCall { answered: false, ..call("keep", r#"{"n":1}"#) };
     let keyed = LocalCall { key: Some("k\"1".into()), ..call("keep", r#"{"n":2}"#) };
 
-    let told = world.host.call(&name("greeter"), Epoch(1), notice).await.unwrap();
+    let result = world.host.call(&name("greeter"), Epoch(1), notice).await.unwrap();
     world.host.call(&name("greeter"), Epoch(1), keyed).await.unwrap();
 
-    assert!(told.is_empty());
+    assert!(result.is_empty());
     let kept = world.ask("greeter", "kept", "").await;
     assert_eq!(kept, serde_json::json!([[{"n": 1}, null, false], [{"n": 2}, "k\"1", true]]));
 }
@@ -136,13 +136,13 @@ async fn malformed_line_fails_at_most_one_call() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
     let pid = world.ask("greeter", "pid", "").await;
-    let say = async |line: &str| {
+    let write_line = async |line: &str| {
         let params = serde_json::json!({ "line": line }).to_string();
         world.call("greeter", "say", &params).await
     };
 
-    assert_eq!(say("hello, I am no message").await, Ok("null".to_owned()));
-    let error = say(r#"{"id":"abc","result":1}"#).await.unwrap_err();
+    assert_eq!(write_line("hello, I am no message").await, Ok("null".to_owned()));
+    let error = write_line(r#"{"id":"abc","result":1}"#).await.unwrap_err();
     assert!(error.to_string().contains("which is no call's"), "{error}");
     let long = world.call("greeter", "long", "").await;
     assert!(matches!(long, Err(LocalCallError::TooBig { .. })), "{long:?}");

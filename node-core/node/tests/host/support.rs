@@ -220,9 +220,9 @@ pub(crate) fn is_running(pid: u64) -> bool {
 #[cfg(all(unix, not(target_os = "linux")))]
 pub(crate) fn is_running(pid: u64) -> bool {
     let pid = pid.to_string();
-    let told = std::process::Command::new("ps").args(["-o", "stat=", "-p", &pid]).output();
-    let told = String::from_utf8(told.unwrap().stdout).unwrap();
-    !told.trim().is_empty() && !told.starts_with('Z')
+    let result = std::process::Command::new("ps").args(["-o", "stat=", "-p", &pid]).output();
+    let result = String::from_utf8(result.unwrap().stdout).unwrap();
+    !result.trim().is_empty() && !result.starts_with('Z')
 }
 
 pub(crate) async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {

@@ -99,8 +99,8 @@ async fn restarted_node_brings_its_agents_and_its_events_back() {
         ..StoreEventQuery::default()
     };
     let page = node.query_events(&query).await.unwrap();
-    let facts: Vec<_> = page.events.iter().map(|event| event.fact.clone()).collect();
-    assert_eq!(facts, [EventKind::AgentStartRequested { name: name("tally") }]);
+    let events: Vec<_> = page.events.iter().map(|event| event.fact.clone()).collect();
+    assert_eq!(events, [EventKind::AgentStartRequested { name: name("tally") }]);
     node.stop("test").await;
 }
 

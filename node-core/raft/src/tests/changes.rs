@@ -13,7 +13,7 @@ async fn all_nodes_report_the_same_changes_across_failover_and_restart() {
     let leader = site.leader().unwrap();
     let other = (leader + 1) % 3;
     for number in 0..5 {
-        site.act(leader, write(number)).await.unwrap();
+        site.execute(leader, write(number)).await.unwrap();
     }
 
     site.isolate(leader);
@@ -22,17 +22,18 @@ async fn all_nodes_report_the_same_changes_across_failover_and_restart() {
     })
     .await;
     for number in 5..10 {
-        site.act(other, write(number)).await.unwrap();
+        site.execute(other, write(number)).await.unwrap();
     }
     site.join(leader);
-    site.act(other, CoordinationCommand::Discard { counter: name("none") }).await.unwrap();
-    site.until("all have it", |site| (0..3).all(|node| told(site, node).len() == 10)).await;
+    site.execute(other, CoordinationCommand::Discard { counter: name("none") }).await.unwrap();
+    site.until("all have it", |site| (0..3).all(|node| change_events(site, node).len() == 10))
+        .await;
     site.stop(other).await;
     site.start(other, 3).await;
-    site.until("it has it again", |site| told(site, other).len() == 10).await;
+    site.until("it has it again", |site| change_events(site, other).len() == 10).await;
 
-    let by_all: Vec<_> = (0..3).map(|node| told(&site, node)).collect();
-    assert!(by_all.iter().all(|told| *told == by_all[0]));
+    let by_all: Vec<_> = (0..3).map(|node| change_events(&site, node)).collect();
+    assert!(by_all.iter().all(|events| *events == by_all[0]));
     let versions = by_all[0].iter().map(|event| {
         let EventKind::VariableChanged { old_version, version, .. } = event.fact else {
             panic!("{event:?}")
@@ -50,6 +51,6 @@ fn write(number: u32) -> CoordinationCommand {
     CoordinationCommand::Write { variable: name("mode"), value: number.to_string(), expected: None }
 }
 
-fn told(site: &Site, node: usize) -> Vec<EventRecord> {
+fn change_events(site: &Site, node: usize) -> Vec<EventRecord> {
     site.group(node).changes_after(0)
 }

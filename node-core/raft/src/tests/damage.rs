@@ -95,14 +95,14 @@ async fn commit_that_was_cut_short_is_no_damage() {
     let bytes = contents(&journal);
     let last = bytes.windows(4).rposition(|there| there == b"FJL\x03").unwrap();
 
-    for spoilt in [last, last + 3] {
+    for corrupted in [last, last + 3] {
         let copy = copy_of(&path);
-        flip(&copy.path().join("group").join(journal.file_name().unwrap()), spoilt);
+        flip(&copy.path().join("group").join(journal.file_name().unwrap()), corrupted);
         let note = copy.path().join("group.number");
         let number = fs::read(&note).unwrap()[..8].to_vec();
         fs::write(note, number).unwrap();
         let opened = opened(&copy.path().join("group")).await;
-        assert!(opened.is_ok(), "byte {spoilt}: {opened:?}");
+        assert!(opened.is_ok(), "byte {corrupted}: {opened:?}");
     }
 }
 

@@ -56,7 +56,7 @@ async fn partly_written_store_holds_a_prefix_of_the_writes() {
     for step in 0..16 {
         let before = held.clone();
         let writes = job(step);
-        held.take_in(&writes);
+        held.apply_writes(&writes);
         disk.write_durable(writes).await.unwrap();
         let end = written(&journal(&path));
         assert!(end > length, "step {step} wrote nothing, or truncated the journal");
@@ -106,7 +106,7 @@ async fn store_whose_process_was_killed_between_writes_holds_all_of_them() {
         // Size of a snapshot, so that several tables are written.
         let ballast = vec![u8::try_from(step).unwrap(); 300_000];
         writes.push(LogWrite::Meta("ballast", ballast));
-        held.take_in(&writes);
+        held.apply_writes(&writes);
         disk.write_durable(writes).await.unwrap();
         assert_eq!(open_copy(&path, None).await.1, held, "step {step}");
     }
@@ -196,7 +196,7 @@ pub(super) struct Held {
 }
 
 impl Held {
-    fn take_in(&mut self, writes: &[LogWrite]) {
+    fn apply_writes(&mut self, writes: &[LogWrite]) {
         for write in writes {
             match write {
                 LogWrite::Entry(index, bytes) => {

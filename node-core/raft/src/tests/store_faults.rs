@@ -51,7 +51,7 @@ async fn damaged_store_of_a_lone_node_is_quarantined_on_request() {
     let node = open(&folder, 1);
     assert_eq!(add(&node).await, 1);
     node.close().await;
-    spoil(&folder.path().join(CLUSTER.to_string()));
+    corrupt(&folder.path().join(CLUSTER.to_string()));
 
     // Its founder is gone.
     let node = start(&folder);
@@ -74,7 +74,7 @@ async fn damaged_store_of_a_lone_node_is_quarantined_on_request() {
     let node = start(&folder);
     update_membership(&node, next, 1, false);
     until_open(&node).await;
-    let counted = || node.group().unwrap().read_local(|agreed| hits(agreed.coordination())).0;
+    let counted = || node.group().unwrap().read_local(|state| hits(state.coordination())).0;
     while counted() != 1 {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
@@ -94,7 +94,7 @@ async fn damaged_store_of_a_member_is_quarantined_automatically() {
         until_open(&node).await;
         numbers.insert(node.group().unwrap().id);
         node.close().await;
-        spoil(&path);
+        corrupt(&path);
     }
 
     assert_eq!(numbers.len(), 4);
@@ -207,17 +207,17 @@ async fn until_open(node: &ConsensusHandle) {
 }
 
 async fn add(node: &ConsensusHandle) -> i64 {
-    let act = CoordinationCommand::Add { counter: name("hits"), by: 1 };
-    let granted = node.open_group().await.unwrap().propose(act, None, super::PATIENCE).await;
+    let command = CoordinationCommand::Add { counter: name("hits"), by: 1 };
+    let granted = node.open_group().await.unwrap().propose(command, None, super::PATIENCE).await;
     assert_eq!(
         granted,
         Ok(ApplyResponse::Coordination(CoordinationResponse::Counted { value: 1 }))
     );
-    node.group().unwrap().read_local(|agreed| hits(agreed.coordination())).0
+    node.group().unwrap().read_local(|state| hits(state.coordination())).0
 }
 
 /// Flips a bit of a commit in the middle of the journal.
-fn spoil(path: &Path) {
+fn corrupt(path: &Path) {
     let journal = journal(path);
     let mut bytes = contents(&journal);
     let middle = bytes.windows(4).position(|there| there == b"FJL\x03").unwrap();

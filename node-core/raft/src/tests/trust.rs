@@ -14,7 +14,7 @@ use covey_state::{
 };
 use covey_types::{Credits, Epoch, Name, account::Account, certificate::Role};
 
-use super::{PATIENCE, ProposeError, Site, Wall, door, holder, id, name, submit};
+use super::{PATIENCE, ProposeError, Site, Wall, door_lock, holder, id, name, submit};
 
 /// Reports on an agent must come from its node, and reports on other work from its steward.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -92,19 +92,24 @@ async fn steward_passes_on_no_answer_without_the_signature_of_its_node() {
             break session;
         }
     };
-    let hear = async |agent: &Name, node: usize| {
+    let submit_response = async |agent: &Name, node: usize| {
         let word = r#"{"option":"approve"}"#.to_owned();
-        let said = ParticipantAnswer::Word { epoch: Epoch(1), node: id(node), word, seal: None };
-        let heard = vec![ParticipantResponse { agent: agent.clone(), answer: said }];
+        let response =
+            ParticipantAnswer::Word { epoch: Epoch(1), node: id(node), word, seal: None };
+        let responses = vec![ParticipantResponse { agent: agent.clone(), answer: response }];
         group
-            .propose(sessions::SessionCommand::Hear { session, round: 1, heard }, None, PATIENCE)
+            .propose(
+                sessions::SessionCommand::Hear { session, round: 1, heard: responses },
+                None,
+                PATIENCE,
+            )
             .await
     };
 
-    assert_eq!(hear(&others, other).await, Err(ProposeError::Forbidden));
-    assert_eq!(hear(&others, steward).await, Err(ProposeError::Forbidden));
+    assert_eq!(submit_response(&others, other).await, Err(ProposeError::Forbidden));
+    assert_eq!(submit_response(&others, steward).await, Err(ProposeError::Forbidden));
     let taken = ApplyResponse::Sessions(sessions::SessionResponse::Heard { taken: 1 });
-    assert_eq!(hear(&own, steward).await, Ok(taken));
+    assert_eq!(submit_response(&own, steward).await, Ok(taken));
 }
 
 /// Regression: a steward could choose the node that is paid for a task.
@@ -156,9 +161,10 @@ async fn only_the_steward_of_a_queue_settles_its_tasks() {
     tasks[0].queue = queue_of(&site, steward);
     let agent = name(&format!("on-{other}"));
     let choice = TaskAssignment { task: 1, attempt: 1, agent: agent.clone(), price: None };
-    for act in [TaskCommand::Submit(tasks), TaskCommand::Assign { choices: vec![choice], most: 1 }]
+    for command in
+        [TaskCommand::Submit(tasks), TaskCommand::Assign { choices: vec![choice], most: 1 }]
     {
-        site.group(steward).propose(act, None, PATIENCE).await.unwrap();
+        site.group(steward).propose(command, None, PATIENCE).await.unwrap();
     }
     let settle = async |by: usize| {
         let end = AttemptEnd::Done { value: TaskValue::Response("1".to_owned()), took_us: 1 };
@@ -179,13 +185,13 @@ async fn worker_cancels_its_own_tasks_and_revokes_no_lease() {
     site.role = Role::Worker;
     site.three().await;
     let acquire = CoordinationCommand::Acquire {
-        lock: door(),
+        lock: door_lock(),
         holder: holder(0),
         permits: 1,
         lease: Duration::from_mins(1),
         wait: false,
     };
-    let Ok(CoordinationResponse::Held { token }) = site.act(0, acquire).await else {
+    let Ok(CoordinationResponse::Held { token }) = site.execute(0, acquire).await else {
         panic!("not held")
     };
 
@@ -197,7 +203,7 @@ async fn worker_cancels_its_own_tasks_and_revokes_no_lease() {
         let Ok(ApplyResponse::Tasks(submitted)) = submitted else { panic!("{submitted:?}") };
         let tasks = submitted.ids();
 
-        let revoke = CoordinationCommand::Revoke { lock: door(), token };
+        let revoke = CoordinationCommand::Revoke { lock: door_lock(), token };
         assert_eq!(propose(revoke.into()).await, Err(ProposeError::Forbidden));
         let cancel = TaskCommand::Cancel(tasks.clone());
         assert_eq!(propose(cancel.into()).await, Err(ProposeError::Forbidden));

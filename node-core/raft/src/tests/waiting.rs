@@ -11,7 +11,7 @@ use covey_types::{
     lease::LeaseHolder,
 };
 
-use super::{ProposeError, Site, door, holder, id, name};
+use super::{ProposeError, Site, door_lock, holder, id, name};
 
 /// A party at a barrier dies with its node. All others learn which party it was.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -26,9 +26,9 @@ async fn barrier_breaks_when_the_node_of_a_party_dies() {
 
     site.stop(dead).await;
 
-    site.until("it is broken", |site| fate(site, other, generation).is_some()).await;
+    site.until("it is broken", |site| barrier_outcome(site, other, generation).is_some()).await;
     let broken = BarrierOutcome::Broken { by: holder(dead), cause: BarrierBreak::NodeLost };
-    assert_eq!(fate(&site, other, generation), Some(broken));
+    assert_eq!(barrier_outcome(&site, other, generation), Some(broken));
 }
 
 /// A new process inherits no waits from its predecessor.
@@ -38,25 +38,26 @@ async fn restart_cancels_the_waits_of_a_node() {
     site.start(0, 1).await;
     let generation = arrive(&site, 0).await;
     let acquire = |session: &str| CoordinationCommand::Acquire {
-        lock: door(),
+        lock: door_lock(),
         holder: LeaseHolder::session(id(0), name(session)),
         permits: 1,
         lease: Duration::from_hours(1),
         wait: true,
     };
-    site.act(0, acquire("first")).await.unwrap();
+    site.execute(0, acquire("first")).await.unwrap();
     assert!(matches!(
-        site.act(0, acquire("second")).await,
+        site.execute(0, acquire("second")).await,
         Ok(CoordinationResponse::Waits { ahead: 0, .. })
     ));
 
     site.stop(0).await;
     site.start(0, 1).await;
 
-    site.until("the barrier is broken", |site| fate(site, 0, generation).is_some()).await;
-    let waits = |agreed: &ClusterState| agreed.coordination().waiting().count();
+    site.until("the barrier is broken", |site| barrier_outcome(site, 0, generation).is_some())
+        .await;
+    let waits = |state: &ClusterState| state.coordination().waiting().count();
     site.until("nobody waits", |site| site.group(0).read_local(waits).0 == 0).await;
-    let held = |agreed: &ClusterState| agreed.coordination().lock_state(&door()).is_some();
+    let held = |state: &ClusterState| state.coordination().lock_state(&door_lock()).is_some();
     assert!(site.group(0).read_local(held).0, "what is held ends with its lease");
 }
 
@@ -68,26 +69,26 @@ async fn member_may_not_end_the_waits_and_leases_of_others() {
     let other = (site.leader().unwrap() + 1) % 3;
     let victim = (other + 1) % 3;
 
-    let expire = CoordinationCommand::Expire { lock: door(), token: 1, renewed: 1 };
+    let expire = CoordinationCommand::Expire { lock: door_lock(), token: 1, renewed: 1 };
     let depart = |node| CoordinationCommand::Depart { node: id(node), before: u64::MAX };
 
-    assert_eq!(site.act(other, expire).await, Err(ProposeError::Forbidden));
-    assert_eq!(site.act(other, depart(victim)).await, Err(ProposeError::Forbidden));
-    assert_eq!(site.act(other, depart(other)).await, Ok(CoordinationResponse::Free));
+    assert_eq!(site.execute(other, expire).await, Err(ProposeError::Forbidden));
+    assert_eq!(site.execute(other, depart(victim)).await, Err(ProposeError::Forbidden));
+    assert_eq!(site.execute(other, depart(other)).await, Ok(CoordinationResponse::Free));
 }
 
 async fn arrive(site: &Site, node: usize) -> u64 {
-    let act =
+    let command =
         CoordinationCommand::Arrive { barrier: name("gate"), party: holder(node), parties: 3 };
-    match site.act(node, act).await {
+    match site.execute(node, command).await {
         Ok(CoordinationResponse::Arrived { generation, .. }) => generation,
         other => panic!("{other:?}"),
     }
 }
 
-fn fate(site: &Site, node: usize, generation: u64) -> Option<BarrierOutcome> {
-    let look = |agreed: &ClusterState| {
-        agreed
+fn barrier_outcome(site: &Site, node: usize, generation: u64) -> Option<BarrierOutcome> {
+    let look = |state: &ClusterState| {
+        state
             .coordination()
             .barrier(&name("gate"))
             .and_then(|there| there.outcome(generation).cloned())

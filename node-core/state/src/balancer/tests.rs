@@ -37,9 +37,9 @@ fn accept(tasks: &mut Tasks, wanted: Vec<NewTask>) -> Vec<u64> {
 fn apply(
     tasks: &mut Tasks,
     mark: ApplyContext,
-    act: TaskCommand,
+    command: TaskCommand,
 ) -> Result<TaskResponse, TaskError> {
-    tasks.apply(mark, act, &mut Vec::new())
+    tasks.apply(mark, command, &mut Vec::new())
 }
 
 /// Returns `true` if the first attempt of a task starts.
@@ -48,8 +48,8 @@ fn assign(tasks: &mut Tasks, clock: u64, id: u64, number: usize) -> bool {
 }
 
 fn assign_attempt(tasks: &mut Tasks, clock: u64, id: u64, attempt: u32, number: usize) -> bool {
-    let act = TaskCommand::Assign { choices: vec![choice(id, attempt, number)], most: 10 };
-    apply(tasks, mark(clock), act) == Ok(TaskResponse::Moved(1))
+    let command = TaskCommand::Assign { choices: vec![choice(id, attempt, number)], most: 10 };
+    apply(tasks, mark(clock), command) == Ok(TaskResponse::Moved(1))
 }
 
 fn choice(task: u64, attempt: u32, number: usize) -> TaskAssignment {

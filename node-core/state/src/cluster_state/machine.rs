@@ -183,22 +183,17 @@ impl ClusterState {
 
     fn execute(&mut self, entry: ProposalEntry) -> ApplyResult {
         let context = ApplyContext { clock: self.clock, by: entry.actor, at: entry.at };
+        let actor = entry.actor;
         match entry.proposal {
             Proposal::Coordination(command) => {
                 let before = PreviousState::of(&self.coordination, &command);
                 let lock = command.lock_key().cloned();
                 let names = lock.as_ref().and_then(LockKey::named_node);
-                let done = self.coordination.apply(
-                    self.revision,
-                    entry.actor,
-                    entry.agent.as_ref(),
-                    command,
-                )?;
+                let done =
+                    self.coordination.apply(self.revision, actor, entry.agent.as_ref(), command)?;
                 let lock_state = lock.and_then(|lock| self.coordination.lock_state(&lock));
                 // The token of a lease is the revision of the grant.
-                if let Some(lease) =
-                    lock_state.and_then(|lock_state| lock_state.lease(self.revision))
-                {
+                if let Some(lease) = lock_state.and_then(|state| state.lease(self.revision)) {
                     self.keys.grant(&lease.waited, lease.token);
                 }
                 if let Some(node) = names {
@@ -214,12 +209,8 @@ impl ClusterState {
             }
             Proposal::Quota(request) => Ok(ApplyResponse::Quota(self.quotas.grant(&request)?)),
             Proposal::Names(command) => {
-                let done = self.name_leases.apply(
-                    self.revision,
-                    entry.actor,
-                    command,
-                    &self.coordination,
-                )?;
+                let done =
+                    self.name_leases.apply(self.revision, actor, command, &self.coordination)?;
                 Ok(ApplyResponse::Names(done))
             }
             Proposal::Economics(command) => {

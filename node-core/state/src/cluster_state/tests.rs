@@ -72,7 +72,7 @@ fn new_key_is_refused_above_the_key_limit() {
 fn key_of_another_request_or_caller_is_refused() {
     let mut log = Log::default();
     let reused = Err(KeyError::Reused { key: IdempotencyKey::new("k").unwrap() }.into());
-    let by = |caller, act: &CoordinationCommand| entry("k", caller, act.clone());
+    let by = |caller, command: &CoordinationCommand| entry("k", caller, command.clone());
     let count = CoordinationCommand::Add { counter: name("hits"), by: 1 };
     let planner = name("planner");
 
@@ -104,18 +104,18 @@ fn lease_is_granted_once_under_a_key() {
         .apply(ProposalEntry::new(
             ONE,
             Wall(7),
-            CoordinationCommand::Release { lock: door(), token: 1 },
+            CoordinationCommand::Release { lock: door_lock(), token: 1 },
         ))
         .unwrap();
 
-    let over = |token| Err(CoordinationError::Fenced { lock: door(), token }.into());
+    let over = |token| Err(CoordinationError::Fenced { lock: door_lock(), token }.into());
     assert_eq!(ask(&mut log, "first", "s1"), over(1));
     assert_eq!(ask(&mut log, "second", "s2"), held(6), "it waited for it");
     log.value
         .apply(ProposalEntry::new(
             ONE,
             Wall(7),
-            CoordinationCommand::Release { lock: door(), token: 6 },
+            CoordinationCommand::Release { lock: door_lock(), token: 6 },
         ))
         .unwrap();
     assert_eq!(ask(&mut log, "second", "s2"), over(6));
@@ -159,12 +159,12 @@ fn key_belongs_to_an_agent_wherever_it_runs_and_credits_to_their_owner() {
     let key = |node, party: Party| {
         let to = Account::Fees;
         let amount = Credits::new(5).unwrap();
-        let act = ledger::LedgerCommand::Transfer { from: party, to, amount };
+        let command = ledger::LedgerCommand::Transfer { from: party, to, amount };
         RequestKey::new(
             IdempotencyKey::new("k").unwrap(),
             node,
             None,
-            &Proposal::Economics(act.into()),
+            &Proposal::Economics(command.into()),
         )
     };
     let agent = |epoch| Party::Agent { name: name("planner"), epoch: Epoch(epoch) };
@@ -191,7 +191,7 @@ fn value_and_entries_round_trip() {
 impl ClusterState {
     /// Applies an entry, and checks that it changes only the parts that it declares. Watchers of
     /// other parts would not be woken.
-    pub(crate) fn apply_its_parts(&mut self, entry: ProposalEntry) -> ApplyResult {
+    pub(crate) fn apply_checked(&mut self, entry: ProposalEntry) -> ApplyResult {
         let before = self.clone();
         let parts = entry.proposal.affected_parts();
         let outcome = self.apply(entry);
@@ -226,8 +226,8 @@ struct Log {
 
 impl Log {
     fn add(&mut self, key: &str, by: i64) -> ApplyResult {
-        let act = CoordinationCommand::Add { counter: name("hits"), by };
-        self.value.apply(ProposalEntry { clock: self.clock, ..entry(key, (ONE, None), act) })
+        let command = CoordinationCommand::Add { counter: name("hits"), by };
+        self.value.apply(ProposalEntry { clock: self.clock, ..entry(key, (ONE, None), command) })
     }
 }
 
@@ -235,9 +235,15 @@ fn add(by: i64) -> ProposalEntry {
     ProposalEntry::new(ONE, Wall(7), CoordinationCommand::Add { counter: name("hits"), by })
 }
 
-fn entry(key: &str, caller: (NodeId, Option<&Name>), act: CoordinationCommand) -> ProposalEntry {
-    let entry =
-        ProposalEntry { agent: caller.1.cloned(), ..ProposalEntry::new(caller.0, Wall(7), act) };
+fn entry(
+    key: &str,
+    caller: (NodeId, Option<&Name>),
+    command: CoordinationCommand,
+) -> ProposalEntry {
+    let entry = ProposalEntry {
+        agent: caller.1.cloned(),
+        ..ProposalEntry::new(caller.0, Wall(7), command)
+    };
     let key =
         RequestKey::new(IdempotencyKey::new(key).unwrap(), caller.0, caller.1, &entry.proposal);
     ProposalEntry { key: Some(key), ..entry }
@@ -246,10 +252,10 @@ fn entry(key: &str, caller: (NodeId, Option<&Name>), act: CoordinationCommand) -
 fn acquire(session: &str) -> CoordinationCommand {
     let holder = LeaseHolder::session(ONE, name(session));
     let lease = Duration::from_secs(10);
-    CoordinationCommand::Acquire { lock: door(), holder, permits: 1, lease, wait: true }
+    CoordinationCommand::Acquire { lock: door_lock(), holder, permits: 1, lease, wait: true }
 }
 
-fn door() -> LockKey {
+fn door_lock() -> LockKey {
     LockKey::lock(name("door"))
 }
 

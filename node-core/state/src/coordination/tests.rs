@@ -28,45 +28,45 @@ struct Log {
 }
 
 impl Log {
-    fn act(&mut self, act: CoordinationCommand) -> CoordinationResult {
+    fn execute(&mut self, command: CoordinationCommand) -> CoordinationResult {
         self.index += 1;
-        self.state.apply(self.index, NODE, None, act)
+        self.state.apply(self.index, NODE, None, command)
     }
 
-    fn as_node(&mut self, node: NodeId, act: CoordinationCommand) -> CoordinationResult {
+    fn as_node(&mut self, node: NodeId, command: CoordinationCommand) -> CoordinationResult {
         self.index += 1;
-        self.state.apply(self.index, node, None, act)
+        self.state.apply(self.index, node, None, command)
     }
 
-    fn as_agent(&mut self, agent: &str, act: CoordinationCommand) -> CoordinationResult {
+    fn as_agent(&mut self, agent: &str, command: CoordinationCommand) -> CoordinationResult {
         self.index += 1;
-        self.state.apply(self.index, NODE, Some(&name(agent)), act)
+        self.state.apply(self.index, NODE, Some(&name(agent)), command)
     }
 
     fn hold(&self) -> &Lease {
         &self.state.lock_state(&lock()).unwrap().leases[0]
     }
 
-    fn generation(&mut self, act: CoordinationCommand) -> u64 {
-        match self.act(act) {
+    fn generation(&mut self, command: CoordinationCommand) -> u64 {
+        match self.execute(command) {
             Ok(CoordinationResponse::Arrived { generation, .. }) => generation,
             other => panic!("{other:?}"),
         }
     }
 
-    fn fate(&self, generation: u64) -> Option<&BarrierOutcome> {
+    fn barrier_outcome(&self, generation: u64) -> Option<&BarrierOutcome> {
         self.state.barrier(&name("gate")).and_then(|barrier| barrier.outcome(generation))
     }
 
-    fn token(&mut self, act: CoordinationCommand) -> u64 {
-        match self.act(act) {
+    fn token(&mut self, command: CoordinationCommand) -> u64 {
+        match self.execute(command) {
             Ok(CoordinationResponse::Held { token }) => token,
             other => panic!("{other:?}"),
         }
     }
 
-    fn version(&mut self, act: CoordinationCommand) -> u64 {
-        match self.act(act) {
+    fn version(&mut self, command: CoordinationCommand) -> u64 {
+        match self.execute(command) {
             Ok(CoordinationResponse::Wrote { version }) => version,
             other => panic!("{other:?}"),
         }

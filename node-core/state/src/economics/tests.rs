@@ -48,7 +48,7 @@ struct Log {
     value: Economics,
     number: u64,
     clock: u64,
-    facts: Vec<EventKind>,
+    events: Vec<EventKind>,
 }
 
 impl Log {
@@ -61,15 +61,19 @@ impl Log {
         log
     }
 
-    fn wished(&mut self, by: NodeId) -> ProposalOrigin {
+    fn apply_command(&mut self, by: NodeId) -> ProposalOrigin {
         self.number += 1;
         ProposalOrigin { number: self.number, by, at: Wall(self.number), clock: self.clock }
     }
 
-    fn apply(&mut self, by: NodeId, act: impl Into<EconomicsCommand>) -> super::EconomicsResult {
-        let wished = self.wished(by);
+    fn apply(
+        &mut self,
+        by: NodeId,
+        command: impl Into<EconomicsCommand>,
+    ) -> super::EconomicsResult {
+        let origin = self.apply_command(by);
         let before = self.value.clone();
-        let done = self.value.apply(&wished, act.into(), &mut self.facts);
+        let done = self.value.apply(&origin, command.into(), &mut self.events);
         assert!(done.is_ok() || self.value == before, "a refused act changes nothing");
         assert_eq!(self.value.ledger().audit().faults, [], "after {done:?}");
         self.check_schedule();
@@ -97,9 +101,9 @@ impl Log {
     fn books(
         &mut self,
         by: NodeId,
-        act: books::LedgerCommand,
+        command: books::LedgerCommand,
     ) -> Result<books::LedgerResponse, books::LedgerError> {
-        match self.apply(by, act) {
+        match self.apply(by, command) {
             Ok(super::EconomicsResponse::Ledger(done)) => Ok(done),
             Err(EconomicsError::Ledger(refused)) => Err(refused),
             other => panic!("{other:?}"),
@@ -109,9 +113,9 @@ impl Log {
     fn auction(
         &mut self,
         by: NodeId,
-        act: auction::AuctionCommand,
+        command: auction::AuctionCommand,
     ) -> Result<auction::AuctionResponse, auction::AuctionError> {
-        match self.apply(by, act) {
+        match self.apply(by, command) {
             Ok(super::EconomicsResponse::Auction(done)) => Ok(done),
             Err(EconomicsError::Auction(refused)) => Err(refused),
             other => panic!("{other:?}"),
@@ -127,8 +131,8 @@ impl Log {
     }
 
     fn create(&mut self, by: NodeId, terms: AuctionTerms) -> Result<u64, auction::AuctionError> {
-        let act = auction::AuctionCommand::Create { seller: Party::Owner, terms };
-        let auction::AuctionResponse::Opened { auction } = self.auction(by, act)? else {
+        let command = auction::AuctionCommand::Create { seller: Party::Owner, terms };
+        let auction::AuctionResponse::Opened { auction } = self.auction(by, command)? else {
             panic!("it opens");
         };
         Ok(auction)
@@ -150,8 +154,8 @@ impl Log {
         auction: u64,
         offer: AuctionOffer,
     ) -> Result<OfferTaken, auction::AuctionError> {
-        let act = auction::AuctionCommand::Offer { auction, offers: vec![(party, offer)] };
-        let auction::AuctionResponse::Offered(mut results) = self.auction(by, act)? else {
+        let command = auction::AuctionCommand::Offer { auction, offers: vec![(party, offer)] };
+        let auction::AuctionResponse::Offered(mut results) = self.auction(by, command)? else {
             panic!("an offer is answered as one");
         };
         results.pop().unwrap()
@@ -171,8 +175,8 @@ impl Log {
         auction: u64,
         phase: AuctionPhase,
     ) -> Result<AuctionPhase, auction::AuctionError> {
-        let act = auction::AuctionCommand::Proceed { auction, phase };
-        let auction::AuctionResponse::Proceeded { phase } = self.auction(CAL, act)? else {
+        let command = auction::AuctionCommand::Proceed { auction, phase };
+        let auction::AuctionResponse::Proceeded { phase } = self.auction(CAL, command)? else {
             panic!("it goes on");
         };
         Ok(phase)

@@ -21,9 +21,9 @@ pub(super) fn quota(count: u32, burst: u32) -> Quota {
 }
 
 /// Pseudo-random numbers from a seed.
-pub(super) struct Dice(pub(super) u64);
+pub(super) struct SimRng(pub(super) u64);
 
-impl Dice {
+impl SimRng {
     pub(super) fn below(&mut self, bound: u64) -> u64 {
         // Marsaglia, *Xorshift RNGs*, 2003, section 3.
         self.0 ^= self.0 << 13;

@@ -95,9 +95,10 @@ impl NameLeases {
                 Ok(NameLeaseResponse::Released { index: self.changed() })
             }
             NameLeaseCommand::SetMetadata { name, token, expected, revision, metadata } => {
+                let held = self.holds(actor, &name, token)?.clone();
                 let revision = self.update_metadata(
                     index,
-                    self.holds(actor, &name, token)?.clone(),
+                    &held,
                     &name,
                     expected,
                     revision.max(self.revision + 1),
@@ -167,7 +168,7 @@ impl NameLeases {
                 return Err(NameLeaseError::HeldFor { holder: held.claim.holder.clone() });
             }
             let held = self.holds(node, &name, held.token)?.clone();
-            self.update_metadata(index, held, &name, None, revision, metadata)?;
+            self.update_metadata(index, &held, &name, None, revision, metadata)?;
             return Ok(());
         }
         if self.names.len() >= Self::CAPACITY {
@@ -188,7 +189,7 @@ impl NameLeases {
     fn update_metadata(
         &mut self,
         index: u64,
-        held: NameLease,
+        held: &NameLease,
         name: &Name,
         expected: Option<u64>,
         revision: u64,
@@ -205,7 +206,7 @@ impl NameLeases {
         self.revision = revision;
         let claim =
             Arc::new(NameClaimRecord { revision, metadata, ..NameClaimRecord::clone(before) });
-        self.names.insert(name.clone(), NameLease { claim, ..held });
+        self.names.insert(name.clone(), NameLease { claim, ..*held });
         self.note(index, name.clone());
         Ok(revision)
     }

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     cluster_state::{ApplyError, ApplyResponse, ClusterState, ProposalEntry},
-    coordination::{CoordinationCommand as Seat, CoordinationResponse as Sat},
+    coordination::{CoordinationCommand as LeaseCommand, CoordinationResponse as LeaseResponse},
 };
 
 const ONE: NodeId = NodeId([1; 32]);
@@ -73,7 +73,7 @@ fn stale_expiry_of_a_renewed_lease_frees_nothing() {
     let mut log = Log::default();
     let lease = log.lease(ONE, "a");
     log.claim(ONE, lease, "x").unwrap();
-    log.seat(ONE, Seat::Renew { lock: LockKey::names(ONE), token: lease });
+    log.lease_command(ONE, LeaseCommand::Renew { lock: LockKey::names(ONE), token: lease });
 
     log.expire(ONE, lease, lease);
 
@@ -87,7 +87,7 @@ fn later_incarnation_inherits_no_names() {
     let old = log.lease(ONE, "earlier");
     log.claim(ONE, old, "x").unwrap();
 
-    log.seat(ONE, Seat::Release { lock: LockKey::names(ONE), token: old });
+    log.lease_command(ONE, LeaseCommand::Release { lock: LockKey::names(ONE), token: old });
     let new = log.lease(ONE, "later");
 
     assert_eq!(log.holder("x"), None);
@@ -98,15 +98,18 @@ fn later_incarnation_inherits_no_names() {
 #[test]
 fn lease_of_another_node_cannot_be_used_or_released() {
     let lock = LockKey::names(ONE);
-    let acts = [
-        Seat::Renew { lock: lock.clone(), token: 1 },
-        Seat::Release { lock: lock.clone(), token: 1 },
-        Seat::Revoke { lock, token: 1 },
+    let commands = [
+        LeaseCommand::Renew { lock: lock.clone(), token: 1 },
+        LeaseCommand::Release { lock: lock.clone(), token: 1 },
+        LeaseCommand::Revoke { lock, token: 1 },
     ];
 
-    assert!(acts.iter().all(|act| act.check_for_user().is_err()));
-    assert_eq!(acts.each_ref().map(|act| act.is_allowed_for(OTHER)), [false, false, false]);
-    assert_eq!(acts.each_ref().map(|act| act.is_allowed_for(ONE)), [true, true, false]);
+    assert!(commands.iter().all(|command| command.check_for_user().is_err()));
+    assert_eq!(
+        commands.each_ref().map(|command| command.is_allowed_for(OTHER)),
+        [false, false, false]
+    );
+    assert_eq!(commands.each_ref().map(|command| command.is_allowed_for(ONE)), [true, true, false]);
 }
 
 #[test]
@@ -119,10 +122,10 @@ fn command_with_an_expired_token_changes_nothing() {
 
     log.release(ONE, "x", old);
     log.release(OTHER, "x", new);
-    let told = log.tell("x", old, None, "3");
+    let response = log.set_metadata("x", old, None, "3");
 
     assert_eq!(log.held("x").unwrap().token, new);
-    assert_eq!(told, Err(NameLeaseError::Fenced { name: name("x"), token: old }));
+    assert_eq!(response, Err(NameLeaseError::Fenced { name: name("x"), token: old }));
 }
 
 #[test]
@@ -132,9 +135,9 @@ fn metadata_supports_compare_and_set() {
     let token = log.claim(ONE, lease, "x").unwrap();
     let first = log.held("x").unwrap().claim.revision;
 
-    let second = log.tell("x", token, Some(first), "3").unwrap();
-    let refused = log.tell("x", token, Some(first), "7");
-    let same = log.tell("x", token, None, "3").unwrap();
+    let second = log.set_metadata("x", token, Some(first), "3").unwrap();
+    let refused = log.set_metadata("x", token, Some(first), "7");
+    let same = log.set_metadata("x", token, None, "3").unwrap();
 
     assert!(second > first);
     assert_eq!(refused, Err(NameLeaseError::Conflict { revision: second }));
@@ -147,7 +150,7 @@ fn revisions_are_never_reused() {
     let mut log = Log::default();
     let lease = log.lease(ONE, "a");
     let token = log.claim(ONE, lease, "x").unwrap();
-    let first = log.tell("x", token, None, "3").unwrap();
+    let first = log.set_metadata("x", token, None, "3").unwrap();
     log.release(ONE, "x", token);
 
     log.claim(ONE, lease, "x").unwrap();
@@ -163,9 +166,9 @@ fn each_name_of_a_batch_is_granted_or_refused_separately() {
     log.claim(ONE, one, "y").unwrap();
 
     let names = ["x", "y", "z"].map(wanted).to_vec();
-    let done = log.act(OTHER, NameLeaseCommand::Claim { lease: other, names });
+    let done = log.execute(OTHER, NameLeaseCommand::Claim { lease: other, names });
 
-    let index = log.agreed.revision();
+    let index = log.cluster_state.revision();
     let refused = vec![(1, NameLeaseError::Taken { by: ONE })];
     assert_eq!(done, Ok(NameLeaseResponse::Claimed { index, refused }));
     assert_eq!(["x", "y", "z"].map(|name| log.holder(name)), [Some(OTHER), Some(ONE), Some(OTHER)]);
@@ -177,13 +180,16 @@ fn name_that_is_held_for_another_agent_is_refused() {
     let lease = log.lease(ONE, "a");
     log.claim(ONE, lease, "x").unwrap();
 
-    let wish = NameClaim { holder: Some(name("printer")), ..wanted("x") };
-    let done = log.act(ONE, NameLeaseCommand::Claim { lease, names: vec![wish] });
+    let request = NameClaim { holder: Some(name("printer")), ..wanted("x") };
+    let done = log.execute(ONE, NameLeaseCommand::Claim { lease, names: vec![request] });
 
     let refused = vec![(0, NameLeaseError::HeldFor { holder: None })];
     assert_eq!(
         done,
-        Ok(NameLeaseResponse::Claimed { index: log.agreed.name_leases().changed(), refused })
+        Ok(NameLeaseResponse::Claimed {
+            index: log.cluster_state.name_leases().changed(),
+            refused
+        })
     );
 }
 
@@ -194,12 +200,12 @@ fn batch_that_is_too_large_is_refused_whole() {
 
     let names =
         (0..=NameLeaseCommand::MAX_NAMES).map(|number| wanted(&format!("n{number}"))).collect();
-    let refused = log.act(ONE, NameLeaseCommand::Claim { lease, names });
+    let refused = log.execute(ONE, NameLeaseCommand::Claim { lease, names });
 
     let count = NameLeaseCommand::MAX_NAMES + 1;
     let most = NameLeaseCommand::MAX_NAMES;
     assert_eq!(refused, Err(NameLeaseError::TooMany { count, most }));
-    assert_eq!(log.agreed.name_leases().iter().count(), 0);
+    assert_eq!(log.cluster_state.name_leases().iter().count(), 0);
 }
 
 #[test]
@@ -209,7 +215,7 @@ fn number_of_held_names_is_bounded() {
     let names: Vec<NameClaim> =
         (0..NameLeases::CAPACITY).map(|number| wanted(&format!("n{number}"))).collect();
     for names in names.chunks(NameLeaseCommand::MAX_NAMES) {
-        log.act(ONE, NameLeaseCommand::Claim { lease, names: names.to_vec() }).unwrap();
+        log.execute(ONE, NameLeaseCommand::Claim { lease, names: names.to_vec() }).unwrap();
     }
     let token = log.held("n0").unwrap().token;
 
@@ -225,19 +231,19 @@ fn followers_get_the_changes_or_a_gap() {
     let mut log = Log::default();
     let lease = log.lease(ONE, "a");
     let token = log.claim(ONE, lease, "x").unwrap();
-    let known = log.agreed.revision();
+    let known = log.cluster_state.revision();
     log.release(ONE, "x", token);
     log.claim(ONE, lease, "y").unwrap();
     let changed = |log: &Log, known| {
-        let names = log.agreed.name_leases().changed_after(known);
+        let names = log.cluster_state.name_leases().changed_after(known);
         names.map(|names| names.map(Name::to_string).collect::<Vec<_>>())
     };
 
     assert_eq!(changed(&log, known), Some(vec!["y".to_owned(), "x".to_owned()]));
-    assert_eq!(changed(&log, log.agreed.revision()), Some(Vec::new()));
-    let bytes = wire::to_bytes(&log.agreed).unwrap();
+    assert_eq!(changed(&log, log.cluster_state.revision()), Some(Vec::new()));
+    let bytes = wire::to_bytes(&log.cluster_state).unwrap();
     let copy: ClusterState = wire::from_bytes(&bytes).unwrap();
-    assert_eq!(copy, log.agreed);
+    assert_eq!(copy, log.cluster_state);
 
     for _ in 0..NameLeases::MAX_RECENT_CHANGES {
         let token = log.claim(ONE, lease, "x").unwrap();
@@ -254,7 +260,7 @@ fn late_release_of_a_name_spares_the_next_claim() {
     let old = log.claim(ONE, lease, "x").unwrap();
 
     let names = vec![NameClaim { over: Some(old), ..wanted("x") }];
-    log.act(ONE, NameLeaseCommand::Claim { lease, names }).unwrap();
+    log.execute(ONE, NameLeaseCommand::Claim { lease, names }).unwrap();
     log.release(ONE, "x", old);
 
     assert_eq!(log.held("x").map(|held| held.token), Some(old + 1));
@@ -263,7 +269,7 @@ fn late_release_of_a_name_spares_the_next_claim() {
 /// Cluster state after a log.
 #[derive(Default)]
 struct Log {
-    agreed: ClusterState,
+    cluster_state: ClusterState,
 }
 
 impl Log {
@@ -273,36 +279,39 @@ impl Log {
         proposal: crate::cluster_state::Proposal,
     ) -> Result<ApplyResponse, ApplyError> {
         let entry = ProposalEntry::new(actor, Wall(7), proposal);
-        self.agreed.apply_its_parts(entry)
+        self.cluster_state.apply_checked(entry)
     }
 
-    fn seat(&mut self, actor: NodeId, act: Seat) -> u64 {
-        match self.entry(actor, act.into()) {
-            Ok(ApplyResponse::Coordination(Sat::Held { token })) => token,
+    fn lease_command(&mut self, actor: NodeId, command: LeaseCommand) -> u64 {
+        match self.entry(actor, command.into()) {
+            Ok(ApplyResponse::Coordination(LeaseResponse::Held { token })) => token,
             Ok(_) => 0,
             Err(denied) => panic!("{denied}"),
         }
     }
 
-    fn lease(&mut self, node: NodeId, life: &str) -> u64 {
-        let holder = LeaseHolder::session(node, name(life));
+    fn lease(&mut self, node: NodeId, incarnation: &str) -> u64 {
+        let holder = LeaseHolder::session(node, name(incarnation));
         let lock = LockKey::names(node);
         let permits = 1;
         let lease = LEASE;
         let wait = false;
-        self.seat(node, Seat::Acquire { lock, holder, permits, lease, wait })
+        self.lease_command(node, LeaseCommand::Acquire { lock, holder, permits, lease, wait })
     }
 
     fn expire(&mut self, node: NodeId, token: u64, renewed: u64) {
-        self.seat(OTHER, Seat::Expire { lock: LockKey::names(node), token, renewed });
+        self.lease_command(
+            OTHER,
+            LeaseCommand::Expire { lock: LockKey::names(node), token, renewed },
+        );
     }
 
-    fn act(
+    fn execute(
         &mut self,
         node: NodeId,
-        act: NameLeaseCommand,
+        command: NameLeaseCommand,
     ) -> Result<NameLeaseResponse, NameLeaseError> {
-        match self.entry(node, act.into()) {
+        match self.entry(node, command.into()) {
             Ok(ApplyResponse::Names(done)) => Ok(done),
             Err(ApplyError::Names(refused)) => Err(refused),
             other => panic!("{other:?}"),
@@ -311,16 +320,17 @@ impl Log {
 
     /// The token of a name, if it is granted.
     fn claim(&mut self, node: NodeId, lease: u64, text: &str) -> Result<u64, NameLeaseError> {
-        let done = self.act(node, NameLeaseCommand::Claim { lease, names: vec![wanted(text)] })?;
+        let done =
+            self.execute(node, NameLeaseCommand::Claim { lease, names: vec![wanted(text)] })?;
         let NameLeaseResponse::Claimed { index, refused } = done else { panic!("{done:?}") };
         refused.into_iter().next().map_or(Ok(index), |(_, refused)| Err(refused))
     }
 
     fn release(&mut self, node: NodeId, text: &str, token: u64) {
-        self.act(node, NameLeaseCommand::Release { names: vec![(name(text), token)] }).unwrap();
+        self.execute(node, NameLeaseCommand::Release { names: vec![(name(text), token)] }).unwrap();
     }
 
-    fn tell(
+    fn set_metadata(
         &mut self,
         text: &str,
         token: u64,
@@ -329,7 +339,7 @@ impl Log {
     ) -> Result<u64, NameLeaseError> {
         let name = name(text);
         let metadata = Metadata::from([("room".to_owned(), room.into())]);
-        let done = self.act(
+        let done = self.execute(
             ONE,
             NameLeaseCommand::SetMetadata { name, token, expected, revision: 0, metadata },
         )?;
@@ -338,7 +348,7 @@ impl Log {
     }
 
     fn held(&self, text: &str) -> Option<&NameLease> {
-        self.agreed.name_leases().get(&name(text))
+        self.cluster_state.name_leases().get(&name(text))
     }
 
     fn holder(&self, text: &str) -> Option<NodeId> {

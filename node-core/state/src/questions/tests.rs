@@ -32,17 +32,17 @@ fn first_answer_before_the_deadline_counts_for_every_seed() {
     let mut answered = 0;
     let mut late = 0;
     for seed in 0..500 {
-        let mut dice = ChaCha8Rng::seed_from_u64(seed);
-        let mut throw = |end: u64| dice.next_u64() % end;
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let mut draw = |end: u64| rng.next_u64() % end;
         let mut log = Log::default();
         let question = log.ask(plan());
         let mut first = None;
         for _ in 0..8 {
-            log.clock += throw(400) * MS;
+            log.clock += draw(400) * MS;
             let is_late = log.clock >= 1_000 * MS;
-            let by = [KITCHEN, ATTIC][usize::try_from(throw(2)).unwrap()];
-            let answer = ["true", "false"][usize::try_from(throw(2)).unwrap()];
-            let done = if throw(3) > 0 {
+            let by = [KITCHEN, ATTIC][usize::try_from(draw(2)).unwrap()];
+            let answer = ["true", "false"][usize::try_from(draw(2)).unwrap()];
+            let done = if draw(3) > 0 {
                 let done = log.apply(by, QuestionCommand::Expire { question });
                 assert_eq!(done.is_ok(), first.is_none() && is_late, "seed {seed}");
                 done.map(|_| QuestionEnd::Expired)
@@ -170,10 +170,10 @@ struct Log {
 }
 
 impl Log {
-    fn apply(&mut self, by: NodeId, act: QuestionCommand) -> ApplyResult {
-        self.value.apply_its_parts(ProposalEntry {
+    fn apply(&mut self, by: NodeId, command: QuestionCommand) -> ApplyResult {
+        self.value.apply_checked(ProposalEntry {
             clock: self.clock,
-            ..ProposalEntry::new(by, Wall(self.clock / MS), act)
+            ..ProposalEntry::new(by, Wall(self.clock / MS), command)
         })
     }
 
@@ -182,8 +182,8 @@ impl Log {
     }
 
     fn ask_keyed(&mut self) -> u64 {
-        let act = QuestionCommand::Ask(Box::new(plan()));
-        let entry = ProposalEntry::new(ASKER, Wall(7), act);
+        let command = QuestionCommand::Ask(Box::new(plan()));
+        let entry = ProposalEntry::new(ASKER, Wall(7), command);
         let key = IdempotencyKey::new("deploy").unwrap();
         let key = RequestKey::new(key, ASKER, None, &entry.proposal);
         id(self.value.apply(ProposalEntry { clock: self.clock, key: Some(key), ..entry }))

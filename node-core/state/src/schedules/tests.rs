@@ -235,12 +235,12 @@ struct Log {
 impl Log {
     fn with(overlap: OverlapRule) -> Self {
         let mut value = ClusterState::default();
-        value.apply_its_parts(ProposalEntry::new(OWNER, Wall(10), add(overlap))).unwrap();
+        value.apply_checked(ProposalEntry::new(OWNER, Wall(10), add(overlap))).unwrap();
         Self { value }
     }
 
-    fn apply(&mut self, act: impl Into<Proposal>) -> ApplyResult {
-        self.value.apply_its_parts(ProposalEntry::new(STEWARD, Wall(60), act))
+    fn apply(&mut self, command: impl Into<Proposal>) -> ApplyResult {
+        self.value.apply_checked(ProposalEntry::new(STEWARD, Wall(60), command))
     }
 
     fn run(&mut self, planned: u64) -> ApplyResult {
@@ -248,9 +248,9 @@ impl Log {
         self.apply(ScheduleCommand::Run { name: name(), after, planned: Wall(planned) })
     }
 
-    fn apply_at(&mut self, clock: u64, act: TaskCommand) {
-        let entry = ProposalEntry { clock, ..ProposalEntry::new(STEWARD, Wall(60), act) };
-        self.value.apply_its_parts(entry).unwrap();
+    fn apply_at(&mut self, clock: u64, command: TaskCommand) {
+        let entry = ProposalEntry { clock, ..ProposalEntry::new(STEWARD, Wall(60), command) };
+        self.value.apply_checked(entry).unwrap();
     }
 
     /// Runs a round of the steward in which only `node` is up; returns `true` if it gets a task.

@@ -30,18 +30,18 @@ const MS: u64 = 1_000_000;
 #[derive(Clone, Default)]
 struct Log {
     value: Sessions,
-    facts: Vec<EventKind>,
+    events: Vec<EventKind>,
     revision: u64,
     clock: u64,
 }
 
 impl Log {
-    fn apply(&mut self, actor: NodeId, act: SessionCommand) -> SessionResult {
+    fn apply(&mut self, actor: NodeId, command: SessionCommand) -> SessionResult {
         self.revision += 1;
         let revision = self.revision;
         let clock = self.clock;
         let mark = SessionContext { revision, actor, at: Wall(clock / MS), clock };
-        self.value.apply(mark, act, &mut self.facts)
+        self.value.apply(mark, command, &mut self.events)
     }
 
     fn start(&mut self, plan: SessionPlan) -> u64 {
@@ -54,26 +54,36 @@ impl Log {
     }
 
     /// Submits responses as the steward, in one entry.
-    fn hear(&mut self, session: u64, words: &[(&str, Value)]) -> SessionResult {
+    fn submit_responses(&mut self, session: u64, words: &[(&str, Value)]) -> SessionResult {
         let round = self.session(session).round;
-        let heard = words.iter().map(|(agent, word)| heard(agent, word)).collect();
-        self.apply(STEWARD, SessionCommand::Hear { session, round, heard })
+        let responses =
+            words.iter().map(|(agent, response)| response_of(agent, response)).collect();
+        self.apply(STEWARD, SessionCommand::Hear { session, round, heard: responses })
     }
 
     fn fail(&mut self, session: u64, agent: &str, failure: ParticipantFailure) -> SessionResult {
         let round = self.session(session).round;
-        let heard = vec![ParticipantResponse {
+        let responses = vec![ParticipantResponse {
             agent: name(agent),
             answer: ParticipantAnswer::Nothing(failure),
         }];
-        self.apply(STEWARD, SessionCommand::Hear { session, round, heard })
+        self.apply(STEWARD, SessionCommand::Hear { session, round, heard: responses })
     }
 
-    fn say(&mut self, node: NodeId, session: u64, agent: &str, word: &Value) -> SessionResult {
+    fn respond(
+        &mut self,
+        node: NodeId,
+        session: u64,
+        agent: &str,
+        response: &Value,
+    ) -> SessionResult {
         let agent = name(agent);
         let epoch = Epoch(1);
-        let word = word.to_string();
-        self.apply(node, SessionCommand::Answer { session, round: None, agent, epoch, word })
+        let response = response.to_string();
+        self.apply(
+            node,
+            SessionCommand::Answer { session, round: None, agent, epoch, word: response },
+        )
     }
 
     fn time(&mut self, session: u64) -> SessionResult {
@@ -100,13 +110,13 @@ fn name(text: &str) -> Name {
     Name::new(text).unwrap()
 }
 
-fn heard(agent: &str, word: &Value) -> ParticipantResponse {
+fn response_of(agent: &str, response: &Value) -> ParticipantResponse {
     let epoch = Epoch(1);
     let node = OTHER;
-    let word = word.to_string();
+    let response = response.to_string();
     ParticipantResponse {
         agent: name(agent),
-        answer: ParticipantAnswer::Word { epoch, node, word, seal: None },
+        answer: ParticipantAnswer::Word { epoch, node, word: response, seal: None },
     }
 }
 

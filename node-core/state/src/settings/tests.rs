@@ -25,10 +25,10 @@ struct Log {
 }
 
 impl Log {
-    fn add(&mut self, act: SettingsCommand) -> SettingsResult {
+    fn add(&mut self, command: SettingsCommand) -> SettingsResult {
         self.index += 1;
         let mark = ChangeOrigin { version: self.index, by: A, at: Wall(self.index * 1_000) };
-        self.settings.apply(mark, act)
+        self.settings.apply(mark, command)
     }
 
     fn set(&mut self, key: &str, value: &str) -> SettingsResult {

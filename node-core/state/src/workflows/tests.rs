@@ -154,7 +154,7 @@ fn workflow_is_withdrawn_by_its_starter_alone() {
     let other = ProposalEntry::new(NodeId([2; 32]), Wall(7), withdraw());
 
     let refused = ApplyError::Workflows(WorkflowError::NotStarter { name: name() });
-    assert_eq!(log.value.apply_its_parts(other), Err(refused));
+    assert_eq!(log.value.apply_checked(other), Err(refused));
     log.apply(withdraw()).unwrap();
 
     assert_eq!(log.phase(), WorkflowPhase::Failed);
@@ -175,7 +175,7 @@ fn one_node_leaves_room_for_the_workflows_of_others() {
     let full = ApplyError::Workflows(WorkflowError::OwnerFull { capacity });
     assert_eq!(log.apply(start(capacity)), Err(full));
     let other = ProposalEntry::new(NodeId([2; 32]), Wall(7), start(capacity));
-    assert!(log.value.apply_its_parts(other).is_ok());
+    assert!(log.value.apply_checked(other).is_ok());
 }
 
 /// The state after a log with one workflow.
@@ -192,9 +192,9 @@ impl Log {
         log
     }
 
-    fn apply(&mut self, act: impl Into<Proposal>) -> ApplyResult {
-        let entry = ProposalEntry::new(OWNER, Wall(7), act);
-        self.value.apply_its_parts(ProposalEntry { clock: self.clock, ..entry })
+    fn apply(&mut self, command: impl Into<Proposal>) -> ApplyResult {
+        let entry = ProposalEntry::new(OWNER, Wall(7), command);
+        self.value.apply_checked(ProposalEntry { clock: self.clock, ..entry })
     }
 
     fn assign(&mut self, task: u64) {

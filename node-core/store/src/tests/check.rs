@@ -11,7 +11,7 @@ async fn intact_events_have_no_faults() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, vec![event(A, 1, 1, started()), event(A, 2, 2, report("a.b"))]).await;
-    store.said(1).await;
+    store.notifications(1).await;
 
     let check = store.store.check_events().await.unwrap();
 
@@ -32,13 +32,13 @@ async fn every_kind_of_damage_is_named() {
     ] {
         let folder = Folder::new();
         let (mut store, _) = open(&folder.database()).await;
-        let told = vec![
+        let events = vec![
             event(A, 1, 1, report("a.b")),
             event(A, 2, 2, report("a.c")),
             event(A, 3, 3, report("a.b")),
         ];
-        store.append(1, told).await;
-        store.said(1).await;
+        store.append(1, events).await;
+        store.notifications(1).await;
         edit_beside(&folder, damage).await;
 
         let check = store.store.check_events().await.unwrap();

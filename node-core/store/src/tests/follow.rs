@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use covey_core::outbox::Expiry;
 use covey_types::{NodeId, Wall};
 
-use super::{A, B, Folder, Told, event, open, started};
+use super::{A, B, Folder, TestStore, event, open, started};
 use crate::{Edge, EventGap, FollowPosition, StoreEvent};
 
 #[tokio::test]
@@ -17,10 +17,10 @@ async fn follower_gets_each_event_once_while_more_arrive() {
 
     for round in 0..20_u64 {
         // Events of a late node have earlier stamps than those already followed.
-        let told = (1..=7).map(|i| event(A, round * 7 + i, 1_000 + round, started()));
+        let events = (1..=7).map(|i| event(A, round * 7 + i, 1_000 + round, started()));
         let late = (1..=3).map(|i| event(B, round * 3 + i, 1 + round, started()));
-        store.append(round, told.chain(late).collect()).await;
-        store.said(1).await;
+        store.append(round, events.chain(late).collect()).await;
+        store.notifications(1).await;
         let followed = store.store.follow_events(&position, 8).await.unwrap();
         assert!(followed.gaps.is_empty());
         seen.extend(followed.events.iter().map(|event| (event.origin, event.seq)));
@@ -51,7 +51,7 @@ async fn dropped_events_are_reported_as_a_gap() {
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, (1..=9).map(|seq| event(A, seq, seq, started())).collect()).await;
     store.append(2, (1..=2).map(|seq| event(B, seq, seq, started())).collect()).await;
-    store.said(2).await;
+    store.notifications(2).await;
 
     drop_before(&mut store, 5).await;
 
@@ -70,10 +70,10 @@ async fn dropped_events_are_reported_as_a_gap() {
 async fn follower_wakes_when_events_are_written() {
     let folder = Folder::new();
     let (store, _) = open(&folder.database()).await;
-    let mut news = store.store.subscribe_events();
+    let mut changes = store.store.subscribe_events();
 
     store.append(1, vec![event(A, 1, 1, started())]).await;
-    news.changed().await.unwrap();
+    changes.changed().await.unwrap();
 
     let followed = store.store.follow_events(&FollowPosition::default(), 9).await.unwrap();
     assert_eq!(followed.events.len(), 1);
@@ -88,8 +88,8 @@ fn invalid_position_is_refused() {
     assert_eq!(position.to_string().parse(), Ok(position));
 }
 
-pub(super) async fn drop_before(store: &mut Told, wall: u64) {
+pub(super) async fn drop_before(store: &mut TestStore, wall: u64) {
     let expiry = Expiry { before: Wall(wall), bytes: u64::MAX, own: (A, u64::MAX) };
     store.store.drop_events(expiry).await;
-    assert!(matches!(store.said(1).await[..], [StoreEvent::Dropped { .. }]));
+    assert!(matches!(store.notifications(1).await[..], [StoreEvent::Dropped { .. }]));
 }

@@ -72,7 +72,7 @@ async fn with_an_event() -> Folder {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, vec![event(A, 1, 10, started())]).await;
-    store.said(1).await;
+    store.notifications(1).await;
     store.close().await;
     closed(&folder.database()).await;
     folder

@@ -8,8 +8,8 @@ use ed25519_dalek::SigningKey;
 
 use super::{
     A, B, Folder, SeqRange, SharedKey, SharedValue, Store, StoreError, StoreEvent, StoreRecord,
-    StoredState, Told, appended, closed, edit, event, mpsc, open, query::report, revoked, stamp,
-    started,
+    StoredState, TestStore, appended, closed, edit, event, mpsc, open, query::report, revoked,
+    stamp, started,
 };
 use crate::{Damage, QuarantineDatabaseError, StoreFault, quarantine_database};
 
@@ -21,7 +21,7 @@ const NOW: Wall = Wall(1_700_000_000_000);
 async fn empty_database_starts_from_the_recovery_file() {
     let folder = Folder::new();
     let before = filled(&folder).await;
-    spoil(&folder);
+    corrupt(&folder);
 
     let done = quarantine_database(&folder.database(), A, NOW).await.unwrap();
 
@@ -36,7 +36,7 @@ async fn empty_database_starts_from_the_recovery_file() {
     assert!((4..100).contains(&loaded.events_from), "{}", loaded.events_from);
     assert!(store.next_incarnation().await.unwrap() > before);
     store.append(1, vec![event(A, 1, 1, started())]).await;
-    assert_eq!(store.said(1).await, [appended(1)]);
+    assert_eq!(store.notifications(1).await, [appended(1)]);
     store.close().await;
 
     let (_store, again) = open(&folder.database()).await;
@@ -58,12 +58,12 @@ async fn intact_database_is_not_quarantined() {
 /// Lost counters are derived from the clock.
 #[tokio::test]
 async fn without_a_recovery_file_numbers_come_from_the_clock() {
-    for spoilt in [None, Some("garbage")] {
+    for corrupted in [None, Some("garbage")] {
         let folder = Folder::new();
         filled(&folder).await;
-        spoil(&folder);
+        corrupt(&folder);
         let recovery = folder.database().with_file_name("recovery");
-        match spoilt {
+        match corrupted {
             None => fs::remove_file(recovery).unwrap(),
             Some(garbage) => fs::write(recovery, garbage).unwrap(),
         }
@@ -83,7 +83,7 @@ async fn two_quarantined_databases_are_kept() {
     let folder = Folder::new();
     for time in 0..4 {
         filled(&folder).await;
-        spoil(&folder);
+        corrupt(&folder);
         quarantine_database(&folder.database(), A, Wall(NOW.0 + time)).await.unwrap();
     }
 
@@ -135,7 +135,7 @@ async fn truncated_log_counts_as_a_stale_database() {
     let (mut store, _) = open(&folder.database()).await;
     store.next_incarnation().await.unwrap();
     store.append(1, vec![event(A, 4, 4, started())]).await;
-    store.said(1).await;
+    store.notifications(1).await;
     let crashed = Folder::new();
     for file in ["covey.db", "covey.db-wal", "recovery"] {
         fs::copy(folder.0.path().join(file), crashed.0.path().join(file)).unwrap();
@@ -156,7 +156,7 @@ async fn log_truncated_within_an_incarnation_counts_as_a_stale_database() {
     let log = folder.0.path().join("covey.db-wal");
     let before = fs::metadata(&log).unwrap().len();
     store.append(1, vec![event(A, 4, 4, started())]).await;
-    store.said(1).await;
+    store.notifications(1).await;
     until_noted(&folder).await;
     let crashed = Folder::new();
     for file in ["covey.db", "covey.db-wal", "recovery"] {
@@ -182,7 +182,7 @@ async fn database_missing_own_events_that_peers_hold_stays_refused() {
     let Some(StoreFault::Damaged { reason }) = store.store.fault() else { panic!("sound") };
     assert!(reason.contains("number 5") && reason.contains("up to 3"), "{reason}");
     store.append(1, vec![event(A, 4, 4, started())]).await;
-    assert!(matches!(&store.said(1).await[0], StoreEvent::Failed { .. }));
+    assert!(matches!(&store.notifications(1).await[0], StoreEvent::Failed { .. }));
     store.close().await;
     closed(&folder.database()).await;
     assert!(matches!(refused(&folder).await, Damage::Older));
@@ -199,7 +199,7 @@ async fn altered_event_is_detected() {
     let (mut store, _) = open(&folder.database()).await;
     let many = 8 + EventStore::RECENT_CAPACITY as u64;
     store.append(1, (4..many).map(|seq| event(A, seq, seq, report("a.b"))).collect()).await;
-    store.said(1).await;
+    store.notifications(1).await;
     assert_eq!(store.store.fault_in_events().await, None);
     store.close().await;
     closed(&folder.database()).await;
@@ -228,9 +228,9 @@ async fn bit_flipped_or_truncated_database_is_refused_or_intact() {
     let mut found = 0;
 
     for place in (0..bytes.len()).step_by(1_021) {
-        let mut spoilt = bytes.clone();
-        spoilt[place] ^= 0x10;
-        let copy = copy_of(&folder, &spoilt);
+        let mut corrupted = bytes.clone();
+        corrupted[place] ^= 0x10;
+        let copy = copy_of(&folder, &corrupted);
         match Store::open(&copy.database(), A, mpsc::channel(1).0).await {
             Ok((_, loaded)) => {
                 assert_eq!(loaded.profile, whole.profile, "byte {place}");
@@ -259,7 +259,7 @@ async fn damage_found_while_reading_ends_all_writing() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, (1..2_000).map(|seq| event(A, seq, seq, report("a.b"))).collect()).await;
-    store.said(1).await;
+    store.notifications(1).await;
     store.close().await;
     closed(&folder.database()).await;
     let (mut store, _) = open(&folder.database()).await;
@@ -273,8 +273,8 @@ async fn damage_found_while_reading_ends_all_writing() {
     until_damaged(&store).await;
     store.append(2, vec![event(A, 2_000, 1, started())]).await;
 
-    let said = store.said(1).await;
-    let StoreEvent::Failed { reason, .. } = &said[0] else { panic!("{said:?}") };
+    let notified = store.notifications(1).await;
+    let StoreEvent::Failed { reason, .. } = &notified[0] else { panic!("{notified:?}") };
     assert!(reason.contains("damaged"), "{reason}");
 }
 
@@ -291,7 +291,7 @@ async fn until_noted(folder: &Folder) {
     panic!("it is not noted");
 }
 
-async fn until_damaged(store: &Told) {
+async fn until_damaged(store: &TestStore) {
     for _ in 0..1_000 {
         if matches!(store.store.fault(), Some(StoreFault::Damaged { .. })) {
             return;
@@ -310,7 +310,7 @@ async fn filled(folder: &Folder) -> covey_types::Incarnation {
     records.extend((next..next + 3).map(|seq| event(A, seq, seq, started())));
     store.save_addresses(vec![(B, vec!["/ip4/10.0.0.2/tcp/1".to_owned()], vec![])]).await;
     store.append(1, records).await;
-    assert_eq!(store.said(1).await, [appended(1)]);
+    assert_eq!(store.notifications(1).await, [appended(1)]);
     store.close().await;
     closed(&folder.database()).await;
     incarnation
@@ -338,7 +338,7 @@ fn spec() -> StoreRecord {
     StoreRecord::Shared { key, stamp: stamp(A, 8), value: SharedValue::Deleted }
 }
 
-fn spoil(folder: &Folder) {
+fn corrupt(folder: &Folder) {
     let mut bytes = fs::read(folder.database()).unwrap();
     bytes[4_096..].fill(0x5a);
     fs::write(folder.database(), bytes).unwrap();

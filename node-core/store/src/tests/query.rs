@@ -16,22 +16,22 @@ use crate::{EventOrder, Store, StoreEvent, StoreEventQuery};
 async fn events_of_any_shape_round_trip() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    let fact = |seq: u64| {
-        let EventKind::Reported(told) = report("shop.order") else { panic!("it was reported") };
+    let kind = |seq: u64| {
+        let EventKind::Reported(events) = report("shop.order") else { panic!("it was reported") };
         let correlation = (seq == 150).then(|| "o-7".to_owned());
-        EventKind::Reported(AppEvent { correlation, ..told })
+        EventKind::Reported(AppEvent { correlation, ..events })
     };
-    let told = |seq: u64| {
+    let events = |seq: u64| {
         let stamp = stamp(A, seq);
         let actor = (seq > 100).then_some(B);
-        Arc::new(EventRecord { origin: A, seq, stamp, actor, fact: fact(seq) })
+        Arc::new(EventRecord { origin: A, seq, stamp, actor, fact: kind(seq) })
     };
-    let told: Vec<Arc<EventRecord>> = (1..=300).map(told).collect();
+    let events: Vec<Arc<EventRecord>> = (1..=300).map(events).collect();
 
-    store.append(1, told.iter().cloned().map(StoreRecord::Event).collect()).await;
-    store.said(1).await;
+    store.append(1, events.iter().cloned().map(StoreRecord::Event).collect()).await;
+    store.notifications(1).await;
 
-    assert_eq!(store.store.load_events(A, 1, 300).await.unwrap(), told);
+    assert_eq!(store.store.load_events(A, 1, 300).await.unwrap(), events);
 }
 
 #[tokio::test]
@@ -41,7 +41,7 @@ async fn events_of_an_origin_load_in_order_up_to_a_gap() {
     let sequence = [3, 1, 2, 5].map(|seq| event(A, seq, seq, started()));
     store.append(1, sequence.to_vec()).await;
     store.append(2, vec![event(B, 1, 1, started())]).await;
-    store.said(2).await;
+    store.notifications(2).await;
 
     let seqs = |events: Vec<Arc<EventRecord>>| events.iter().map(|e| e.seq).collect::<Vec<_>>();
     assert_eq!(seqs(store.store.load_events(A, 1, 10).await.unwrap()), [1, 2, 3]);
@@ -95,7 +95,7 @@ async fn event_of_several_agents_is_found_by_each() {
     let started = EventKind::AgentStarted { name: name("greeter.2") };
     let both = started.repeated(&Repeats { times: 2, since: Wall(55), names });
     store.append(2, vec![event(B, 3, 60, both)]).await;
-    store.said(1).await;
+    store.notifications(1).await;
     let found = async |agent: &str| {
         let query =
             StoreEventQuery { agent: Some(name(agent)), limit: 9, ..StoreEventQuery::default() };
@@ -122,7 +122,7 @@ async fn pages_follow_each_other_while_events_arrive() {
         let page = store.store.query_events(&query).await.unwrap();
         seen.extend(page.events.iter().map(|event| event.stamp.wall.0));
         store.append(9, vec![event(A, 90 + seen.len() as u64, 999, started())]).await;
-        store.said(1).await;
+        store.notifications(1).await;
         let Some(next) = page.next else { break };
         assert_eq!(next.to_string().parse(), Ok(next));
         query.before = Some(next);
@@ -177,9 +177,9 @@ async fn type_prefix_finds_all_subtypes() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let types = ["shop.order", "shop.order.paid", "shop.orders", "shop.order-2", "shipping.done"];
-    let told = (1..).zip(types).map(|(seq, kind)| event(A, seq, seq, report(kind)));
-    store.append(1, told.chain([event(A, 6, 6, started())]).collect()).await;
-    store.said(1).await;
+    let events = (1..).zip(types).map(|(seq, kind)| event(A, seq, seq, report(kind)));
+    store.append(1, events.chain([event(A, 6, 6, started())]).collect()).await;
+    store.notifications(1).await;
     let found = async |kind: &str| {
         let kinds = [kind.to_owned()].into();
         seqs(&store.store, StoreEventQuery { kinds, limit: 10, ..StoreEventQuery::default() }).await
@@ -206,13 +206,13 @@ async fn queries_by_correlation_and_parent_find_their_events() {
         })
     };
     let first = Some(EventId { origin: A, seq: 1 });
-    let told = vec![
+    let events = vec![
         event(A, 1, 1, belongs("one", None)),
         event(B, 1, 2, belongs("one", first)),
         event(A, 2, 3, belongs("two", first)),
     ];
-    store.append(1, told).await;
-    store.said(1).await;
+    store.append(1, events).await;
+    store.notifications(1).await;
 
     let query =
         StoreEventQuery { correlation: Some("one".into()), limit: 9, ..StoreEventQuery::default() };
@@ -227,9 +227,9 @@ async fn pages_in_both_orders_hold_each_event_of_one_stamp_once() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     // Two nodes, and a clock that gave one of them a stamp twice.
-    let told = (1..=5).flat_map(|seq| [event(A, seq, 7, started()), event(B, seq, 7, started())]);
-    store.append(1, told.collect()).await;
-    store.said(1).await;
+    let events = (1..=5).flat_map(|seq| [event(A, seq, 7, started()), event(B, seq, 7, started())]);
+    store.append(1, events.collect()).await;
+    store.notifications(1).await;
 
     for order in [EventOrder::Newest, EventOrder::Oldest] {
         let mut query = StoreEventQuery { order, limit: 3, ..StoreEventQuery::default() };
@@ -275,10 +275,10 @@ async fn events_continue_after_a_lost_range() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let lost = event(B, 33, 33, EventKind::EventsLost { from: 3, to: 32 });
-    let told = vec![event(B, 1, 1, started()), event(B, 2, 2, started()), lost];
-    store.append(1, told).await;
+    let records = vec![event(B, 1, 1, started()), event(B, 2, 2, started()), lost];
+    store.append(1, records).await;
     store.append(2, vec![event(B, 34, 34, started())]).await;
-    store.said(2).await;
+    store.notifications(2).await;
 
     for (from, found) in [(1, vec![1, 2, 33, 34]), (3, vec![33, 34]), (20, vec![33, 34])] {
         let events = store.store.load_events(B, from, 10).await.unwrap();
@@ -289,5 +289,5 @@ async fn events_continue_after_a_lost_range() {
     let own = (A, 0);
     store.store.drop_events(Expiry { own, before: Wall(3), bytes: u64::MAX }).await;
     let dropped = StoreEvent::Dropped { firsts: vec![(B, 33)], more: true };
-    assert_eq!(store.said(1).await, [dropped]);
+    assert_eq!(store.notifications(1).await, [dropped]);
 }

@@ -9,7 +9,7 @@ use covey_types::{
     event::{AppEvent, EventKind},
 };
 
-use super::{A, B, Folder, Told, event, follow::drop_before, open, query::report, started};
+use super::{A, B, Folder, TestStore, event, follow::drop_before, open, query::report, started};
 use crate::StoreEvent;
 
 #[tokio::test]
@@ -17,16 +17,16 @@ async fn expired_events_are_deleted_oldest_first() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     // The fourth of A was stamped by a clock that was behind.
-    let told =
+    let events =
         [1, 2, 9, 3, 10].into_iter().zip(1..).map(|(wall, seq)| event(A, seq, wall, started()));
-    store.append(1, told.chain([event(B, 1, 20, started())]).collect()).await;
-    store.said(1).await;
+    store.append(1, events.chain([event(B, 1, 20, started())]).collect()).await;
+    store.notifications(1).await;
 
     let expiry = Expiry { before: Wall(5), bytes: u64::MAX, own: (B, 0) };
     store.store.drop_events(expiry).await;
 
     let firsts = vec![(A, 3)];
-    assert_eq!(store.said(1).await, [StoreEvent::Dropped { firsts, more: true }]);
+    assert_eq!(store.notifications(1).await, [StoreEvent::Dropped { firsts, more: true }]);
     store.close().await;
     let (_store, loaded) = open(&folder.database()).await;
     let extents = [(A, SeqRange { first: 3, last: 5 }), (B, SeqRange::up_to(1))];
@@ -38,7 +38,7 @@ async fn numbers_are_not_reused_after_all_events_are_deleted() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, (1..=3).map(|seq| event(A, seq, seq, started())).collect()).await;
-    store.said(1).await;
+    store.notifications(1).await;
     drop_before(&mut store, 100).await;
     store.close().await;
 
@@ -53,7 +53,7 @@ async fn unreplicated_own_events_are_kept_regardless_of_size() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, (1..=9).map(|seq| event(A, seq, seq, started())).collect()).await;
-    store.said(1).await;
+    store.notifications(1).await;
 
     let dropped = shrink(&mut store, Expiry { before: Wall(99), bytes: 0, own: (A, 4) }).await;
 
@@ -67,10 +67,10 @@ async fn events_stay_within_the_size_limit_and_the_file_shrinks() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     for batch in 0..30_u64 {
-        let told = (1..=1_000).map(|i| event(A, batch * 1_000 + i, batch * 1_000 + i, large()));
-        store.append(batch, told.collect()).await;
+        let events = (1..=1_000).map(|i| event(A, batch * 1_000 + i, batch * 1_000 + i, large()));
+        store.append(batch, events.collect()).await;
     }
-    store.said(30).await;
+    store.notifications(30).await;
     assert!(store.store.event_statistics().await.unwrap().bytes > 2 * LIMIT);
 
     let expiry = Expiry { before: Wall(0), bytes: LIMIT, own: (A, u64::MAX) };
@@ -94,14 +94,14 @@ async fn growth_is_reported_once_until_retention_has_run() {
     let (mut store, _) = open(&folder.database()).await;
     let expiry = Expiry { before: Wall(0), bytes: 1 << 20, own: (A, 0) };
     store.store.drop_events(expiry).await;
-    store.said(1).await;
+    store.notifications(1).await;
 
     for seq in 1..=1_000 {
         store.append(seq, vec![event(A, seq, seq, large())]).await;
     }
 
-    let said = store.said(1_001).await;
-    assert_eq!(said.iter().filter(|said| **said == StoreEvent::Grown).count(), 1);
+    let notified = store.notifications(1_001).await;
+    assert_eq!(notified.iter().filter(|notified| **notified == StoreEvent::Grown).count(), 1);
 }
 
 #[tokio::test]
@@ -111,7 +111,7 @@ async fn events_that_are_gone_everywhere_leave_no_gap() {
     store.append(1, (1..=3).map(|seq| event(B, seq, seq, started())).collect()).await;
     let start = StoreRecord::EventsFrom { origin: B, first: 8 };
     store.append(2, vec![start, event(B, 8, 8, started())]).await;
-    store.said(2).await;
+    store.notifications(2).await;
 
     assert_eq!(store.store.check_events().await.unwrap().faults, Vec::<String>::new());
     store.close().await;
@@ -120,12 +120,12 @@ async fn events_that_are_gone_everywhere_leave_no_gap() {
 }
 
 /// Applies retention until nothing more expires, and returns the reported first numbers.
-async fn shrink(store: &mut Told, expiry: Expiry) -> Vec<(covey_types::NodeId, u64)> {
+async fn shrink(store: &mut TestStore, expiry: Expiry) -> Vec<(covey_types::NodeId, u64)> {
     let mut all = Vec::new();
     loop {
         store.store.drop_events(expiry).await;
-        for said in store.said(1).await {
-            match said {
+        for notified in store.notifications(1).await {
+            match notified {
                 StoreEvent::Dropped { firsts, more } => {
                     all.extend(firsts);
                     if !more {
@@ -136,7 +136,7 @@ async fn shrink(store: &mut Told, expiry: Expiry) -> Vec<(covey_types::NodeId, u
                 StoreEvent::Appended { .. }
                 | StoreEvent::Failed { .. }
                 | StoreEvent::Mended
-                | StoreEvent::Overrun => panic!("{said:?}"),
+                | StoreEvent::Overrun => panic!("{notified:?}"),
             }
         }
     }

@@ -6,7 +6,7 @@ use covey_core::message::SeqRange;
 use covey_types::Ticket;
 use tokio::sync::mpsc;
 
-use super::{A, Folder, Store, StoreEvent, Told, appended, event, open, started, writing};
+use super::{A, Folder, Store, StoreEvent, TestStore, appended, event, open, started, writing};
 use crate::sql::{self, ConnectOptions as _, Connection as _};
 
 /// Appends fail while another process locks the database. They are written in order and
@@ -15,25 +15,27 @@ use crate::sql::{self, ConnectOptions as _, Connection as _};
 async fn failed_write_is_retried_when_the_disk_recovers() {
     let folder = Folder::new();
     let options = writing(&folder.database()).busy_timeout(Duration::from_millis(10));
-    let (events, said) = mpsc::channel(16);
+    let (events, notified) = mpsc::channel(16);
     let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
-    let mut store = Told { store, said };
+    let mut store = TestStore { store, receiver: notified };
     let mut other = writing(&folder.database()).connect().await.unwrap();
     sql::raw_sql("BEGIN IMMEDIATE").execute(&mut other).await.unwrap();
 
     store.append(1, vec![event(A, 1, 1, started())]).await;
     store.append(2, vec![event(A, 2, 2, started())]).await;
-    for (ticket, said) in [1, 2].into_iter().zip(store.said(2).await) {
-        assert!(matches!(&said, StoreEvent::Failed { ticket: of, .. } if *of == Ticket(ticket)));
+    for (ticket, notified) in [1, 2].into_iter().zip(store.notifications(2).await) {
+        assert!(
+            matches!(&notified, StoreEvent::Failed { ticket: of, .. } if *of == Ticket(ticket))
+        );
     }
     assert!(store.store.fault().is_some());
     sql::raw_sql("ROLLBACK").execute(&mut other).await.unwrap();
     other.close().await.unwrap();
 
-    assert_eq!(store.said(3).await, [appended(1), appended(2), StoreEvent::Mended]);
+    assert_eq!(store.notifications(3).await, [appended(1), appended(2), StoreEvent::Mended]);
     assert!(store.store.fault().is_none());
     store.append(3, vec![event(A, 3, 3, started())]).await;
-    assert_eq!(store.said(1).await, [appended(3)]);
+    assert_eq!(store.notifications(1).await, [appended(3)]);
     store.close().await;
     let (_store, loaded) = open(&folder.database()).await;
     assert_eq!(loaded.event_extents.get(&A), Some(&SeqRange::up_to(3)));
@@ -45,21 +47,24 @@ async fn pending_writes_are_bounded() {
     const MOST: u64 = 200_000;
     let folder = Folder::new();
     let options = writing(&folder.database()).busy_timeout(Duration::from_millis(10));
-    let (events, said) = mpsc::channel(16);
+    let (events, notified) = mpsc::channel(16);
     let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
-    let mut store = Told { store, said };
+    let mut store = TestStore { store, receiver: notified };
     let mut other = writing(&folder.database()).connect().await.unwrap();
     sql::raw_sql("BEGIN IMMEDIATE").execute(&mut other).await.unwrap();
 
     store.append(1, (1..=MOST).map(|seq| event(A, seq, seq, started())).collect()).await;
-    assert!(matches!(store.said(1).await[..], [StoreEvent::Failed { .. }]));
+    assert!(matches!(store.notifications(1).await[..], [StoreEvent::Failed { .. }]));
     store.append(2, vec![event(A, MOST + 1, 1, started())]).await;
 
-    let said = store.said(2).await;
-    assert!(matches!(said[..], [StoreEvent::Failed { .. }, StoreEvent::Overrun]), "{said:?}");
+    let notified = store.notifications(2).await;
+    assert!(
+        matches!(notified[..], [StoreEvent::Failed { .. }, StoreEvent::Overrun]),
+        "{notified:?}"
+    );
     sql::raw_sql("ROLLBACK").execute(&mut other).await.unwrap();
     other.close().await.unwrap();
-    assert_eq!(store.said(3).await, [appended(1), appended(2), StoreEvent::Mended]);
+    assert_eq!(store.notifications(3).await, [appended(1), appended(2), StoreEvent::Mended]);
     store.close().await;
     let (_store, loaded) = open(&folder.database()).await;
     assert_eq!(loaded.event_extents.get(&A), Some(&SeqRange::up_to(MOST + 1)));

@@ -33,7 +33,7 @@ use crate::{
     error::BenchError,
     figure::Report,
     machine::float,
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::{PATIENCE, until},
     worker::{embed, name},
 };
@@ -65,7 +65,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         report.median(format!("spread_{kind}").leak(), "ratio", &spreads);
     }
     let site = Site::new()?;
-    let node = embed(site.data("steward", Company::Keyed)?).await?;
+    let node = embed(site.data("steward", Discovery::Keyed)?).await?;
     for number in 0..WORKERS {
         let takes = if number == 0 { SLOW } else { FAST };
         start(&node, name("worker", number)?, &site, takes).await?;
@@ -93,14 +93,14 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
 fn decide(kind: StrategyKind) -> f64 {
     let mut pool = pool(kind, AGENTS);
     let mut chance = RandomSource::new(1);
-    let mut going = VecDeque::<Name>::with_capacity(501);
+    let mut in_flight = VecDeque::<Name>::with_capacity(501);
     let begun = Instant::now();
     for _ in 0..CHOICES {
         if let Ok(agent) = pool.choose(&mut chance) {
-            going.push_back(agent);
+            in_flight.push_back(agent);
         }
-        if going.len() > 500
-            && let Some(agent) = going.pop_front()
+        if in_flight.len() > 500
+            && let Some(agent) = in_flight.pop_front()
         {
             pool.on_task_end(&agent);
         }

@@ -23,7 +23,7 @@ use crate::{
     figure::{Report, median},
     machine::float,
     node::{Node, Place},
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::{PATIENCE, until},
     worker::{embed, name},
 };
@@ -40,8 +40,8 @@ const SLEEP: &str = r#"{"ms":100}"#;
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("caller", Company::Keyed)?).await?;
-    let mut other = Node::new(&site, "other", Company::Keyed, Place::Here)?;
+    let node = embed(site.data("caller", Discovery::Keyed)?).await?;
+    let mut other = Node::new(&site, "other", Discovery::Keyed, Place::Here)?;
     other.start().await?;
     together(&node, 2).await?;
     let there = other.id().parse().ok();
@@ -68,7 +68,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let local = self::rates(&node, &near, LOCAL_CALLERS).await?;
     report.median("local_rate", "1/s", &local);
     report.median("beside_slow", "ratio", &isolation::ratios(&node, &near, &slow).await?);
-    let mut third = Node::new(&site, "third", Company::Keyed, Place::Here)?;
+    let mut third = Node::new(&site, "third", Discovery::Keyed, Place::Here)?;
     third.start().await?;
     together(&node, 3).await?;
     let nodes = [Some(node.id()), there, third.id().parse().ok()];

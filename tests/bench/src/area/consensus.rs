@@ -19,7 +19,7 @@ use crate::{
     figure::Report,
     machine::{float, ms},
     node::{Node, Place as Where},
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::{PATIENCE, until},
     worker::{Worker, embed},
 };
@@ -39,14 +39,14 @@ const LEASE: Duration = Duration::from_mins(2);
 const LOSSES: usize = 10;
 
 /// Operation of a caller, with its number.
-type Deed = fn(Primitives, usize) -> BoxFuture<'static, Result<(), BenchError>>;
+type Operation = fn(Primitives, usize) -> BoxFuture<'static, Result<(), BenchError>>;
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("leads", Company::Keyed)?).await?;
+    let node = embed(site.data("leads", Discovery::Keyed)?).await?;
     let workers = [
-        Worker::start(&site.data("votes", Company::Keyed)?).await?,
-        Worker::start(&site.data("votes_too", Company::Keyed)?).await?,
+        Worker::start(&site.data("votes", Discovery::Keyed)?).await?,
+        Worker::start(&site.data("votes_too", Discovery::Keyed)?).await?,
     ];
     together(&node, 3).await?;
     let group = node.primitives();
@@ -65,15 +65,15 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
 
 pub(super) fn leads(group: &Primitives) -> Result<(), String> {
     let view = group.view().group.ok_or("there is no group")?;
-    let stands = view.role == RaftRole::Leader && voters(&view) == 3;
-    stands.then_some(()).ok_or_else(|| format!("{view:?}"))
+    let is_leader = view.role == RaftRole::Leader && voters(&view) == 3;
+    is_leader.then_some(()).ok_or_else(|| format!("{view:?}"))
 }
 
 async fn rate(
     report: &mut Report,
     group: &Primitives,
     (name, callers, each): Load,
-    deed: Deed,
+    operation: Operation,
 ) -> Result<(), BenchError> {
     let mut rates = Vec::new();
     for run in 0..=RUNS {
@@ -83,7 +83,7 @@ async fn rate(
             let group = group.clone();
             made.spawn(async move {
                 for number in 0..each {
-                    deed(group.clone(), caller * each + number).await?;
+                    operation(group.clone(), caller * each + number).await?;
                 }
                 Ok::<(), BenchError>(())
             });
@@ -101,8 +101,9 @@ async fn rate(
 fn put(group: Primitives, number: usize) -> BoxFuture<'static, Result<(), BenchError>> {
     Box::pin(async move {
         let value = format!("{number:0VALUE_LEN$}");
-        let act = CoordinationCommand::Write { variable: variable(number)?, value, expected: None };
-        let done = group.propose(act, None).await;
+        let command =
+            CoordinationCommand::Write { variable: variable(number)?, value, expected: None };
+        let done = group.propose(command, None).await;
         done.map(drop).map_err(|error| refused("variable.set", &error))
     })
 }
@@ -120,18 +121,18 @@ fn variable(number: usize) -> Result<Name, BenchError> {
 
 /// Time from a release until the next waiter holds the lock, a hundred times.
 async fn hand_over(report: &mut Report, group: &Primitives) -> Result<(), BenchError> {
-    let door = LockKey::lock(name("door")?);
-    let mut token = acquire(group, &door, "first").await?;
+    let lock_key = LockKey::lock(name("door")?);
+    let mut token = acquire(group, &lock_key, "first").await?;
     let mut waiting = JoinSet::new();
     for number in 0..WAITERS {
         let asker = group.clone();
-        let lock = door.clone();
+        let lock = lock_key.clone();
         waiting.spawn(async move {
             let token = acquire(&asker, &lock, &format!("w-{number}")).await?;
             Ok::<_, BenchError>((token, Instant::now()))
         });
         until("it stands in line", PATIENCE, async || {
-            let read = group.lock_state(&door, Freshness::Stale).await;
+            let read = group.lock_state(&lock_key, Freshness::Stale).await;
             let line =
                 read.map_err(|error| error.to_string())?.0.map_or(0, |lock| lock.queue.len());
             if line > number { Ok(()) } else { Err(format!("{line} do")) }
@@ -141,7 +142,7 @@ async fn hand_over(report: &mut Report, group: &Primitives) -> Result<(), BenchE
     let mut times = Vec::new();
     for _ in 0..WAITERS {
         let begun = Instant::now();
-        let release = CoordinationCommand::Release { lock: door.clone(), token };
+        let release = CoordinationCommand::Release { lock: lock_key.clone(), token };
         group.propose(release, None).await.map_err(|error| refused("lease.release", &error))?;
         let next = waiting.join_next().await.ok_or_else(|| refused("lock", &"nobody waits"))?;
         let (held, at) = next.map_err(|error| refused("lock", &error))??;
@@ -169,13 +170,13 @@ async fn failover(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
     let mut nodes = Vec::new();
     for name in ["one", "two", "three"] {
-        let mut node = Node::new(&site, name, Company::Keyed, Where::Here)?;
+        let mut node = Node::new(&site, name, Discovery::Keyed, Where::Here)?;
         node.start().await?;
         nodes.push(node);
     }
     let mut times = Vec::new();
     for loss in 0..=LOSSES {
-        let led = until("three vote, and one leads", PATIENCE, async || led(&nodes).await);
+        let led = until("three vote, and one leads", PATIENCE, async || find_leader(&nodes).await);
         let mut lost = nodes.remove(led.await?);
         lost.kill()?;
         let begun = Instant::now();
@@ -194,7 +195,7 @@ async fn failover(report: &mut Report) -> Result<(), BenchError> {
 }
 
 /// Index of the leader, once all nodes report the same leader and three voters.
-pub(super) async fn led(nodes: &[Node]) -> Result<usize, String> {
+pub(super) async fn find_leader(nodes: &[Node]) -> Result<usize, String> {
     let groups = try_join_all(nodes.iter().map(async |node| {
         let view = node.ask("coordination.get", &json!({})).await;
         let view = view.map_err(|error| error.to_string())?;
@@ -204,9 +205,9 @@ pub(super) async fn led(nodes: &[Node]) -> Result<usize, String> {
     }));
     let groups = groups.await?;
     let leader = groups.first().and_then(|group| group.leader);
-    let agreed = groups.iter().all(|group| group.leader == leader && voters(group) == 3);
+    let same_leader = groups.iter().all(|group| group.leader == leader && voters(group) == 3);
     let place = nodes.iter().position(|node| leader.is_some_and(|id| id.to_string() == node.id()));
-    place.filter(|_| agreed).ok_or_else(|| format!("{groups:?}"))
+    place.filter(|_| same_leader).ok_or_else(|| format!("{groups:?}"))
 }
 
 fn voters(group: &GroupView) -> usize {

@@ -27,7 +27,7 @@ use crate::{
     error::BenchError,
     figure::Report,
     machine::float,
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::{PATIENCE, until},
     worker::{Worker, embed},
 };
@@ -54,10 +54,10 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         alone(report, kind, name)?;
     }
     let site = Site::new()?;
-    let node = embed(site.data("leads", Company::Keyed)?).await?;
+    let node = embed(site.data("leads", Discovery::Keyed)?).await?;
     let workers = [
-        Worker::start(&site.data("votes", Company::Keyed)?).await?,
-        Worker::start(&site.data("votes_too", Company::Keyed)?).await?,
+        Worker::start(&site.data("votes", Discovery::Keyed)?).await?,
+        Worker::start(&site.data("votes_too", Discovery::Keyed)?).await?,
     ];
     together(&node, 3).await?;
     let group = node.primitives();
@@ -65,7 +65,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let market = node.market();
     for bidder in 0..BIDDERS {
         let issue = ledger::LedgerCommand::Issue { to: account(bidder)?, amount: credits(FUNDS)? };
-        agree(&market, issue).await?;
+        commit(&market, issue).await?;
     }
     for (kind, name, _) in KINDS {
         durable(report, &market, kind, name, auction::AuctionCommand::MAX_OFFERS).await?;
@@ -87,17 +87,17 @@ async fn durable(
     let mut rates = Vec::new();
     for run in 0..=RUNS {
         let begun = Instant::now();
-        let mut flying = JoinSet::new();
+        let mut in_flight = JoinSet::new();
         for _ in 0..IN_FLIGHT {
             let market = market.clone();
-            flying.spawn(async move {
+            in_flight.spawn(async move {
                 for _ in 0..EACH {
                     Box::pin(one(&market, kind, together)).await?;
                 }
                 Ok::<(), BenchError>(())
             });
         }
-        while let Some(done) = flying.join_next().await {
+        while let Some(done) = in_flight.join_next().await {
             done.map_err(|error| refused(kind, &error))??;
         }
         let rate = float(IN_FLIGHT * EACH) / begun.elapsed().as_secs_f64();
@@ -110,22 +110,24 @@ async fn durable(
 /// Runs one auction, from opening to payment.
 async fn one(market: &Market, kind: &str, together: usize) -> Result<(), BenchError> {
     let create = auction::AuctionCommand::Create { seller: Party::Owner, terms: terms(kind) };
-    let done = agree(market, create).await?;
+    let done = commit(market, create).await?;
     let EconomicsResponse::Auction(auction::AuctionResponse::Opened { auction }) = done else {
         return Err(refused("auction.create", &"it is not open"));
     };
     for offers in bids(kind, auction)?.chunks(together) {
-        agree(market, auction::AuctionCommand::Offer { auction, offers: offers.to_vec() }).await?;
+        commit(market, auction::AuctionCommand::Offer { auction, offers: offers.to_vec() }).await?;
     }
     let seller = Party::Owner;
     match kind {
         // The last bidder took the lot.
         "dutch" => {}
-        "english" => drop(agree(market, auction::AuctionCommand::Close { auction, seller }).await?),
+        "english" => {
+            drop(commit(market, auction::AuctionCommand::Close { auction, seller }).await?);
+        }
         _ => {
-            agree(market, auction::AuctionCommand::Close { auction, seller }).await?;
+            commit(market, auction::AuctionCommand::Close { auction, seller }).await?;
             for offers in reveals()?.chunks(together) {
-                agree(market, auction::AuctionCommand::Offer { auction, offers: offers.to_vec() })
+                commit(market, auction::AuctionCommand::Offer { auction, offers: offers.to_vec() })
                     .await?;
             }
             let phase = AuctionPhase::Revealing;
@@ -136,11 +138,11 @@ async fn one(market: &Market, kind: &str, together: usize) -> Result<(), BenchEr
     Ok(())
 }
 
-async fn agree(
+async fn commit(
     market: &Market,
-    act: impl Into<EconomicsCommand>,
+    command: impl Into<EconomicsCommand>,
 ) -> Result<EconomicsResponse, BenchError> {
-    market.propose(act, None).await.map_err(|error| refused("economics", &error))
+    market.propose(command, None).await.map_err(|error| refused("economics", &error))
 }
 
 /// Measures the rules and the ledger alone; commitments are computed before.
@@ -149,10 +151,10 @@ fn alone(report: &mut Report, kind: &'static str, name: &'static str) -> Result<
     for run in 0..=RUNS {
         let mut table = Table::new()?;
         let acts: Vec<_> =
-            (1..=ALONE).map(|auction| acts(kind, auction)).collect::<Result<_, _>>()?;
+            (1..=ALONE).map(|auction| commands(kind, auction)).collect::<Result<_, _>>()?;
         let begun = Instant::now();
-        for act in acts.into_iter().flatten() {
-            table.apply(act)?;
+        for command in acts.into_iter().flatten() {
+            table.apply(command)?;
         }
         let rate = float(usize::try_from(ALONE).unwrap_or(0)) / begun.elapsed().as_secs_f64();
         rates.extend((run > 0).then_some(rate));
@@ -162,19 +164,19 @@ fn alone(report: &mut Report, kind: &'static str, name: &'static str) -> Result<
 }
 
 /// Commands of one auction.
-fn acts(kind: &str, auction: u64) -> Result<Vec<auction::AuctionCommand>, BenchError> {
+fn commands(kind: &str, auction: u64) -> Result<Vec<auction::AuctionCommand>, BenchError> {
     let seller = Party::Owner;
     let create = auction::AuctionCommand::Create { seller: seller.clone(), terms: terms(kind) };
-    let mut acts =
+    let mut commands =
         vec![create, auction::AuctionCommand::Offer { auction, offers: bids(kind, auction)? }];
     if kind != "dutch" {
-        acts.push(auction::AuctionCommand::Close { auction, seller });
+        commands.push(auction::AuctionCommand::Close { auction, seller });
     }
     if !["dutch", "english"].contains(&kind) {
-        acts.push(auction::AuctionCommand::Offer { auction, offers: reveals()? });
-        acts.push(auction::AuctionCommand::Proceed { auction, phase: AuctionPhase::Revealing });
+        commands.push(auction::AuctionCommand::Offer { auction, offers: reveals()? });
+        commands.push(auction::AuctionCommand::Proceed { auction, phase: AuctionPhase::Revealing });
     }
-    Ok(acts)
+    Ok(commands)
 }
 
 /// Economics state machine without a Raft group.
@@ -195,10 +197,10 @@ impl Table {
         Ok(table)
     }
 
-    fn apply(&mut self, act: impl Into<EconomicsCommand>) -> Result<(), BenchError> {
+    fn apply(&mut self, command: impl Into<EconomicsCommand>) -> Result<(), BenchError> {
         self.number += 1;
-        let wished = ProposalOrigin { number: self.number, by: Self::OWNER, at: Wall(0), clock: 0 };
-        let done = self.value.apply(&wished, act.into(), &mut Vec::new());
+        let origin = ProposalOrigin { number: self.number, by: Self::OWNER, at: Wall(0), clock: 0 };
+        let done = self.value.apply(&origin, command.into(), &mut Vec::new());
         done.map(drop).map_err(|error| refused("economics", &error))
     }
 }

@@ -16,7 +16,7 @@ use crate::{
     error::BenchError,
     figure::Report as Figures,
     machine::{float, ms},
-    site::{Company, Site},
+    site::{Discovery, Site},
     worker::{Worker, embed},
 };
 
@@ -42,22 +42,22 @@ const FILLING: usize = 10;
 
 pub(super) async fn measure(report: &mut Figures) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("tells", Company::Keyed)?).await?;
+    let node = embed(site.data("tells", Discovery::Keyed)?).await?;
     let workers = [
-        Worker::start(&site.data("copies", Company::Keyed)?).await?,
-        Worker::start(&site.data("copies_too", Company::Keyed)?).await?,
+        Worker::start(&site.data("copies", Discovery::Keyed)?).await?,
+        Worker::start(&site.data("copies_too", Discovery::Keyed)?).await?,
     ];
     together(&node, 3).await?;
     let mut rates = Vec::new();
     for run in 0..=RUNS {
-        let rate = tell(&node, work(0, CALLERS, EACH, 1)?).await?;
+        let rate = report_events(&node, work(0, CALLERS, EACH, 1)?).await?;
         rates.extend((run > 0).then_some(rate));
         together(&node, 3).await?;
     }
     report.median("append_1", "1/s", &rates);
     rates.clear();
     for run in 0..=RUNS {
-        let rate = tell(&node, work(0, BATCH_CALLERS, BATCHES, BATCH)?).await?;
+        let rate = report_events(&node, work(0, BATCH_CALLERS, BATCHES, BATCH)?).await?;
         rates.extend((run > 0).then_some(rate));
         // The events of this run are replicated before the next.
         together(&node, 3).await?;
@@ -69,7 +69,10 @@ pub(super) async fn measure(report: &mut Figures) -> Result<(), BenchError> {
 }
 
 /// Reports the batches of each caller in sequence, and returns events per second.
-async fn tell(node: &NodeHandle, work: Vec<Vec<Vec<AppEvent>>>) -> Result<f64, BenchError> {
+async fn report_events(
+    node: &NodeHandle,
+    work: Vec<Vec<Vec<AppEvent>>>,
+) -> Result<f64, BenchError> {
     let events: usize = work.iter().flatten().map(Vec::len).sum();
     let begun = Instant::now();
     let mut told = JoinSet::new();
@@ -105,10 +108,10 @@ fn work(
 /// Measures a search for the newest hundred events of one type in a million.
 async fn search(report: &mut Figures) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("searched", Company::Alone)?).await?;
+    let node = embed(site.data("searched", Discovery::Alone)?).await?;
     let size = AppEvent::MAX_BATCH;
     for first in (0..MANY).step_by(FILLERS * FILLING * size) {
-        tell(&node, work(first, FILLERS, FILLING, size)?).await?;
+        report_events(&node, work(first, FILLERS, FILLING, size)?).await?;
     }
     let mut times = Vec::new();
     for search in 0..WARM_UP + SEARCHES {

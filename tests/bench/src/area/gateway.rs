@@ -33,7 +33,7 @@ use crate::{
     figure::Report,
     node::{Node, Place},
     peer::PeerServer,
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::{PATIENCE, until},
 };
 
@@ -79,7 +79,7 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
 }
 
 fn node(site: &Site, name: &str) -> Result<Node, BenchError> {
-    Node::new(site, name, Company::Keyed, Place::Here)
+    Node::new(site, name, Discovery::Keyed, Place::Here)
 }
 
 /// Runs `copies` replicas of the service on `home`, and returns its address at the gateway of

@@ -6,7 +6,7 @@ use std::{io::ErrorKind, process::Stdio, time::Instant};
 
 use tokio::process::Command;
 
-use super::{NO_PEERS, RUNS, cluster, consensus::led};
+use super::{NO_PEERS, RUNS, cluster, consensus::find_leader};
 use crate::{
     error::BenchError,
     figure::{Report, ratios},
@@ -25,7 +25,7 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
     let nodes = cluster(&site, &["one", "two", "three"]).await?;
     let Some(node) = nodes.first() else { return Ok(()) };
     // Until then, a job is on one disk alone.
-    until("three vote, and one leads", PATIENCE, async || led(&nodes).await).await?;
+    until("three vote, and one leads", PATIENCE, async || find_leader(&nodes).await).await?;
     let mut times = Vec::new();
     for run in 0..=SINGLE {
         let begun = Instant::now();

@@ -11,7 +11,7 @@ use crate::{
     figure::Report,
     machine,
     node::{Node, Place},
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::{PATIENCE, until},
 };
 
@@ -40,7 +40,7 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
 async fn discover(lan: &std::sync::Arc<Lan>) -> Result<f64, BenchError> {
     let site = Site::new()?;
     let node = |name, host| {
-        Node::new(&site, name, Company::Multicast, Place::Host(std::sync::Arc::clone(lan), host))
+        Node::new(&site, name, Discovery::Multicast, Place::Host(std::sync::Arc::clone(lan), host))
     };
     let mut first = node("first", 1)?;
     let mut second = node("second", 2)?;
@@ -57,7 +57,7 @@ async fn discover(lan: &std::sync::Arc<Lan>) -> Result<f64, BenchError> {
 /// Time from the acceptance until both nodes report both as alive.
 async fn become_member() -> Result<f64, BenchError> {
     let site = Site::new()?;
-    let node = |name| Node::new(&site, name, Company::Asking, Place::Here);
+    let node = |name| Node::new(&site, name, Discovery::Asking, Place::Here);
     let mut host = node("host")?;
     let mut joiner = node("joiner")?;
     host.start().await?;

@@ -17,7 +17,7 @@ use crate::{
     error::BenchError,
     figure::Report,
     machine::{float, loopback_bytes, ms, resident_mib, shared_now},
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::{PATIENCE, until},
     worker::{Worker, claim, embed, give_up, names},
 };
@@ -44,10 +44,10 @@ const LOOKING: Duration = Duration::from_secs(1);
 
 pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("claims", Company::Keyed)?).await?;
+    let node = embed(site.data("claims", Discovery::Keyed)?).await?;
     let mut workers = [
-        Worker::start(&site.data("looks", Company::Keyed)?).await?,
-        Worker::start(&site.data("looks_too", Company::Keyed)?).await?,
+        Worker::start(&site.data("looks", Discovery::Keyed)?).await?,
+        Worker::start(&site.data("looks_too", Discovery::Keyed)?).await?,
     ];
     together(&node, 3).await?;
     let [first, _] = &mut workers;
@@ -203,7 +203,7 @@ async fn full(report: &mut Report) -> Result<(), BenchError> {
     let mut memory = Vec::new();
     for run in 0..=RUNS {
         let site = Site::new()?;
-        let mut worker = Worker::start(&site.data("full", Company::Alone)?).await?;
+        let mut worker = Worker::start(&site.data("full", Discovery::Alone)?).await?;
         tokio::time::sleep(SETTLE_BURST).await;
         let empty = resident_mib(worker.pid()?)?;
         let begun = shared_now();
@@ -224,13 +224,13 @@ async fn full(report: &mut Report) -> Result<(), BenchError> {
 /// Searches by one of a thousand values over a hundred thousand names, in pages of twenty.
 async fn searches(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("search", Company::Alone)?).await?;
+    let node = embed(site.data("search", Discovery::Alone)?).await?;
     for batch in names("name", MANY)?.chunks(1_000) {
-        let told = |(number, name): (usize, &Name)| {
+        let registration = |(number, name): (usize, &Name)| {
             let metadata = [("rack".to_owned(), number.to_string().into())];
             (name.clone(), metadata.into_iter().collect())
         };
-        let names = batch.iter().enumerate().map(told).collect();
+        let names = batch.iter().enumerate().map(registration).collect();
         node.command(node.id(), Command::Register { names }).await?;
     }
     let mut rates = Vec::new();
@@ -264,11 +264,11 @@ async fn newcomer(report: &mut Report, private: bool) -> Result<(), BenchError> 
     let mut missed = Vec::new();
     for run in 0..=RUNS {
         let site = Site::new()?;
-        let mut holder = Worker::start(&site.data("holds", Company::Keyed)?).await?;
+        let mut holder = Worker::start(&site.data("holds", Discovery::Keyed)?).await?;
         holder.order("claim", "name", MANY).await?;
         holder.answer().await?;
         // Pairing is measured separately: this node was a member before, without any names.
-        let data = site.data("joins", Company::Keyed)?;
+        let data = site.data("joins", Discovery::Keyed)?;
         let mut member = Worker::start(&data).await?;
         member.order("find", "name", 1).await?;
         member.answer().await?;

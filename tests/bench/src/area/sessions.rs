@@ -20,7 +20,7 @@ use crate::{
     error::BenchError,
     figure::{Report, median},
     machine::{float, ms},
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::{PATIENCE, until},
     worker::{Worker, embed, name},
 };
@@ -37,10 +37,10 @@ const LIMIT: Duration = Duration::from_secs(10);
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("begins", Company::Keyed)?).await?;
+    let node = embed(site.data("begins", Discovery::Keyed)?).await?;
     let workers = [
-        Worker::start(&site.data("votes", Company::Keyed)?).await?,
-        Worker::start(&site.data("votes_too", Company::Keyed)?).await?,
+        Worker::start(&site.data("votes", Discovery::Keyed)?).await?,
+        Worker::start(&site.data("votes_too", Discovery::Keyed)?).await?,
     ];
     together(&node, 3).await?;
     let views = node.view_now().await.map_err(|error| refused(&error.to_string()))?;

@@ -15,7 +15,7 @@ use crate::{
     machine,
     node::{Node, Place},
     script::{self, Wanted},
-    site::{Company, Site},
+    site::{Discovery, Site},
 };
 
 /// Time until a started node is at rest.
@@ -30,7 +30,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let mut nodes = Vec::new();
     for run in 0..=RUNS {
         let name = format!("n{run}");
-        let mut node = Node::new(&site, &name, Company::Alone, Place::Here)?;
+        let mut node = Node::new(&site, &name, Discovery::Alone, Place::Here)?;
         let begun = node.launch()?;
         let took = node.ready().await?.duration_since(begun);
         if run > 0 {

@@ -19,7 +19,7 @@ use crate::{
     figure::{Report, ratios},
     machine::ms,
     node::{Node, Place},
-    site::{Company, Site},
+    site::{Discovery, Site},
 };
 
 const SIZE: u64 = 1 << 30;
@@ -35,7 +35,7 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
     let mut nodes = Vec::new();
     for (name, host) in ["one", "two", "three", "four"].into_iter().zip(1..) {
         let place = Place::Host(Arc::clone(&lan), host);
-        let mut node = Node::new(&site, name, Company::KeyedMulticast, place)?;
+        let mut node = Node::new(&site, name, Discovery::KeyedMulticast, place)?;
         node.start().await?;
         nodes.push(node);
     }

@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Lan, builtin, pupil};
+use covey_cluster::{Lan, builtin, test_program};
 use futures::future::try_join_all;
 use rustix::process::Signal;
 use serde_json::json;
@@ -20,7 +20,7 @@ use crate::{
     figure::Report,
     machine::ms,
     node::{Node, Place},
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::{PATIENCE, until},
 };
 
@@ -53,7 +53,7 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
 
 async fn on_loopback(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let mut nodes = cluster(&site, |_| (Company::Keyed, Place::Here)).await?;
+    let mut nodes = cluster(&site, |_| (Discovery::Keyed, Place::Here)).await?;
     let mut both = Vec::new();
     let mut each = [Vec::new(), Vec::new()];
     for round in 0..=ROUNDS {
@@ -80,7 +80,7 @@ async fn on_loopback(report: &mut Report) -> Result<(), BenchError> {
 
 async fn on_cables(report: &mut Report, lan: &Arc<Lan>) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let place = |host| (Company::KeyedMulticast, Place::Host(Arc::clone(lan), host));
+    let place = |host| (Discovery::KeyedMulticast, Place::Host(Arc::clone(lan), host));
     let mut nodes = cluster(&site, place).await?;
     let mut cut = Vec::new();
     for round in 0..=RUNS {
@@ -94,17 +94,17 @@ async fn on_cables(report: &mut Report, lan: &Arc<Lan>) -> Result<(), BenchError
 /// Starts three nodes with the agents; `place` returns discovery and network of each host.
 async fn cluster(
     site: &Site,
-    place: impl Fn(u8) -> (Company, Place),
+    place: impl Fn(u8) -> (Discovery, Place),
 ) -> Result<Vec<Node>, BenchError> {
     let mut nodes = Vec::new();
     for (name, host) in ["a", "b", "c"].into_iter().zip(1..) {
-        let (company, place) = place(host);
-        let mut node = Node::new(site, name, company, place)?;
+        let (discovery, place) = place(host);
+        let mut node = Node::new(site, name, discovery, place)?;
         node.start().await?;
         nodes.push(node);
     }
     together(&nodes).await?;
-    for (node, spec) in nodes.iter().zip([builtin("echo", "echo"), pupil("pupil", &[])]) {
+    for (node, spec) in nodes.iter().zip([builtin("echo", "echo"), test_program("pupil", &[])]) {
         node.ask("agent.start", &json!({ "spec": spec, "pin": null })).await?;
     }
     Ok(nodes)

@@ -21,7 +21,7 @@ pub fn check_now<'a>(
 ) -> Result<BTreeMap<&'a Name, (usize, u64)>, Violation> {
     let mut holders = BTreeMap::new();
     for name in names {
-        let believe = |machine: usize| Some((machine, world.believes(machine, name)?));
+        let believe = |machine: usize| Some((machine, world.believed_token(machine, name)?));
         let all: Vec<(usize, u64)> = (0..world.machines().len()).filter_map(believe).collect();
         if let [_, _, ..] = all.as_slice() {
             let found = format!("{name} is held by {all:?} at {:?}", world.now());
@@ -38,21 +38,21 @@ pub fn check_now<'a>(
 ///
 /// The first node with a different report.
 pub fn check(world: &World) -> Result<(), Violation> {
-    let agreed: BTreeMap<&Name, (NodeId, Option<u64>)> = world
+    let granted: BTreeMap<&Name, (NodeId, Option<u64>)> = world
         .name_leases()
         .iter()
         .map(|(name, held)| (name, (held.node, Some(held.token))))
         .collect();
     for (machine, process) in world.live() {
-        let said: BTreeMap<&Name, (NodeId, Option<u64>)> = process
+        let reported: BTreeMap<&Name, (NodeId, Option<u64>)> = process
             .node
             .registry()
             .owners()
             .filter(|(_, owner)| owner.epoch == Epoch(0))
             .map(|(name, owner)| (name, (owner.node, owner.token)))
             .collect();
-        if said != agreed {
-            let found = format!("n{machine} says {said:?}, agreed is {agreed:?}");
+        if reported != granted {
+            let found = format!("n{machine} says {reported:?}, agreed is {granted:?}");
             return Err(Violation::new(NAME, found));
         }
     }

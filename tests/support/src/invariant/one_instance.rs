@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use covey_types::{Name, agent::AgentPhase};
 
-use crate::{host::Life, invariant::Violation, world::World};
+use crate::{host::InstanceState, invariant::Violation, world::World};
 
 const NAME: &str = "one copy";
 
@@ -45,13 +45,15 @@ pub fn check(world: &World) -> Result<(), Violation> {
 /// Machines with an instance of an agent. An instance that does not run counts twice, for it will
 /// end or start.
 fn truly(world: &World, name: &Name) -> Vec<usize> {
-    let lives = world.live().flat_map(|(index, process)| {
+    let instances = world.live().flat_map(|(index, process)| {
         process
             .host
-            .lives()
+            .instances()
             .filter(|(other, _, _)| *other == name)
-            .flat_map(move |(_, _, life)| vec![index; if life == Life::Running { 1 } else { 2 }])
+            .flat_map(move |(_, _, boot_count)| {
+                vec![index; if boot_count == InstanceState::Running { 1 } else { 2 }]
+            })
             .collect::<Vec<_>>()
     });
-    lives.collect()
+    instances.collect()
 }

@@ -29,10 +29,11 @@ pub fn check(world: &World) -> Result<(), Violation> {
             return Err(Violation::new(NAME, found));
         }
     }
-    for (name, (machine, life)) in world.oracle.undisputed() {
+    for (name, (machine, boot_count)) in world.oracle.undisputed() {
         let owner = routes.values().next().and_then(|routes| routes.get(name));
-        let lives = world.machine(machine).life == life && world.node(machine).is_some();
-        if lives && owner.map(|owner| owner.node) != Some(world.id(machine)) {
+        let instances =
+            world.machine(machine).boot_count == boot_count && world.node(machine).is_some();
+        if instances && owner.map(|owner| owner.node) != Some(world.id(machine)) {
             let found = format!("n{machine} alone holds {name}, which goes to {owner:?}");
             return Err(Violation::new(NAME, found));
         }

@@ -78,7 +78,7 @@ pub fn check<M: Model>(calls: &[Call<M::Op, M::Ret>]) -> Result<(), Unexplained>
         }
         let next = path.candidates(calls);
         if path.answered > longest.0 || longest.1.is_empty() {
-            longest = (path.answered, told(&path, calls, &next));
+            longest = (path.answered, describe(&path, calls, &next));
         }
         // Pushed in reverse: the call that ended first is tried first.
         for place in next.into_iter().rev() {
@@ -146,7 +146,7 @@ impl<M: Model> Path<M> {
     }
 }
 
-fn told<M: Model>(path: &Path<M>, calls: &[Call<M::Op, M::Ret>], next: &[usize]) -> String {
+fn describe<M: Model>(path: &Path<M>, calls: &[Call<M::Op, M::Ret>], next: &[usize]) -> String {
     let calls: Vec<_> = next.iter().filter_map(|place| calls.get(*place)).collect();
     format!("{calls:?} in {:?}", path.state)
 }

@@ -25,8 +25,8 @@ impl Model for Counter {
             CounterOp::Add(by) => state.wrapping_add(*by),
             CounterOp::Read => *state,
         };
-        let told = ret.map_or(after != *state, |value| *value == after);
-        told.then_some(after).into_iter().collect()
+        let matches_result = ret.map_or(after != *state, |value| *value == after);
+        matches_result.then_some(after).into_iter().collect()
     }
 
     fn are_equivalent(one: &CounterOp, other: &CounterOp) -> bool {

@@ -25,7 +25,7 @@ type Calls<O, R> = BTreeMap<String, Vec<Option<Call<O, R>>>>;
 
 /// Operation of an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Asked {
+pub enum Operation {
     /// Operation of a lock.
     Lock(LockOp),
     /// Operation of a counter.
@@ -36,7 +36,7 @@ pub enum Asked {
 
 /// Result of an operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Said {
+pub enum OpResult {
     /// Result from a lock.
     Lock(LockRet),
     /// Result from a counter.
@@ -49,36 +49,38 @@ pub enum Said {
 
 /// Reference to a pending call.
 #[derive(Clone, Debug)]
-pub struct Place {
+pub struct CallHandle {
     object: String,
     place: usize,
 }
 
 impl History {
     /// Records the start of a call.
-    pub fn begin(&mut self, at: u64, object: &str, asked: &Asked) -> Place {
-        match asked {
-            Asked::Lock(op) => begin(&mut self.locks, object, at, op),
-            Asked::Counter(op) => begin(&mut self.counters, object, at, op),
-            Asked::Variable(op) => begin(&mut self.variables, object, at, op),
+    pub fn begin(&mut self, at: u64, object: &str, operation: &Operation) -> CallHandle {
+        match operation {
+            Operation::Lock(op) => begin(&mut self.locks, object, at, op),
+            Operation::Counter(op) => begin(&mut self.counters, object, at, op),
+            Operation::Variable(op) => begin(&mut self.variables, object, at, op),
         }
     }
 
     /// Records the result of a call. A call with an unknown outcome stays pending.
-    pub fn end(&mut self, at: u64, place: &Place, asked: &Asked, said: Said) {
-        let count = if said == Said::Undone { &mut self.undone } else { &mut self.answered };
+    pub fn end(&mut self, at: u64, place: &CallHandle, operation: &Operation, said: OpResult) {
+        let count = if said == OpResult::Undone { &mut self.undone } else { &mut self.answered };
         *count += 1;
-        match (asked, said) {
-            (Asked::Lock(_), Said::Lock(ret)) => end(&mut self.locks, place, Some((at, ret))),
-            (Asked::Lock(_), _) => end(&mut self.locks, place, None),
-            (Asked::Counter(_), Said::Counter(ret)) => {
+        match (operation, said) {
+            (Operation::Lock(_), OpResult::Lock(ret)) => {
+                end(&mut self.locks, place, Some((at, ret)));
+            }
+            (Operation::Lock(_), _) => end(&mut self.locks, place, None),
+            (Operation::Counter(_), OpResult::Counter(ret)) => {
                 end(&mut self.counters, place, Some((at, ret)));
             }
-            (Asked::Counter(_), _) => end(&mut self.counters, place, None),
-            (Asked::Variable(_), Said::Variable(ret)) => {
+            (Operation::Counter(_), _) => end(&mut self.counters, place, None),
+            (Operation::Variable(_), OpResult::Variable(ret)) => {
                 end(&mut self.variables, place, Some((at, ret)));
             }
-            (Asked::Variable(_), _) => end(&mut self.variables, place, None),
+            (Operation::Variable(_), _) => end(&mut self.variables, place, None),
         }
     }
 
@@ -123,13 +125,13 @@ impl History {
     }
 }
 
-fn begin<O: Clone, R>(calls: &mut Calls<O, R>, object: &str, at: u64, op: &O) -> Place {
+fn begin<O: Clone, R>(calls: &mut Calls<O, R>, object: &str, at: u64, op: &O) -> CallHandle {
     let calls = calls.entry(object.to_owned()).or_default();
     calls.push(Some(Call::begun(op.clone(), at)));
-    Place { object: object.to_owned(), place: calls.len() - 1 }
+    CallHandle { object: object.to_owned(), place: calls.len() - 1 }
 }
 
-fn end<O, R>(calls: &mut Calls<O, R>, place: &Place, answer: Option<(u64, R)>) {
+fn end<O, R>(calls: &mut Calls<O, R>, place: &CallHandle, answer: Option<(u64, R)>) {
     let calls = calls.get_mut(&place.object);
     let Some(call) = calls.and_then(|calls| calls.get_mut(place.place)) else { return };
     match (answer, call) {

@@ -74,7 +74,7 @@ pub struct LockState {
     /// Greatest known token; later tokens are greater.
     floor: u64,
     /// Reason of the last step, if that was a call without a result.
-    owed: Option<Owed>,
+    obligation: Option<Obligation>,
 }
 
 /// Only valid continuation after a call without a result.
@@ -82,11 +82,11 @@ pub struct LockState {
 /// Such a call takes effect immediately before the result that needs it. Any earlier place yields the
 /// same results, and trying all of them takes time that doubles with each call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Owed {
+enum Obligation {
     /// A lease ended: the next result needs its end.
     Room,
     /// A client acquired the lock: the next result shows it as the holder.
-    Sight,
+    Observation,
     /// A holder acquired its own lock again: its lease ends.
     End,
 }
@@ -220,28 +220,28 @@ impl LockState {
 
 impl LockState {
     /// Returns the condition on the next result, after a call without a result.
-    fn owed_after(&self, op: &LockOp) -> Option<Owed> {
-        let LockOp::Acquire { holder, permits, .. } = op else { return Some(Owed::Room) };
+    fn owed_after(&self, op: &LockOp) -> Option<Obligation> {
+        let LockOp::Acquire { holder, permits, .. } = op else { return Some(Obligation::Room) };
         if self.holds.iter().any(|own| own.holder == *holder) {
-            return Some(Owed::End);
+            return Some(Obligation::End);
         }
         // Between the acquisitions of a semaphore, the order of the tokens matters.
-        (*permits == 1).then_some(Owed::Sight)
+        (*permits == 1).then_some(Obligation::Observation)
     }
 
     /// Returns `true` if `op` is a valid continuation, and leads to `after`.
     fn pays(&self, op: &LockOp, ret: Option<&LockRet>, after: &Self) -> bool {
         let is_end = matches!(op, LockOp::End { .. });
-        match (self.owed, ret) {
+        match (self.obligation, ret) {
             (None, _) => true,
-            (Some(Owed::End), _) => is_end,
-            (Some(Owed::Room), None) => true,
-            (Some(Owed::Room), Some(ret)) => {
+            (Some(Obligation::End), _) => is_end,
+            (Some(Obligation::Room), None) => true,
+            (Some(Obligation::Room), Some(ret)) => {
                 matches!(ret, LockRet::Fenced | LockRet::Was(None))
                     || after.holds.len() > self.holds.len()
             }
-            (Some(Owed::Sight), None) => false,
-            (Some(Owed::Sight), Some(ret)) => {
+            (Some(Obligation::Observation), None) => false,
+            (Some(Obligation::Observation), Some(ret)) => {
                 let is_acquire = matches!(op, LockOp::Acquire { .. });
                 matches!(ret, LockRet::Taken { .. }) || (*ret != LockRet::Fenced && !is_acquire)
             }
@@ -262,7 +262,7 @@ impl LockState {
                 state.show(*token, ret, |hold| (Some(hold), LockRet::NotHolder))
             }
             LockOp::End { of } => {
-                let is_owed = state.owed == Some(Owed::End);
+                let is_owed = state.obligation == Some(Obligation::End);
                 let ended =
                     state.holds.iter().find(|hold| hold.by == *of && (hold.is_seen || is_owed));
                 ended.map(|hold| state.with(hold, None)).into_iter().collect()
@@ -298,10 +298,10 @@ impl Model for Lock {
         if ret.is_none() && has_no_effect {
             return Vec::new();
         }
-        let owed = if ret.is_some() { None } else { state.owed_after(op) };
+        let obligation = if ret.is_some() { None } else { state.owed_after(op) };
         let after = state.after(call, op, ret).into_iter();
         let valid = after.filter(|after| state.pays(op, ret, after));
-        valid.map(|after| LockState { owed, ..after }).collect()
+        valid.map(|after| LockState { obligation, ..after }).collect()
     }
 
     fn are_equivalent(one: &LockOp, other: &LockOp) -> bool {

@@ -9,9 +9,9 @@ use covey_types::{
 };
 
 use crate::{
-    dice::micros,
     host::Begun,
-    world::{Start, World, data::DataStep, shell::Happening},
+    rng::micros,
+    world::{Start, World, data::DataStep, shell::SimEvent},
 };
 
 impl World {
@@ -19,7 +19,7 @@ impl World {
     const CHECKPOINT_INTERVAL: u64 = 1_000_000;
 
     pub(super) fn start_agent(&mut self, machine: usize, spec: &AgentSpec, epoch: Epoch) {
-        let life = self.machine(machine).life;
+        let boot_count = self.machine(machine).boot_count;
         let at = self.now();
         let name = spec.name.clone();
         if let Some(process) = &mut self.machine_mut(machine).process {
@@ -29,27 +29,29 @@ impl World {
             self.begin_data_instance(machine, &name, epoch);
         }
         self.starts.push(Start { at, machine, name: name.clone(), epoch });
-        let usual = self.dice.log_micros(1_000, 30_000);
+        let usual = self.rng.log_micros(1_000, 30_000);
         let delay = self.slow_starts.get(&name).map_or(usual, |slow| micros(*slow));
         if self.lacking.contains(&(machine, name.clone())) {
             let reason = ExitReason::CannotRun { error: "there is no such program".to_owned() };
-            self.after(delay, Happening::Ended { machine, life, name, epoch, reason });
+            self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
             return;
         }
-        self.after(delay, Happening::Started { machine, life, name: name.clone(), epoch });
+        self.after(delay, SimEvent::Started { machine, boot_count, name: name.clone(), epoch });
         if spec.keeps_state() {
             let delay = Self::CHECKPOINT_INTERVAL;
-            self.after(delay, Happening::Checkpoint { machine, life, name, epoch });
+            self.after(delay, SimEvent::Checkpoint { machine, boot_count, name, epoch });
         }
     }
 
     /// Completes the start of an agent.
-    pub(super) fn begun(&mut self, machine: usize, life: u64, name: Name, epoch: Epoch) {
-        let host = self.process_mut(machine, life).map(|process| &mut process.host);
+    pub(super) fn begun(&mut self, machine: usize, boot_count: u64, name: Name, epoch: Epoch) {
+        let host = self.process_mut(machine, boot_count).map(|process| &mut process.host);
         match host.map_or(Begun::Not, |host| host.started(&name, epoch)) {
             Begun::Not => {}
-            Begun::Warm => self.deliver(machine, life, Input::AgentWarm { name, epoch }),
-            Begun::Running => self.deliver(machine, life, Input::AgentStarted { name, epoch }),
+            Begun::Warm => self.deliver(machine, boot_count, Input::AgentWarm { name, epoch }),
+            Begun::Running => {
+                self.deliver(machine, boot_count, Input::AgentStarted { name, epoch });
+            }
         }
     }
 
@@ -73,18 +75,18 @@ impl World {
         epoch: Epoch,
         state: Option<AgentState>,
     ) {
-        let life = self.machine(machine).life;
+        let boot_count = self.machine(machine).boot_count;
         let given = state.is_some();
         let Some(process) = &mut self.machine_mut(machine).process else { return };
         if !process.host.give(&name, epoch, state) {
             return;
         }
-        let delay = self.dice.log_micros(500, 20_000);
-        if given && self.dice.chance(self.bad_states) {
+        let delay = self.rng.log_micros(500, 20_000);
+        if given && self.rng.chance(self.bad_states) {
             let reason = ExitReason::NotStarted { error: "it cannot read its state".to_owned() };
-            self.after(delay, Happening::Ended { machine, life, name, epoch, reason });
+            self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
         } else {
-            self.after(delay, Happening::Started { machine, life, name, epoch });
+            self.after(delay, SimEvent::Started { machine, boot_count, name, epoch });
         }
     }
 
@@ -93,32 +95,32 @@ impl World {
             self.move_data(machine, &name);
             return self.stop_agent(machine, name, epoch, Duration::from_secs(1));
         }
-        let life = self.machine(machine).life;
+        let boot_count = self.machine(machine).boot_count;
         let Some(process) = &mut self.machine_mut(machine).process else { return };
         let Some(nth) = process.host.suspend(&name, epoch) else { return };
         let slow = self.slow_calls.get(&name).copied().unwrap_or(Duration::from_millis(50));
-        let delay = self.dice.log_micros(500, micros(slow).max(500));
-        self.after(delay, Happening::Suspended { machine, life, name, epoch, nth });
+        let delay = self.rng.log_micros(500, micros(slow).max(500));
+        self.after(delay, SimEvent::Suspended { machine, boot_count, name, epoch, nth });
     }
 
     pub(super) fn suspended(
         &mut self,
         machine: usize,
-        life: u64,
+        boot_count: u64,
         name: Name,
         epoch: Epoch,
         nth: u64,
     ) {
-        let Some(process) = self.process_mut(machine, life) else { return };
+        let Some(process) = self.process_mut(machine, boot_count) else { return };
         let Some(state) = process.host.suspended(&name, epoch, nth) else { return };
-        let fails = self.dice.chance(self.bad_states);
+        let fails = self.rng.chance(self.bad_states);
         let result = if fails { Err("it gave none".to_owned()) } else { Ok(state) };
-        self.deliver(machine, life, Input::AgentSuspended { name, epoch, result });
+        self.deliver(machine, boot_count, Input::AgentSuspended { name, epoch, result });
     }
 
-    pub(super) fn checkpoint(&mut self, machine: usize, life: u64, name: Name, epoch: Epoch) {
-        let Some(process) = self.process_mut(machine, life) else { return };
-        if !process.host.lives().any(|(other, at, _)| *other == name && at == epoch) {
+    pub(super) fn checkpoint(&mut self, machine: usize, boot_count: u64, name: Name, epoch: Epoch) {
+        let Some(process) = self.process_mut(machine, boot_count) else { return };
+        if !process.host.instances().any(|(other, at, _)| *other == name && at == epoch) {
             return;
         }
         let state = process.host.snapshot(&name, epoch);
@@ -126,25 +128,25 @@ impl World {
             self.check_data(machine, &name);
         } else if let Some(state) = state {
             let name = name.clone();
-            self.deliver(machine, life, Input::AgentSnapshot { name, epoch, state });
+            self.deliver(machine, boot_count, Input::AgentSnapshot { name, epoch, state });
         }
         let delay = Self::CHECKPOINT_INTERVAL;
-        self.after(delay, Happening::Checkpoint { machine, life, name, epoch });
+        self.after(delay, SimEvent::Checkpoint { machine, boot_count, name, epoch });
     }
 
     pub(super) fn stop_agent(&mut self, machine: usize, name: Name, epoch: Epoch, grace: Duration) {
-        let life = self.machine(machine).life;
-        let slow = if self.dice.chance(50) { micros(grace) } else { 50_000 };
-        let delay = self.dice.log_micros(500, slow.max(1_000));
+        let boot_count = self.machine(machine).boot_count;
+        let slow = if self.rng.chance(50) { micros(grace) } else { 50_000 };
+        let delay = self.rng.log_micros(500, slow.max(1_000));
         let Some(process) = &mut self.machine_mut(machine).process else { return };
         let (stops, last) = process.host.stop(&name, epoch);
         if let Some(state) = last.filter(|_| !self.has_data(machine, &name, epoch)) {
             let input = Input::AgentSnapshot { name: name.clone(), epoch, state };
-            self.after(delay / 2, Happening::Deliver { machine, life, input });
+            self.after(delay / 2, SimEvent::Deliver { machine, boot_count, input });
         }
         if stops {
             let reason = ExitReason::Stopped;
-            self.after(delay, Happening::Ended { machine, life, name, epoch, reason });
+            self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
         }
     }
 

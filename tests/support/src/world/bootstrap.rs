@@ -27,11 +27,11 @@ impl World {
     /// If the nodes do not form one cluster within half a minute.
     #[must_use]
     pub fn cluster(setup: Setup) -> Self {
-        let calm = Setup { weather: crate::network::Weather::CALM, ..setup.clone() };
+        let calm = Setup { link_quality: crate::network::LinkQuality::CALM, ..setup.clone() };
         let mut world = Self::new(calm);
         world.boot_all();
         world.pair_all();
-        world.network.weather = setup.weather;
+        world.network.link_quality = setup.link_quality;
         world.setup = setup;
         world
     }
@@ -44,7 +44,7 @@ impl World {
         let issued = Wall(Self::EPOCH_MS);
         let key = world.machine(0).key.clone();
         let founder =
-            Certificate::found(&SigningKey::from_bytes(&world.dice.bytes()), world.id(0), issued);
+            Certificate::found(&SigningKey::from_bytes(&world.rng.bytes()), world.id(0), issued);
         let mut shared = BTreeMap::new();
         let mut certificates = Vec::new();
         for (serial, machine) in (1..).zip(&world.machines) {

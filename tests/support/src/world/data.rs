@@ -14,9 +14,9 @@ use covey_types::{
 };
 
 use crate::{
-    dice::micros,
     host::state_of,
-    world::{World, shell::Happening},
+    rng::micros,
+    world::{World, shell::SimEvent},
 };
 
 /// Write of a program to its folder.
@@ -54,7 +54,7 @@ struct Place {
 
 #[derive(Clone, Copy, Debug)]
 struct DataInstance {
-    life: u64,
+    boot_count: u64,
     epoch: Epoch,
     stage: Stage,
     has_served: bool,
@@ -114,8 +114,8 @@ impl World {
     }
 
     pub(super) fn begin_data_instance(&mut self, machine: usize, name: &Name, epoch: Epoch) {
-        let life = self.machine(machine).life;
-        let instance = DataInstance { life, epoch, stage: Stage::Waiting, has_served: false };
+        let boot_count = self.machine(machine).boot_count;
+        let instance = DataInstance { boot_count, epoch, stage: Stage::Waiting, has_served: false };
         self.place(machine, name).instance = Some(instance);
     }
 
@@ -125,17 +125,23 @@ impl World {
     }
 
     pub(super) fn schedule_data_step(&mut self, machine: usize, name: Name, step: DataStep) {
-        let life = self.machine(machine).life;
-        let usual = self.dice.log_micros(1_000, 300_000);
+        let boot_count = self.machine(machine).boot_count;
+        let usual = self.rng.log_micros(1_000, 300_000);
         let is_fetch = matches!(step, DataStep::Operate(DataOperation::Fetch { .. }));
         let delay = self.slow_copies.filter(|_| is_fetch).map_or(usual, micros);
-        self.after(delay, Happening::Data { machine, life, name, step });
+        self.after(delay, SimEvent::Data { machine, boot_count, name, step });
     }
 
-    pub(super) fn data_step(&mut self, machine: usize, life: u64, name: Name, step: DataStep) {
-        let Some(process) = self.process_mut(machine, life) else { return };
+    pub(super) fn data_step(
+        &mut self,
+        machine: usize,
+        boot_count: u64,
+        name: Name,
+        step: DataStep,
+    ) {
+        let Some(process) = self.process_mut(machine, boot_count) else { return };
         if process.frozen() {
-            self.after(1_000_000, Happening::Data { machine, life, name, step });
+            self.after(1_000_000, SimEvent::Data { machine, boot_count, name, step });
             return;
         }
         match step {
@@ -151,7 +157,7 @@ impl World {
         if !self.has_data(machine, &name, epoch) {
             return;
         }
-        let life = self.machine(machine).life;
+        let boot_count = self.machine(machine).boot_count;
         let before = self.catalog(machine, &name);
         if !before.has_folder_for(start) {
             let fetch = |it: &DataSnapshot| self.fetch(machine, &name, it.clone(), &start.sources);
@@ -168,7 +174,7 @@ impl World {
                 DataOutcome::Fetched | DataOutcome::Verified | DataOutcome::Done => None,
             };
             if let Some(reason) = failure {
-                self.after(0, Happening::Ended { machine, life, name, epoch, reason });
+                self.after(0, SimEvent::Ended { machine, boot_count, name, epoch, reason });
                 return;
             }
             self.place(machine, &name).last = start.snapshot.as_ref().and_then(last_write);
@@ -288,7 +294,7 @@ impl World {
             let start = self.catalog(machine, name).successor_start();
             let result = start.as_ref().map(AgentState::from).ok_or_else(|| FULL.to_owned());
             let input = Input::AgentSuspended { name: name.clone(), epoch, result };
-            self.deliver(machine, instance.life, input);
+            self.deliver(machine, instance.boot_count, input);
         }
     }
 
@@ -302,7 +308,7 @@ impl World {
         }
         let has_served = self.instance(machine, name).is_some_and(|instance| instance.has_served);
         let taken = self.moment(machine).wall;
-        let writer = self.dice.below(u64::MAX);
+        let writer = self.rng.below(u64::MAX);
         let capture = Capture { files, taken, cause, pause: None, has_served, writer };
         self.update(machine, name, |catalog| catalog.capture(&capture));
         DataOutcome::Verified
@@ -331,13 +337,13 @@ impl World {
 
     fn report(&mut self, machine: usize, name: Name, outcome: DataOutcome) {
         let report = DataReport { catalog: self.catalog(machine, &name), outcome };
-        self.deliver(machine, self.machine(machine).life, Input::Data { name, report });
+        self.deliver(machine, self.machine(machine).boot_count, Input::Data { name, report });
     }
 
     /// Returns the instance of the running process.
     fn instance(&self, machine: usize, name: &Name) -> Option<DataInstance> {
         let instance = self.data.places.get(&(machine, name.clone()))?.instance;
-        instance.filter(|instance| instance.life == self.machine(machine).life)
+        instance.filter(|instance| instance.boot_count == self.machine(machine).boot_count)
     }
 
     fn place(&mut self, machine: usize, name: &Name) -> &mut Place {

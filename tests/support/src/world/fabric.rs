@@ -11,14 +11,14 @@ use covey_types::NodeId;
 
 use crate::{
     network::{Connection, ConnectionId, Frame, Network},
-    world::{World, shell::Happening},
+    world::{World, shell::SimEvent},
 };
 
 /// Pending dial attempt.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Dial {
     from: usize,
-    life: u64,
+    boot_count: u64,
     to: usize,
     deadline: u64,
 }
@@ -30,15 +30,15 @@ impl World {
     const FROZEN_RETRY: u64 = 20_000;
 
     pub(super) fn dial(&mut self, from: usize, peer: NodeId) {
-        let life = self.machine(from).life;
+        let boot_count = self.machine(from).boot_count;
         let Some(to) = self.index(peer) else {
             let input = Input::DialFailed { peer, failure: DialFailure::Unreachable };
-            self.after(0, Happening::Deliver { machine: from, life, input });
+            self.after(0, SimEvent::Deliver { machine: from, boot_count, input });
             return;
         };
-        let dial = Dial { from, life, to, deadline: self.now + Network::DIAL_TIMEOUT };
+        let dial = Dial { from, boot_count, to, deadline: self.now + Network::DIAL_TIMEOUT };
         let latency = self.network.stream_latency(from, to);
-        self.after(latency, Happening::DialArrives(dial));
+        self.after(latency, SimEvent::DialArrives(dial));
     }
 
     pub(super) fn dial_arrives(&mut self, dial: Dial) {
@@ -47,11 +47,11 @@ impl World {
         let frozen = self.machine(to).process.as_ref().is_some_and(super::Process::frozen);
         if !self.passes(from, to) || !self.passes(to, from) || (frozen && self.now >= deadline) {
             let result = Err(DialFailure::Unreachable);
-            self.at(deadline, Happening::DialReturns { dial, result });
+            self.at(deadline, SimEvent::DialReturns { dial, result });
             return;
         }
         if frozen {
-            self.after(Self::FROZEN_RETRY, Happening::DialArrives(dial));
+            self.after(Self::FROZEN_RETRY, SimEvent::DialArrives(dial));
             return;
         }
         let result = match &self.machine(to).process {
@@ -67,11 +67,11 @@ impl World {
                 end.opens_at(at);
             }
         }
-        self.at(at, Happening::DialReturns { dial, result });
+        self.at(at, SimEvent::DialReturns { dial, result });
     }
 
     pub(super) fn dial_returns(&mut self, dial: Dial, result: Result<ConnectionId, DialFailure>) {
-        let Dial { from, life, to, deadline } = dial;
+        let Dial { from, boot_count, to, deadline } = dial;
         let peer = self.id(to);
         let lost = !self.passes(to, from) && self.now < deadline;
         if lost {
@@ -79,10 +79,10 @@ impl World {
                 self.transmit(connection, to, Frame::Close);
             }
             let result = Err(DialFailure::Unreachable);
-            self.at(deadline, Happening::DialReturns { dial, result });
+            self.at(deadline, SimEvent::DialReturns { dial, result });
             return;
         }
-        let Some(process) = self.process_mut(from, life) else {
+        let Some(process) = self.process_mut(from, boot_count) else {
             if let Ok(connection) = result {
                 self.transmit(connection, to, Frame::Close);
             }
@@ -94,9 +94,9 @@ impl World {
             Ok(connection) => {
                 self.transmit(connection, to, Frame::Close);
                 let failure = DialFailure::Denied;
-                self.deliver(from, life, Input::DialFailed { peer, failure });
+                self.deliver(from, boot_count, Input::DialFailed { peer, failure });
             }
-            Err(failure) => self.deliver(from, life, Input::DialFailed { peer, failure }),
+            Err(failure) => self.deliver(from, boot_count, Input::DialFailed { peer, failure }),
         }
     }
 
@@ -108,10 +108,10 @@ impl World {
         let open = self.network.open(machine, peer);
         let first = open.len() == 1;
         let spare = open.first().filter(|_| open.len() > Self::MAX_PER_PEER).copied();
-        let life = self.machine(machine).life;
+        let boot_count = self.machine(machine).boot_count;
         let peer = self.id(peer);
         let input = if first { Input::Connected { peer } } else { Input::Renewed { peer } };
-        self.after(0, Happening::Deliver { machine, life, input });
+        self.after(0, SimEvent::Deliver { machine, boot_count, input });
         if let Some(oldest) = spare {
             self.close(oldest, machine);
         }
@@ -128,11 +128,11 @@ impl World {
     fn shut(&mut self, connection: ConnectionId, machine: usize) -> Option<usize> {
         let peer = self.network.close_end(connection, machine)?;
         if self.network.open(machine, peer).is_empty() {
-            let life = self.machine(machine).life;
+            let boot_count = self.machine(machine).boot_count;
             let peer = self.id(peer);
             self.after(
                 0,
-                Happening::Deliver { machine, life, input: Input::Disconnected { peer } },
+                SimEvent::Deliver { machine, boot_count, input: Input::Disconnected { peer } },
             );
         }
         Some(peer)
@@ -175,9 +175,9 @@ impl World {
         let Some(to) = self.index(to) else { return };
         if let Some(connection) = self.network.open(machine, to).last().copied() {
             self.sent += 1;
-            let lost_signs = self.network.weather.lost_signs;
-            let sign = lost_signs > 0 && message.lane() == Lane::Detect;
-            if sign && self.network.dice().chance(lost_signs) {
+            let heartbeat_loss = self.network.link_quality.heartbeat_loss;
+            let sign = heartbeat_loss > 0 && message.lane() == Lane::Detect;
+            if sign && self.network.rng().chance(heartbeat_loss) {
                 return;
             }
             self.transmit(connection, to, Frame::Message(message));
@@ -209,7 +209,7 @@ impl World {
         let Some(found) = self.network.connections.get_mut(&connection) else { return };
         let Some(end) = found.end_mut(to) else { return };
         let at = end.arrival(&frame, at);
-        self.at(at, Happening::Arrive { connection, side: to, frame });
+        self.at(at, SimEvent::Arrive { connection, side: to, frame });
     }
 
     pub(super) fn arrive(&mut self, connection: ConnectionId, side: usize, frame: Frame) {
@@ -226,14 +226,14 @@ impl World {
             }
             return;
         }
-        let life = self.machine(side).life;
+        let boot_count = self.machine(side).boot_count;
         let from_id = self.id(from);
         match frame {
             Frame::Message(message) => {
-                self.deliver(side, life, Input::Message { from: from_id, message });
+                self.deliver(side, boot_count, Input::Message { from: from_id, message });
             }
             Frame::Gossip { from, publication } => {
-                self.deliver(side, life, Input::Published { from, publication });
+                self.deliver(side, boot_count, Input::Published { from, publication });
             }
             Frame::Close => {
                 self.shut(connection, side);
@@ -253,7 +253,7 @@ impl World {
             }
         }
         for (connection, frames) in held {
-            let wait = self.network.dice().below(outage.min(3_000_000) + 1);
+            let wait = self.network.rng().below(outage.min(3_000_000) + 1);
             let at = self.now + wait + self.network.latency(from, to);
             for frame in frames {
                 self.schedule(connection, to, frame, at);

@@ -5,9 +5,9 @@ use std::time::Duration;
 use covey_core::Command;
 
 use crate::{
-    dice::Dice,
-    network::Weather,
-    world::{Relief, World},
+    network::LinkQuality,
+    rng::SimRng,
+    world::{Recovery, World},
 };
 
 /// Kinds of fault.
@@ -64,7 +64,7 @@ impl Fault {
 #[derive(Debug)]
 pub struct Faults {
     kinds: Vec<Fault>,
-    dice: Dice,
+    rng: SimRng,
 }
 
 impl Faults {
@@ -77,55 +77,55 @@ impl Faults {
     /// Returns a schedule of faults of `kinds`, derived from `seed`.
     #[must_use]
     pub fn new(seed: u64, kinds: &[Fault]) -> Self {
-        Self { kinds: kinds.to_vec(), dice: Dice::new(seed, 2) }
+        Self { kinds: kinds.to_vec(), rng: SimRng::new(seed, 2) }
     }
 
     /// Injects one fault and returns the pause until the next.
     pub(crate) fn strike(&mut self, world: &mut World) -> Duration {
-        let machine = self.dice.index(world.machines().len());
-        match self.dice.pick(&self.kinds).copied() {
+        let machine = self.rng.index(world.machines().len());
+        match self.rng.pick(&self.kinds).copied() {
             Some(Fault::Kill) => {
                 world.kill(machine);
-                world.relieve_after(self.between(50, 6_000), Relief::Boot(machine));
+                world.recover_after(self.between(50, 6_000), Recovery::Boot(machine));
             }
             Some(Fault::PowerOff) => {
                 world.power_off(machine);
-                world.relieve_after(self.between(1_000, 10_000), Relief::Boot(machine));
+                world.recover_after(self.between(1_000, 10_000), Recovery::Boot(machine));
             }
             Some(Fault::Freeze) => {
                 world.freeze(machine);
-                world.relieve_after(self.between(100, 9_000), Relief::Thaw(machine));
+                world.recover_after(self.between(100, 9_000), Recovery::Thaw(machine));
             }
             Some(Fault::Partition) => {
                 let machines = 0..world.machines().len();
-                let side: Vec<_> = machines.filter(|_| self.dice.chance(500)).collect();
+                let side: Vec<_> = machines.filter(|_| self.rng.chance(500)).collect();
                 let cut = world.isolate(&side);
-                world.relieve_after(self.between(50, 10_000), Relief::Mend(cut));
+                world.recover_after(self.between(50, 10_000), Recovery::RestoreLink(cut));
             }
             Some(Fault::OneWay) => {
                 let other = self.other(world, machine);
                 let cut = world.cut(vec![(machine, other)]);
-                world.relieve_after(self.between(50, 10_000), Relief::Mend(cut));
+                world.recover_after(self.between(50, 10_000), Recovery::RestoreLink(cut));
             }
             Some(Fault::Cut) => {
                 let other = self.other(world, machine);
                 let cut = world.cut(vec![(machine, other), (other, machine)]);
-                world.relieve_after(self.between(50, 10_000), Relief::Mend(cut));
+                world.recover_after(self.between(50, 10_000), Recovery::RestoreLink(cut));
             }
             Some(Fault::Storm) => {
-                let fair = std::mem::replace(&mut world.network.weather, Weather::STORM);
-                if fair != Weather::STORM {
-                    world.relieve_after(self.between(500, 5_000), Relief::Weather(fair));
+                let fair = std::mem::replace(&mut world.network.link_quality, LinkQuality::STORM);
+                if fair != LinkQuality::STORM {
+                    world.recover_after(self.between(500, 5_000), Recovery::LinkQuality(fair));
                 }
             }
             Some(Fault::SlowDisk) => {
                 world.disk_mut(machine).sync_micros = 2_000_000;
-                world.relieve_after(self.between(500, 5_000), Relief::Disk(machine));
+                world.recover_after(self.between(500, 5_000), Recovery::Disk(machine));
             }
             Some(Fault::ClockJump) => self.jump(world, machine),
             Some(Fault::AgentCrash) => {
                 let names: Vec<_> = world.running().into_iter().collect();
-                if let Some(name) = self.dice.pick(&names) {
+                if let Some(name) = self.rng.pick(&names) {
                     for (machine, _) in world.copies(name) {
                         world.crash_agent(machine, name);
                     }
@@ -133,16 +133,19 @@ impl Faults {
             }
             Some(Fault::Leave) => {
                 world.command(machine, Command::Leave);
-                world.relieve_after(self.between(500, 6_000), Relief::Restart(machine));
+                world.recover_after(self.between(500, 6_000), Recovery::Restart(machine));
             }
             Some(Fault::FullDisk) => {
                 world.disk_mut(machine).full = true;
-                world.relieve_after(self.between(500, 6_000), Relief::Restart(machine));
+                world.recover_after(self.between(500, 6_000), Recovery::Restart(machine));
             }
             Some(Fault::Sleep) => {
-                world.sleep(machine, self.dice.chance(500));
-                let stood = self.dice.chance(500);
-                world.relieve_after(self.between(500, 15_000), Relief::Wake(machine, stood));
+                world.sleep(machine, self.rng.chance(500));
+                let clock_paused = self.rng.chance(500);
+                world.recover_after(
+                    self.between(500, 15_000),
+                    Recovery::Wake(machine, clock_paused),
+                );
             }
             None => {}
         }
@@ -151,11 +154,11 @@ impl Faults {
 
     fn other(&mut self, world: &World, machine: usize) -> usize {
         let machines = world.machines().len();
-        (machine + 1 + self.dice.index(machines.saturating_sub(1))) % machines.max(1)
+        (machine + 1 + self.rng.index(machines.saturating_sub(1))) % machines.max(1)
     }
 
     fn jump(&mut self, world: &mut World, machine: usize) {
-        let span = i64::try_from(self.dice.below(2 * Self::MAX_JUMP_MS)).unwrap_or(0);
+        let span = i64::try_from(self.rng.below(2 * Self::MAX_JUMP_MS)).unwrap_or(0);
         let jump = span - i64::try_from(Self::MAX_JUMP_MS).unwrap_or(0);
         let offset = world.machine(machine).clock_offset_ms + jump;
         if offset.unsigned_abs() <= Self::MAX_OFFSET_MS {
@@ -164,6 +167,6 @@ impl Faults {
     }
 
     fn between(&mut self, least_ms: u64, most_ms: u64) -> Duration {
-        Duration::from_micros(self.dice.log_micros(least_ms * 1_000, most_ms * 1_000))
+        Duration::from_micros(self.rng.log_micros(least_ms * 1_000, most_ms * 1_000))
     }
 }

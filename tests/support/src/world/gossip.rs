@@ -11,7 +11,7 @@ use covey_types::wire;
 use crate::{
     network::Frame,
     traffic::SIGNED,
-    world::{World, shell::Happening},
+    world::{World, shell::SimEvent},
 };
 
 impl World {
@@ -26,15 +26,15 @@ impl World {
         };
         let arrivals = self.spread(machine, size);
         for (to, at) in &arrivals {
-            let weather = self.network.weather;
-            let copies = u32::from(!self.network.dice().chance(weather.loss))
-                + u32::from(self.network.dice().chance(weather.duplication));
-            let life = self.machine(*to).life;
+            let link_quality = self.network.link_quality;
+            let copies = u32::from(!self.network.rng().chance(link_quality.loss))
+                + u32::from(self.network.rng().chance(link_quality.duplication));
+            let boot_count = self.machine(*to).boot_count;
             for copy in 0..copies {
-                let late = if copy > 0 { self.network.dice().below(500_000) } else { 0 };
+                let late = if copy > 0 { self.network.rng().below(500_000) } else { 0 };
                 let publication = publication.clone();
                 let machine = *to;
-                self.at(at + late, Happening::Gossip { machine, life, from, publication });
+                self.at(at + late, SimEvent::Gossip { machine, boot_count, from, publication });
             }
         }
         self.stall(machine, &arrivals, publication);
@@ -94,7 +94,7 @@ impl World {
                 continue;
             }
             if let Some(connection) = self.network.open(machine, to).last().copied()
-                && self.network.dice().chance(500)
+                && self.network.rng().chance(500)
             {
                 let publication = publication.clone();
                 self.hold(connection, to, Frame::Gossip { from, publication });

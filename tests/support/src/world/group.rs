@@ -26,8 +26,8 @@ use covey_types::{
 };
 
 use crate::{
-    dice::micros,
-    world::{World, names::Names, shell::Happening},
+    rng::micros,
+    world::{World, names::Names, shell::SimEvent},
 };
 
 /// Id of a claim: machine, number of its process, and claim.
@@ -36,13 +36,13 @@ pub(super) type Key = (usize, u64, Epoch);
 /// State of the group, and pending requests of machines.
 #[derive(Debug, Default)]
 pub(super) struct Group {
-    pub(super) agreed: ClusterState,
+    pub(super) cluster_state: ClusterState,
     /// Start of each lease.
     leases: BTreeMap<ActiveLease, u64>,
     claims: BTreeMap<Key, Claim>,
     pub(super) names: Names,
     /// Number of reachable voters last reported to each machine.
-    told: BTreeMap<usize, Voters>,
+    delivered: BTreeMap<usize, Voters>,
 }
 
 #[derive(Clone, Debug)]
@@ -67,7 +67,7 @@ pub(crate) enum Turn {
     /// The lease guard of a machine checks a program.
     Guard(Key),
     /// A proposal on names arrives.
-    Wish(usize, u64, Ticket),
+    NameProposal(usize, u64, Ticket),
     /// A machine applies changes of names.
     Follow(usize),
 }
@@ -81,9 +81,9 @@ impl World {
 
     /// Founds the group. The first one, three or five machines vote.
     pub fn found_group(&mut self) {
-        self.after(0, Happening::Group(Turn::Voters));
+        self.after(0, SimEvent::Group(Turn::Voters));
         for machine in 0..self.setup.machines {
-            self.after(0, Happening::Group(Turn::Follow(machine)));
+            self.after(0, SimEvent::Group(Turn::Follow(machine)));
         }
     }
 
@@ -101,28 +101,30 @@ impl World {
             Turn::Ask(key) => self.send_lease_requests(key),
             Turn::Arrive(key, (asked, sent)) => self.arrives_at_group(key, asked, sent),
             Turn::Guard(key) => self.check_guard(key),
-            Turn::Wish(machine, life, ticket) => self.deliver_name_request((machine, life, ticket)),
+            Turn::NameProposal(machine, boot_count, ticket) => {
+                self.deliver_name_request((machine, boot_count, ticket));
+            }
             Turn::Follow(machine) => self.follow_names(machine),
         }
     }
 
     pub(super) fn claim(&mut self, machine: usize, claim: Epoch, lock: LockKey, lease: Duration) {
-        let key = (machine, self.machine(machine).life, claim);
+        let key = (machine, self.machine(machine).boot_count, claim);
         let claim = Claim { lock, lease, token: None, until: 0, given_back: false };
         self.group.claims.insert(key, claim);
-        self.after(0, Happening::Group(Turn::Ask(key)));
+        self.after(0, SimEvent::Group(Turn::Ask(key)));
     }
 
-    pub(super) fn give_back(&mut self, key: Key) {
+    pub(super) fn release_claim(&mut self, key: Key) {
         if let Some(claim) = self.group.claims.get_mut(&key) {
             claim.given_back = true;
-            self.after(0, Happening::Group(Turn::Ask(key)));
+            self.after(0, SimEvent::Group(Turn::Ask(key)));
         }
     }
 
     fn look_at_voters(&mut self) {
         for machine in 0..self.setup.machines {
-            let life = self.machine(machine).life;
+            let boot_count = self.machine(machine).boot_count;
             let Some(node) = self.node(machine) else { continue };
             let present = |voter: usize| {
                 let id = self.machine(voter).id;
@@ -134,29 +136,34 @@ impl World {
             let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
             let have = count(self.voters().filter(|voter| present(*voter)).count());
             let voters = Voters { have, need: count(self.voters().len() / 2 + 1) };
-            if self.group.told.insert(machine, voters) != Some(voters) {
-                self.deliver(machine, life, Input::Voters(voters));
+            if self.group.delivered.insert(machine, voters) != Some(voters) {
+                self.deliver(machine, boot_count, Input::Voters(voters));
             }
         }
-        self.after(Self::CHECK_INTERVAL, Happening::Group(Turn::Voters));
+        self.after(Self::CHECK_INTERVAL, SimEvent::Group(Turn::Voters));
     }
 
     /// Sends the request of a claim; a frozen machine retries later.
-    fn send_lease_requests(&mut self, key @ (machine, life, _): Key) {
+    fn send_lease_requests(&mut self, key @ (machine, boot_count, _): Key) {
         let asked = self.moment(machine).at;
         let now = self.now;
-        let Some(process) = self.process_mut(machine, life) else {
+        let Some(process) = self.process_mut(machine, boot_count) else {
             self.group.claims.remove(&key);
             return;
         };
         let frozen = process.frozen();
-        let delay = self.dice.log_micros(200, 200_000);
+        let delay = self.rng.log_micros(200, 200_000);
         let turn = if frozen { Turn::Ask(key) } else { Turn::Arrive(key, (asked, now)) };
         let delay = if frozen { Self::RETRY_PAUSE } else { delay };
-        self.after(delay, Happening::Group(turn));
+        self.after(delay, SimEvent::Group(turn));
     }
 
-    fn arrives_at_group(&mut self, key @ (machine, life, id): Key, asked: Instant, sent: u64) {
+    fn arrives_at_group(
+        &mut self,
+        key @ (machine, boot_count, id): Key,
+        asked: Instant,
+        sent: u64,
+    ) {
         let Some(claim) = self.group.claims.get(&key).cloned() else { return };
         if !self.reaches_group(machine) {
             return self.not_agreed(key);
@@ -172,13 +179,13 @@ impl World {
         let lease = claim.lease;
         let permits = 1;
         let wait = false;
-        let act = match claim.token {
+        let command = match claim.token {
             Some(token) if claim.given_back => CoordinationCommand::Release { lock, token },
             Some(token) => CoordinationCommand::Renew { lock, token },
             None => CoordinationCommand::Acquire { lock, holder, permits, lease, wait },
         };
-        let outcome = self.group_agrees(node, act);
-        let delay = self.dice.log_micros(200, 200_000);
+        let outcome = self.apply_in_group(node, command);
+        let delay = self.rng.log_micros(200, 200_000);
         let over = |holder| Input::Lease {
             lock: claim.lock.clone(),
             claim: id,
@@ -192,9 +199,9 @@ impl World {
                 }
                 if claim.lock.kind == LockKind::Agent {
                     let guard_at = until - micros(Self::GUARD_MARGIN);
-                    self.at(guard_at, Happening::Group(Turn::Guard(key)));
+                    self.at(guard_at, SimEvent::Group(Turn::Guard(key)));
                 }
-                self.after(Self::RENEW_INTERVAL, Happening::Group(Turn::Ask(key)));
+                self.after(Self::RENEW_INTERVAL, SimEvent::Group(Turn::Ask(key)));
                 let lease_update = LeaseUpdate::Granted { token, until: asked + claim.lease };
                 Input::Lease { lock: claim.lock, claim: id, lease_update }
             }
@@ -207,41 +214,41 @@ impl World {
                 over(None)
             }
         };
-        self.after(delay, Happening::Deliver { machine, life, input });
+        self.after(delay, SimEvent::Deliver { machine, boot_count, input });
     }
 
     /// Handles a request without response: a holder retries until the end of its lease.
-    fn not_agreed(&mut self, key @ (machine, life, id): Key) {
+    fn not_agreed(&mut self, key @ (machine, boot_count, id): Key) {
         let Some(claim) = self.group.claims.get(&key).cloned() else { return };
         if claim.token.is_some() && self.now < claim.until {
             let delay = Self::TRY_TIMEOUT + Self::RETRY_PAUSE;
-            self.after(delay, Happening::Group(Turn::Ask(key)));
+            self.after(delay, SimEvent::Group(Turn::Ask(key)));
             return;
         }
         self.group.claims.remove(&key);
         let lease_update = LeaseUpdate::Over { holder: None };
         let input = Input::Lease { lock: claim.lock, claim: id, lease_update };
-        self.after(Self::TRY_TIMEOUT, Happening::Deliver { machine, life, input });
+        self.after(Self::TRY_TIMEOUT, SimEvent::Deliver { machine, boot_count, input });
     }
 
     /// Kills a program at the end of its lease if the node is frozen; a running node must have
     /// stopped the program itself.
-    fn check_guard(&mut self, key @ (machine, life, _): Key) {
+    fn check_guard(&mut self, key @ (machine, boot_count, _): Key) {
         let Some(claim) = self.group.claims.get(&key).cloned() else { return };
         if self.now < claim.until - micros(Self::GUARD_MARGIN) {
             return;
         }
-        let Some(process) = self.process_mut(machine, life) else { return };
+        let Some(process) = self.process_mut(machine, boot_count) else { return };
         if !process.frozen() {
-            self.after(Self::CHECK_INTERVAL, Happening::Group(Turn::Guard(key)));
+            self.after(Self::CHECK_INTERVAL, SimEvent::Group(Turn::Guard(key)));
             return;
         }
-        let lives = process.host.lives().filter(|(name, _, _)| **name == claim.lock.name);
-        let epochs: Vec<Epoch> = lives.map(|(_, epoch, _)| epoch).collect();
+        let instances = process.host.instances().filter(|(name, _, _)| **name == claim.lock.name);
+        let epochs: Vec<Epoch> = instances.map(|(_, epoch, _)| epoch).collect();
         for epoch in epochs {
             let name = claim.lock.name.clone();
             let reason = ExitReason::Killed { signal: 9 };
-            self.after(1_000, Happening::Ended { machine, life, name, epoch, reason });
+            self.after(1_000, SimEvent::Ended { machine, boot_count, name, epoch, reason });
         }
     }
 
@@ -262,8 +269,12 @@ impl World {
     }
 
     #[expect(clippy::panic, reason = "an act is answered as an act")]
-    fn group_agrees(&mut self, actor: NodeId, act: CoordinationCommand) -> CoordinationResult {
-        match self.agree(actor, None, act.into()) {
+    fn apply_in_group(
+        &mut self,
+        actor: NodeId,
+        command: CoordinationCommand,
+    ) -> CoordinationResult {
+        match self.agree(actor, None, command.into()) {
             Ok(ApplyResponse::Coordination(done)) => Ok(done),
             Err(ApplyError::Coordination(refused)) => Err(refused),
             other => panic!("group: {other:?}"),
@@ -280,7 +291,7 @@ impl World {
         let clock = self.now * 1_000;
         let entry = ProposalEntry::new(actor, Wall(0), proposal);
         let entry = ProposalEntry { id, clock, ..entry };
-        let outcome = self.group.agreed.apply(entry);
+        let outcome = self.group.cluster_state.apply(entry);
         let now = self.now;
         let running: BTreeMap<ActiveLease, Duration> = self.leases().collect();
         self.group.leases.retain(|lease, _| running.contains_key(lease));
@@ -291,7 +302,7 @@ impl World {
     }
 
     fn leases(&self) -> impl Iterator<Item = (ActiveLease, Duration)> {
-        self.group.agreed.coordination().leases()
+        self.group.cluster_state.coordination().leases()
     }
 
     /// Expires leases, as the leader does.
@@ -305,9 +316,9 @@ impl World {
         let ended: Vec<ActiveLease> = self.group.leases.iter().filter_map(ended).collect();
         for ActiveLease { lock, token, renewed } in ended {
             let leader = self.machine(0).id;
-            let said =
-                self.group_agrees(leader, CoordinationCommand::Expire { lock, token, renewed });
-            assert!(said.is_ok(), "group: a lease ended that did not run: {said:?}");
+            let report =
+                self.apply_in_group(leader, CoordinationCommand::Expire { lock, token, renewed });
+            assert!(report.is_ok(), "group: a lease ended that did not run: {report:?}");
         }
     }
 }
@@ -321,19 +332,19 @@ impl World {
     /// Releases the name lease of an earlier process of a machine, or of a released claim.
     pub(super) fn end_previous_lease(&mut self, machine: usize) {
         let node = self.machine(machine).id;
-        let life = self.machine(machine).life;
+        let boot_count = self.machine(machine).boot_count;
         let lock = LockKey::names(node);
-        let seats = self.group.agreed.coordination().lock_state(&lock);
+        let seats = self.group.cluster_state.coordination().lock_state(&lock);
         let Some(hold) = seats.and_then(|seats| seats.leases.first().cloned()) else { return };
         let mut claims = self.group.claims.iter();
         let stands = claims.any(|((at, of, claim), stands)| {
-            (*at, *of) == (machine, life)
+            (*at, *of) == (machine, boot_count)
                 && !stands.given_back
                 && session(*claim).as_ref() == Some(&hold.holder.session)
         });
         if !stands {
             let released =
-                self.group_agrees(node, CoordinationCommand::Release { lock, token: hold.token });
+                self.apply_in_group(node, CoordinationCommand::Release { lock, token: hold.token });
             assert!(released.is_ok(), "group: {released:?}");
         }
     }
@@ -341,10 +352,10 @@ impl World {
     /// Releases names whose lease has expired by time since boot, which includes suspension. The
     /// shell does so before a node handles an input.
     pub(super) fn release_expired_names(&mut self, machine: usize) -> Option<Input> {
-        let life = self.machine(machine).life;
+        let boot_count = self.machine(machine).boot_count;
         let now = self.now;
         let over = |((at, of, _), claim): &(&Key, &Claim)| {
-            (*at, *of) == (machine, life)
+            (*at, *of) == (machine, boot_count)
                 && claim.lock.kind == LockKind::Names
                 && claim.token.is_some()
                 && claim.until <= now + micros(Registry::LEASE_MARGIN)
@@ -352,7 +363,7 @@ impl World {
         };
         let (key, lock) =
             self.group.claims.iter().find(over).map(|(key, it)| (*key, it.lock.clone()))?;
-        self.give_back(key);
+        self.release_claim(key);
         Some(Input::Lease { lock, claim: key.2, lease_update: LeaseUpdate::Over { holder: None } })
     }
 }

@@ -9,25 +9,25 @@ use covey_core::{
 use covey_types::{Epoch, Incarnation, Name, agent::ExitReason};
 
 use crate::{
-    dice::micros,
     disk::Disk,
-    network::Weather,
+    network::LinkQuality,
     planted::Planted,
     process::Process,
-    world::{World, shell::Happening},
+    rng::micros,
+    world::{World, shell::SimEvent},
 };
 
 /// End of a fault; without effect if the fault has already ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Relief {
+pub(crate) enum Recovery {
     Boot(usize),
     /// Restart with an empty process and free disk space.
     Restart(usize),
     Thaw(usize),
     /// Resume. The monotonic clock was stopped meanwhile if `true`.
     Wake(usize, bool),
-    Mend(u64),
-    Weather(Weather),
+    RestoreLink(u64),
+    LinkQuality(LinkQuality),
     Disk(usize),
     /// Deletion of all routes to a machine on the other nodes: a planted bug.
     Sweep(usize),
@@ -41,21 +41,21 @@ impl World {
         }
         self.power_on(index);
         let restore = self.restore(index);
-        self.machine_mut(index).life += 1;
-        let life = self.machine(index).life;
+        self.machine_mut(index).boot_count += 1;
+        let boot_count = self.machine(index).boot_count;
         self.trace.note(self.now, index, &"boot");
         let node = Node::new(self.moment(index), restore);
         self.machine_mut(index).process = Some(Process::new(node, self.now));
         self.drain(index);
         let addresses = vec![format!("/ip4/10.0.0.{index}/tcp/4001")];
         let input = Input::Listening { addresses };
-        self.after(500, Happening::Deliver { machine: index, life, input });
-        self.after(1_000, Happening::Sample { machine: index, life });
+        self.after(500, SimEvent::Deliver { machine: index, boot_count, input });
+        self.after(1_000, SimEvent::Sample { machine: index, boot_count });
         self.introduce(index);
     }
 
     fn restore(&mut self, index: usize) -> Restore {
-        let seed = self.dice.bytes();
+        let seed = self.rng.bytes();
         let pairing = self.setup.pairing.clone();
         let retention = self.setup.retention;
         let usual = MachineFacts::default();
@@ -112,11 +112,11 @@ impl World {
                 && self.passes(other, index)
             {
                 let node = self.id(other);
-                let life = self.machine(index).life;
+                let boot_count = self.machine(index).boot_count;
                 let delay = self.network.latency(other, index);
                 let by = covey_core::message::DiscoveryMethod::Mdns;
                 let input = Input::Found(covey_core::message::DiscoveredNode { node, by });
-                self.after(delay, Happening::Deliver { machine: index, life, input });
+                self.after(delay, SimEvent::Deliver { machine: index, boot_count, input });
             }
         }
     }
@@ -135,11 +135,11 @@ impl World {
             }
             bury(process);
         }
-        let kept = self.dice.index(self.machine(index).disk.in_flight() + 1);
+        let kept = self.rng.index(self.machine(index).disk.in_flight() + 1);
         self.machine_mut(index).disk.crash(kept);
         self.close_connections(index);
         if self.setup.planted == Some(Planted::StaleCleanup) {
-            self.relieve_after(Duration::from_secs(2), Relief::Sweep(index));
+            self.recover_after(Duration::from_secs(2), Recovery::Sweep(index));
         }
     }
 
@@ -188,15 +188,15 @@ impl World {
         if self.is_asleep(index) {
             return;
         }
-        let life = self.machine(index).life;
+        let boot_count = self.machine(index).boot_count;
         let process = self.machine_mut(index).process.as_mut();
         let Some(parked) = process.and_then(|process| process.parked.take()) else { return };
         self.trace.note(self.now, index, &"thaw");
-        if self.dice.chance(500) {
-            self.wake(index, life);
+        if self.rng.chance(500) {
+            self.wake(index, boot_count);
         }
         for input in parked {
-            self.deliver(index, life, input);
+            self.deliver(index, boot_count, input);
         }
         self.drain(index);
     }
@@ -207,7 +207,7 @@ impl World {
             return;
         }
         if told {
-            self.tell(index, Input::Suspending);
+            self.send_input(index, Input::Suspending);
         }
         self.trace.note(self.now, index, &"sleep");
         self.freeze(index);
@@ -217,13 +217,13 @@ impl World {
         }
     }
 
-    /// Resumes a suspended machine. With `stood`, the monotonic clock was stopped meanwhile, as on
+    /// Resumes a suspended machine. With `clock_paused`, the monotonic clock was stopped meanwhile, as on
     /// Linux; without, it kept running, as on Windows.
-    pub fn wake_up(&mut self, index: usize, stood: bool) {
+    pub fn wake_up(&mut self, index: usize, clock_paused: bool) {
         if !self.is_asleep(index) {
             return;
         }
-        self.trace.note(self.now, index, &("wake", stood));
+        self.trace.note(self.now, index, &("wake", clock_paused));
         let slept = self.now - self.machine(index).unpowered_since;
         self.power_on(index);
         // The kernel now sends all queued frames.
@@ -232,7 +232,7 @@ impl World {
                 self.flush(index, other, slept);
             }
         }
-        if stood && let Some(process) = &mut self.machine_mut(index).process {
+        if clock_paused && let Some(process) = &mut self.machine_mut(index).process {
             process.started += slept;
         }
         self.thaw(index);
@@ -266,11 +266,11 @@ impl World {
     }
 
     /// Reverts a cut.
-    pub fn mend(&mut self, cut: u64) {
+    pub fn restore_link(&mut self, cut: u64) {
         let Some(directions) = self.cuts.remove(&cut) else { return };
         self.trace.note(self.now, 0, &("mend", &directions));
         for (from, to) in directions {
-            if let Some(outage) = self.network.mend(self.now, from, to)
+            if let Some(outage) = self.network.restore_link(self.now, from, to)
                 && self.passes(from, to)
             {
                 self.flush(from, to, outage);
@@ -280,14 +280,15 @@ impl World {
 
     /// Crashes the instance of an agent on a machine; `false` if there is none.
     pub fn crash_agent(&mut self, index: usize, name: &Name) -> bool {
-        let life = self.machine(index).life;
-        let lives = self.machine(index).process.iter().flat_map(|process| process.host.lives());
+        let boot_count = self.machine(index).boot_count;
+        let instances =
+            self.machine(index).process.iter().flat_map(|process| process.host.instances());
         let found: Option<Epoch> =
-            lives.filter(|(other, _, _)| *other == name).map(|(_, epoch, _)| epoch).next();
+            instances.filter(|(other, _, _)| *other == name).map(|(_, epoch, _)| epoch).next();
         let Some(epoch) = found else { return false };
         let name = name.clone();
         let reason = ExitReason::Exited { code: 1 };
-        self.after(0, Happening::Ended { machine: index, life, name, epoch, reason });
+        self.after(0, SimEvent::Ended { machine: index, boot_count, name, epoch, reason });
         true
     }
 
@@ -301,16 +302,16 @@ impl World {
     /// setup.
     pub fn heal(&mut self) {
         self.faults = None;
-        self.network.weather = self.setup.weather;
+        self.network.link_quality = self.setup.link_quality;
         self.start_router();
         (0..self.setup.machines).for_each(|index| self.plug(index));
         for cut in self.cuts.keys().copied().collect::<Vec<_>>() {
-            self.mend(cut);
+            self.restore_link(cut);
         }
         for index in 0..self.setup.machines {
-            self.relieve(Relief::Disk(index));
+            self.recover(Recovery::Disk(index));
             if self.restarts.contains(&index) {
-                self.relieve(Relief::Restart(index));
+                self.recover(Recovery::Restart(index));
             }
             self.wake_up(index, true);
             self.thaw(index);
@@ -319,62 +320,62 @@ impl World {
     }
 
     /// Schedules the end of a fault after `span`.
-    pub(crate) fn relieve_after(&mut self, span: Duration, relief: Relief) {
-        if let Relief::Restart(index) = relief {
+    pub(crate) fn recover_after(&mut self, span: Duration, recovery: Recovery) {
+        if let Recovery::Restart(index) = recovery {
             self.restarts.insert(index);
         }
-        self.after(micros(span), Happening::Relief(relief));
+        self.after(micros(span), SimEvent::Recovery(recovery));
     }
 
-    pub(super) fn relieve(&mut self, relief: Relief) {
+    pub(super) fn recover(&mut self, recovery: Recovery) {
         // A fault that has already ended needs no restart.
-        if let Relief::Restart(index) = relief
+        if let Recovery::Restart(index) = recovery
             && !self.restarts.contains(&index)
         {
             return;
         }
-        match relief {
-            Relief::Boot(index) => self.boot(index),
-            Relief::Restart(index) => {
+        match recovery {
+            Recovery::Boot(index) => self.boot(index),
+            Recovery::Restart(index) => {
                 self.disk_mut(index).full = false;
                 self.kill(index);
                 self.boot(index);
                 self.restarts.remove(&index);
             }
-            Relief::Thaw(index) => self.thaw(index),
-            Relief::Wake(index, stood) => self.wake_up(index, stood),
-            Relief::Mend(cut) => self.mend(cut),
-            Relief::Weather(weather) => self.network.weather = weather,
-            Relief::Disk(index) => {
+            Recovery::Thaw(index) => self.thaw(index),
+            Recovery::Wake(index, clock_paused) => self.wake_up(index, clock_paused),
+            Recovery::RestoreLink(cut) => self.restore_link(cut),
+            Recovery::LinkQuality(link_quality) => self.network.link_quality = link_quality,
+            Recovery::Disk(index) => {
                 self.disk_mut(index).sync_micros = Disk::CALM_SYNC_MICROS;
             }
-            Relief::Sweep(index) => self.sweep(index),
+            Recovery::Sweep(index) => self.sweep(index),
         }
     }
 
     /// Starts the fault schedule.
     pub fn start_faults(&mut self, faults: crate::fault::Faults) {
         self.faults = Some(faults);
-        self.after(0, Happening::Fault);
+        self.after(0, SimEvent::Fault);
     }
 
     /// Starts the client workload.
     pub fn start_workload(&mut self, workload: crate::workload::Workload) {
         self.workload = Some(workload);
-        self.after(0, Happening::Want);
+        self.after(0, SimEvent::Want);
     }
 
     pub(super) fn strike(&mut self) {
         let Some(mut faults) = self.faults.take() else { return };
         let pause = faults.strike(self);
         self.faults = Some(faults);
-        self.after(micros(pause), Happening::Fault);
+        self.after(micros(pause), SimEvent::Fault);
     }
 
     pub(super) fn want(&mut self) {
         let Some(mut workload) = self.workload.take() else { return };
         let pause = workload.want(self);
         self.workload = Some(workload);
-        self.after(micros(pause), Happening::Want);
+        self.after(micros(pause), SimEvent::Want);
     }
 }

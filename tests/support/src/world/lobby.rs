@@ -6,7 +6,7 @@ use covey_core::{
 };
 use covey_types::{NodeId, Ticket};
 
-use crate::world::{World, shell::Happening};
+use crate::world::{World, shell::SimEvent};
 
 impl World {
     /// Timeout of a lobby request, in microseconds.
@@ -20,7 +20,7 @@ impl World {
         for machine in 0..self.setup.machines {
             self.announce(machine);
         }
-        self.after(Self::DISCOVERY_INTERVAL, Happening::Discover);
+        self.after(Self::DISCOVERY_INTERVAL, SimEvent::Discover);
     }
 
     /// Announces one node to every node that multicast reaches.
@@ -32,10 +32,10 @@ impl World {
         let found = DiscoveredNode { node: self.id(from), by: DiscoveryMethod::Mdns };
         for to in (0..self.setup.machines).filter(|to| *to != from) {
             if self.machine(to).process.is_some() && self.passes(from, to) {
-                let life = self.machine(to).life;
+                let boot_count = self.machine(to).boot_count;
                 let delay = self.network.latency(from, to);
                 let input = Input::Found(found);
-                self.after(delay, Happening::Deliver { machine: to, life, input });
+                self.after(delay, SimEvent::Deliver { machine: to, boot_count, input });
             }
         }
     }
@@ -47,24 +47,24 @@ impl World {
         to: NodeId,
         request: LobbyRequest,
     ) {
-        let life = self.machine(from).life;
-        let fresh = self.asking.insert((from, life, ticket));
+        let boot_count = self.machine(from).boot_count;
+        let fresh = self.asking.insert((from, boot_count, ticket));
         assert!(fresh, "lobby: n{from} uses {ticket:?} twice");
         let failure = LobbyFailure::Timeout;
-        let fails = Happening::LobbyFails { machine: from, life, ticket, failure };
+        let fails = SimEvent::LobbyFails { machine: from, boot_count, ticket, failure };
         self.after(Self::LOBBY_TIMEOUT, fails);
         let Some(to) = self.index(to) else { return };
         let latency = self.network.stream_latency(from, to);
-        let lost = self.network.weather.loss / 4;
-        if !self.network.dice().chance(lost) {
-            self.after(latency, Happening::LobbyArrives { from, life, ticket, to, request });
+        let lost = self.network.link_quality.loss / 4;
+        if !self.network.rng().chance(lost) {
+            self.after(latency, SimEvent::LobbyArrives { from, boot_count, ticket, to, request });
         }
     }
 
     pub(super) fn lobby_arrives(
         &mut self,
         from: usize,
-        life: u64,
+        boot_count: u64,
         ticket: Ticket,
         to: usize,
         request: LobbyRequest,
@@ -74,55 +74,58 @@ impl World {
         }
         let Some(process) = &self.machine(to).process else {
             let failure = LobbyFailure::Unreachable;
-            self.after(1_000, Happening::LobbyFails { machine: from, life, ticket, failure });
+            self.after(1_000, SimEvent::LobbyFails { machine: from, boot_count, ticket, failure });
             return;
         };
         if process.frozen() {
-            let again = Happening::LobbyArrives { from, life, ticket, to, request };
+            let again = SimEvent::LobbyArrives { from, boot_count, ticket, to, request };
             self.after(50_000, again);
             return;
         }
         self.tickets += 1;
         let question = Ticket(self.tickets);
-        self.answering = Some((question, from, life, ticket));
+        self.answering = Some((question, from, boot_count, ticket));
         let input = Input::LobbyAsked { from: self.id(from), ticket: question, request };
         self.feed(to, input);
         assert!(self.answering.is_none(), "lobby: n{to} owes an answer to n{from}");
     }
 
     pub(super) fn lobby_answer(&mut self, machine: usize, ticket: Ticket, answer: LobbyAnswer) {
-        let Some((_, to, life, ticket)) =
+        let Some((_, to, boot_count, ticket)) =
             self.answering.take_if(|(question, ..)| *question == ticket)
         else {
             assert!(self.machine(machine).process.is_none(), "lobby: nobody asked {ticket:?}");
             return;
         };
         let latency = self.network.stream_latency(machine, to);
-        self.after(latency, Happening::LobbyReturns { to, life, ticket, from: machine, answer });
+        self.after(
+            latency,
+            SimEvent::LobbyReturns { to, boot_count, ticket, from: machine, answer },
+        );
     }
 
     pub(super) fn lobby_returns(
         &mut self,
         to: usize,
-        life: u64,
+        boot_count: u64,
         ticket: Ticket,
         from: usize,
         answer: LobbyAnswer,
     ) {
         if self.passes(from, to) {
-            self.lobby_ends(to, life, ticket, Ok(answer));
+            self.lobby_ends(to, boot_count, ticket, Ok(answer));
         }
     }
 
     pub(super) fn lobby_ends(
         &mut self,
         machine: usize,
-        life: u64,
+        boot_count: u64,
         ticket: Ticket,
         result: Result<LobbyAnswer, LobbyFailure>,
     ) {
-        if self.asking.remove(&(machine, life, ticket)) {
-            self.deliver(machine, life, Input::LobbyAnswered { ticket, result });
+        if self.asking.remove(&(machine, boot_count, ticket)) {
+            self.deliver(machine, boot_count, Input::LobbyAnswered { ticket, result });
         }
     }
 }

@@ -6,14 +6,14 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
     network::Frame,
-    traffic::{NAMED, Tally, on_wire},
+    traffic::{NAMED, Traffic, on_wire},
     world::World,
 };
 
 /// Traffic of one machine.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Meter {
-    tally: Tally,
+    tally: Traffic,
     /// End of the current transmission, in nanoseconds.
     free: u64,
     /// Last gossipsub heartbeat whose announcement was counted.
@@ -31,14 +31,14 @@ impl World {
 
     /// Traffic of a machine since the start of the world; zero unless the world is measured.
     #[must_use]
-    pub fn tally(&self, machine: usize) -> Tally {
+    pub fn traffic(&self, machine: usize) -> Traffic {
         self.meters.get(machine).map(|meter| meter.tally).unwrap_or_default()
     }
 
     /// Traffic of all machines since the start of the world.
     #[must_use]
-    pub fn tallies(&self) -> Tally {
-        let mut sum = Tally::default();
+    pub fn traffic_by_node(&self) -> Traffic {
+        let mut sum = Traffic::default();
         self.meters.iter().for_each(|meter| sum += meter.tally);
         sum
     }

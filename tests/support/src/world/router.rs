@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use covey_core::Input;
 use covey_types::uplink::{Router, Uplink};
 
-use crate::world::{World, shell::Happening};
+use crate::world::{World, shell::SimEvent};
 
 /// Default gateway of all machines.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -66,7 +66,7 @@ impl World {
     /// Switches the router on.
     pub fn start_router(&mut self) {
         if let Some(cut) = self.uplinks.outage.take() {
-            self.mend(cut);
+            self.restore_link(cut);
         }
     }
 
@@ -86,7 +86,7 @@ impl World {
     /// Brings the link of a machine up.
     pub fn plug(&mut self, index: usize) {
         if let Some(cut) = self.uplinks.unplugged.remove(&index) {
-            self.mend(cut);
+            self.restore_link(cut);
         }
     }
 
@@ -95,8 +95,8 @@ impl World {
         let uplink = self.uplink(machine);
         let is_silent = matches!(uplink, Uplink::Silent(_));
         let delay = if is_silent { Self::PROBE_TIMEOUT } else { Self::PROBE_REPLY };
-        let life = self.machine(machine).life;
-        self.after(delay, Happening::Deliver { machine, life, input: Input::Uplink(uplink) });
+        let boot_count = self.machine(machine).boot_count;
+        self.after(delay, SimEvent::Deliver { machine, boot_count, input: Input::Uplink(uplink) });
     }
 
     fn uplink(&self, machine: usize) -> Uplink {

@@ -18,7 +18,7 @@ use crate::{
     host::count_of,
     network::{ConnectionId, Frame},
     planted::Planted,
-    world::{Dial, World, data::DataStep, group::Turn, injection::Relief},
+    world::{Dial, World, data::DataStep, group::Turn, injection::Recovery},
 };
 
 /// Requested start of an agent.
@@ -51,26 +51,26 @@ pub struct Merge {
 
 /// Scheduled step; steps of one process carry its number.
 #[derive(Debug)]
-pub(crate) enum Happening {
-    Deliver { machine: usize, life: u64, input: Input },
-    Wake { machine: usize, life: u64 },
-    Synced { machine: usize, life: u64 },
-    Started { machine: usize, life: u64, name: Name, epoch: Epoch },
-    Suspended { machine: usize, life: u64, name: Name, epoch: Epoch, nth: u64 },
-    Checkpoint { machine: usize, life: u64, name: Name, epoch: Epoch },
-    Ended { machine: usize, life: u64, name: Name, epoch: Epoch, reason: ExitReason },
-    Data { machine: usize, life: u64, name: Name, step: DataStep },
+pub(crate) enum SimEvent {
+    Deliver { machine: usize, boot_count: u64, input: Input },
+    Wake { machine: usize, boot_count: u64 },
+    Synced { machine: usize, boot_count: u64 },
+    Started { machine: usize, boot_count: u64, name: Name, epoch: Epoch },
+    Suspended { machine: usize, boot_count: u64, name: Name, epoch: Epoch, nth: u64 },
+    Checkpoint { machine: usize, boot_count: u64, name: Name, epoch: Epoch },
+    Ended { machine: usize, boot_count: u64, name: Name, epoch: Epoch, reason: ExitReason },
+    Data { machine: usize, boot_count: u64, name: Name, step: DataStep },
     Arrive { connection: ConnectionId, side: usize, frame: Frame },
     DialArrives(Dial),
     DialReturns { dial: Dial, result: Result<ConnectionId, DialFailure> },
-    Gossip { machine: usize, life: u64, from: NodeId, publication: Publication },
-    LobbyArrives { from: usize, life: u64, ticket: Ticket, to: usize, request: LobbyRequest },
-    LobbyReturns { to: usize, life: u64, ticket: Ticket, from: usize, answer: LobbyAnswer },
-    LobbyFails { machine: usize, life: u64, ticket: Ticket, failure: LobbyFailure },
+    Gossip { machine: usize, boot_count: u64, from: NodeId, publication: Publication },
+    LobbyArrives { from: usize, boot_count: u64, ticket: Ticket, to: usize, request: LobbyRequest },
+    LobbyReturns { to: usize, boot_count: u64, ticket: Ticket, from: usize, answer: LobbyAnswer },
+    LobbyFails { machine: usize, boot_count: u64, ticket: Ticket, failure: LobbyFailure },
     Group(Turn),
     Discover,
-    Sample { machine: usize, life: u64 },
-    Relief(Relief),
+    Sample { machine: usize, boot_count: u64 },
+    Recovery(Recovery),
     Fault,
     Want,
 }
@@ -86,59 +86,61 @@ impl World {
     /// Maximum lateness of a timer.
     const TIMER_LATENESS: u64 = 1_000;
 
-    pub(super) fn happen(&mut self, happening: Happening) {
-        match happening {
-            Happening::Deliver { machine, life, input } => self.deliver(machine, life, input),
-            Happening::Wake { machine, life } => self.wake(machine, life),
-            Happening::Synced { machine, life } => self.synced(machine, life),
-            Happening::Started { machine, life, name, epoch } => {
-                self.begun(machine, life, name, epoch);
+    pub(super) fn handle_event(&mut self, event: SimEvent) {
+        match event {
+            SimEvent::Deliver { machine, boot_count, input } => {
+                self.deliver(machine, boot_count, input);
             }
-            Happening::Suspended { machine, life, name, epoch, nth } => {
-                self.suspended(machine, life, name, epoch, nth);
+            SimEvent::Wake { machine, boot_count } => self.wake(machine, boot_count),
+            SimEvent::Synced { machine, boot_count } => self.synced(machine, boot_count),
+            SimEvent::Started { machine, boot_count, name, epoch } => {
+                self.begun(machine, boot_count, name, epoch);
             }
-            Happening::Checkpoint { machine, life, name, epoch } => {
-                self.checkpoint(machine, life, name, epoch);
+            SimEvent::Suspended { machine, boot_count, name, epoch, nth } => {
+                self.suspended(machine, boot_count, name, epoch, nth);
             }
-            Happening::Ended { machine, life, name, epoch, reason } => {
-                let host = self.process_mut(machine, life).map(|process| &mut process.host);
+            SimEvent::Checkpoint { machine, boot_count, name, epoch } => {
+                self.checkpoint(machine, boot_count, name, epoch);
+            }
+            SimEvent::Ended { machine, boot_count, name, epoch, reason } => {
+                let host = self.process_mut(machine, boot_count).map(|process| &mut process.host);
                 if host.is_some_and(|host| host.ended(&name, epoch)) {
                     self.end_data_instance(machine, &name, epoch);
                     let exit = AgentExit { reason, tail: Vec::new(), handling: false };
-                    self.deliver(machine, life, Input::AgentExited { name, epoch, exit });
+                    self.deliver(machine, boot_count, Input::AgentExited { name, epoch, exit });
                 }
             }
-            Happening::Data { machine, life, name, step } => {
-                self.data_step(machine, life, name, step);
+            SimEvent::Data { machine, boot_count, name, step } => {
+                self.data_step(machine, boot_count, name, step);
             }
-            Happening::Arrive { connection, side, frame } => self.arrive(connection, side, frame),
-            Happening::DialArrives(dial) => self.dial_arrives(dial),
-            Happening::DialReturns { dial, result } => self.dial_returns(dial, result),
-            Happening::Gossip { machine, life, from, publication } => {
-                self.deliver(machine, life, Input::Published { from, publication });
+            SimEvent::Arrive { connection, side, frame } => self.arrive(connection, side, frame),
+            SimEvent::DialArrives(dial) => self.dial_arrives(dial),
+            SimEvent::DialReturns { dial, result } => self.dial_returns(dial, result),
+            SimEvent::Gossip { machine, boot_count, from, publication } => {
+                self.deliver(machine, boot_count, Input::Published { from, publication });
             }
-            Happening::LobbyArrives { from, life, ticket, to, request } => {
-                self.lobby_arrives(from, life, ticket, to, request);
+            SimEvent::LobbyArrives { from, boot_count, ticket, to, request } => {
+                self.lobby_arrives(from, boot_count, ticket, to, request);
             }
-            Happening::LobbyReturns { to, life, ticket, from, answer } => {
-                self.lobby_returns(to, life, ticket, from, answer);
+            SimEvent::LobbyReturns { to, boot_count, ticket, from, answer } => {
+                self.lobby_returns(to, boot_count, ticket, from, answer);
             }
-            Happening::LobbyFails { machine, life, ticket, failure } => {
-                self.lobby_ends(machine, life, ticket, Err(failure));
+            SimEvent::LobbyFails { machine, boot_count, ticket, failure } => {
+                self.lobby_ends(machine, boot_count, ticket, Err(failure));
             }
-            Happening::Group(turn) => self.group_turns(turn),
-            Happening::Discover => self.discover(),
-            Happening::Sample { machine, life } => self.sample(machine, life),
-            Happening::Relief(relief) => self.relieve(relief),
-            Happening::Fault => self.strike(),
-            Happening::Want => self.want(),
+            SimEvent::Group(turn) => self.group_turns(turn),
+            SimEvent::Discover => self.discover(),
+            SimEvent::Sample { machine, boot_count } => self.sample(machine, boot_count),
+            SimEvent::Recovery(recovery) => self.recover(recovery),
+            SimEvent::Fault => self.strike(),
+            SimEvent::Want => self.want(),
         }
     }
 
     /// Delivers an input to a process, if it still runs; a frozen process receives the input when
     /// it thaws.
-    pub(super) fn deliver(&mut self, machine: usize, life: u64, input: Input) {
-        let Some(process) = self.process_mut(machine, life) else { return };
+    pub(super) fn deliver(&mut self, machine: usize, boot_count: u64, input: Input) {
+        let Some(process) = self.process_mut(machine, boot_count) else { return };
         match &mut process.parked {
             Some(parked) => parked.push(input),
             None => self.feed(machine, input),
@@ -163,15 +165,15 @@ impl World {
         self.drain(machine);
     }
 
-    pub(super) fn wake(&mut self, machine: usize, life: u64) {
+    pub(super) fn wake(&mut self, machine: usize, boot_count: u64) {
         let now = self.moment(machine);
-        let Some(process) = self.process_mut(machine, life) else { return };
+        let Some(process) = self.process_mut(machine, boot_count) else { return };
         process.wake = None;
         if process.frozen() {
             return;
         }
         self.keep_time(machine);
-        let Some(process) = self.process_mut(machine, life) else { return };
+        let Some(process) = self.process_mut(machine, boot_count) else { return };
         process.node.handle_timeout(now);
         let stuck = process.node.poll_timeout().is_some_and(|at| at <= now.at);
         process.spins = if stuck { process.spins + 1 } else { 0 };
@@ -231,8 +233,8 @@ impl World {
 
     fn arm(&mut self, machine: usize) {
         let now = self.now;
-        let lateness = self.dice.below(Self::TIMER_LATENESS);
-        let life = self.machine(machine).life;
+        let lateness = self.rng.below(Self::TIMER_LATENESS);
+        let boot_count = self.machine(machine).boot_count;
         let Some(process) = &mut self.machine_mut(machine).process else { return };
         let deadline = process.node.poll_timeout().map(|at| (process.started + at.0).max(now));
         let armed = process.wake;
@@ -247,7 +249,7 @@ impl World {
             self.queue.remove(&key);
         }
         let wake = deadline
-            .map(|deadline| self.at(deadline + lateness, Happening::Wake { machine, life }));
+            .map(|deadline| self.at(deadline + lateness, SimEvent::Wake { machine, boot_count }));
         if let Some(process) = &mut self.machine_mut(machine).process {
             process.wake = wake;
         }
@@ -255,7 +257,7 @@ impl World {
 
     #[expect(clippy::too_many_lines, reason = "one arm for each effect")]
     fn perform(&mut self, machine: usize, effect: Effect) {
-        let life = self.machine(machine).life;
+        let boot_count = self.machine(machine).boot_count;
         match effect {
             Effect::Send { to, message } => self.send(machine, to, message),
             Effect::Publish(publication) => self.publish(machine, &publication),
@@ -281,23 +283,25 @@ impl World {
             Effect::Append { ticket, records } => self.append(machine, ticket, records),
             Effect::LoadEvents { ticket, origin, from, limit } => {
                 let events = self.machine(machine).disk.load(origin, from, limit);
-                let delay = self.dice.micros(100, 3_000);
+                let delay = self.rng.micros(100, 3_000);
                 let input = Input::EventsLoaded { ticket, events };
-                self.after(delay, Happening::Deliver { machine, life, input });
+                self.after(delay, SimEvent::Deliver { machine, boot_count, input });
             }
             Effect::DropEvents(expiry) => {
                 let (firsts, more) = self.machine_mut(machine).disk.expire(expiry);
-                let delay = self.dice.micros(100, 20_000);
+                let delay = self.rng.micros(100, 20_000);
                 let input = Input::EventsDropped { firsts, more };
-                self.after(delay, Happening::Deliver { machine, life, input });
+                self.after(delay, SimEvent::Deliver { machine, boot_count, input });
             }
             Effect::Forgotten { last } => assert!(
                 self.setup.planted == Some(Planted::EarlyAcknowledgement),
                 "E2: others hold events of machine {machine:?} up to {last}, and its disk does not"
             ),
-            Effect::ProposeNameLease { ticket, command: act } => self.wish(machine, ticket, act),
+            Effect::ProposeNameLease { ticket, command } => {
+                self.propose_names(machine, ticket, command);
+            }
             Effect::Claim { lock, claim, lease } => self.claim(machine, claim, lock, lease),
-            Effect::Release { claim, .. } => self.give_back((machine, life, claim)),
+            Effect::Release { claim, .. } => self.release_claim((machine, boot_count, claim)),
             Effect::StartAgent { spec, epoch, .. } => self.start_agent(machine, &spec, epoch),
             Effect::RestoreAgent { name, epoch, state } => {
                 self.restore_agent(machine, name, epoch, state);
@@ -337,17 +341,20 @@ impl World {
 
     fn append(&mut self, machine: usize, ticket: Ticket, records: Vec<StoreRecord>) {
         let now = self.now;
-        let life = self.machine(machine).life;
-        let delay = self.dice.log_micros(100, self.machine(machine).disk.sync_micros);
+        let boot_count = self.machine(machine).boot_count;
+        let delay = self.rng.log_micros(100, self.machine(machine).disk.sync_micros);
         let at = self.machine_mut(machine).disk.append(now, delay, ticket, records);
-        self.at(at, Happening::Synced { machine, life });
+        self.at(at, SimEvent::Synced { machine, boot_count });
         if self.setup.planted == Some(Planted::EarlyAcknowledgement) {
-            self.after(0, Happening::Deliver { machine, life, input: Input::Appended { ticket } });
+            self.after(
+                0,
+                SimEvent::Deliver { machine, boot_count, input: Input::Appended { ticket } },
+            );
         }
     }
 
-    fn synced(&mut self, machine: usize, life: u64) {
-        if self.process_mut(machine, life).is_none() {
+    fn synced(&mut self, machine: usize, boot_count: u64) {
+        if self.process_mut(machine, boot_count).is_none() {
             return;
         }
         let input = match self.machine_mut(machine).disk.sync() {
@@ -358,21 +365,21 @@ impl World {
                 Input::AppendFailed { ticket, reason: "no space left on device".to_owned() }
             }
         };
-        self.deliver(machine, life, input);
+        self.deliver(machine, boot_count, input);
     }
 
-    fn sample(&mut self, machine: usize, life: u64) {
-        if self.process_mut(machine, life).is_none() || self.resting {
+    fn sample(&mut self, machine: usize, boot_count: u64) {
+        if self.process_mut(machine, boot_count).is_none() || self.resting {
             return;
         }
-        let percent = |dice: &mut crate::dice::Dice| u32::try_from(dice.below(100)).unwrap_or(0);
+        let percent = |rng: &mut crate::rng::SimRng| u32::try_from(rng.below(100)).unwrap_or(0);
         let load = MachineLoad {
-            cpu_percent: percent(&mut self.dice),
-            used_mib: 512 + percent(&mut self.dice),
+            cpu_percent: percent(&mut self.rng),
+            used_mib: 512 + percent(&mut self.rng),
             messages_per_s: 0,
         };
-        self.deliver(machine, life, Input::Sampled(load));
-        self.after(Self::SAMPLE_INTERVAL, Happening::Sample { machine, life });
+        self.deliver(machine, boot_count, Input::Sampled(load));
+        self.after(Self::SAMPLE_INTERVAL, SimEvent::Sample { machine, boot_count });
     }
 
     pub(super) fn moment(&self, machine: usize) -> Now {
@@ -384,9 +391,13 @@ impl World {
         }
     }
 
-    /// Process number `life` of a machine, if it still runs.
-    pub(super) fn process_mut(&mut self, machine: usize, life: u64) -> Option<&mut super::Process> {
+    /// Process number `boot_count` of a machine, if it still runs.
+    pub(super) fn process_mut(
+        &mut self,
+        machine: usize,
+        boot_count: u64,
+    ) -> Option<&mut super::Process> {
         let machine = self.machine_mut(machine);
-        (machine.life == life).then_some(machine.process.as_mut()).flatten()
+        (machine.boot_count == boot_count).then_some(machine.process.as_mut()).flatten()
     }
 }

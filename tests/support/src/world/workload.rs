@@ -9,14 +9,14 @@ use covey_types::{
     metadata::Metadata,
 };
 
-use crate::{dice::Dice, world::World};
+use crate::{rng::SimRng, world::World};
 
 /// Generator of client commands.
 #[derive(Debug)]
 pub struct Workload {
     agents: Vec<Name>,
     names: Vec<Name>,
-    dice: Dice,
+    rng: SimRng,
 }
 
 impl Workload {
@@ -34,23 +34,23 @@ impl Workload {
         Self {
             agents: names("agent", Self::AGENTS),
             names: names("name", Self::NAMES),
-            dice: Dice::new(seed, 3),
+            rng: SimRng::new(seed, 3),
         }
     }
 
     /// Sends one command and returns the pause until the next.
     pub(crate) fn want(&mut self, world: &mut World) -> Duration {
-        let pause = Duration::from_micros(self.dice.log_micros(50_000, 1_000_000));
+        let pause = Duration::from_micros(self.rng.log_micros(50_000, 1_000_000));
         let live: Vec<_> = world.live().map(|(index, _)| index).collect();
         let (Some(machine), Some(name), Some(claimed)) = (
-            self.dice.pick(&live).copied(),
-            self.dice.pick(&self.agents).cloned(),
-            self.dice.pick(&self.names).cloned(),
+            self.rng.pick(&live).copied(),
+            self.rng.pick(&self.agents).cloned(),
+            self.rng.pick(&self.names).cloned(),
         ) else {
             return pause;
         };
-        let to = self.dice.index(world.machines().len());
-        let command = match self.dice.below(28) {
+        let to = self.rng.index(world.machines().len());
+        let command = match self.rng.below(28) {
             0..=8 => self.start(&name),
             9..=10 => Command::StopAgent { name },
             11..=12 => Command::RestartAgent { name },
@@ -73,13 +73,13 @@ impl Workload {
 impl Workload {
     /// Returns a command on name metadata or groups.
     fn about(&mut self, agent: Name, claimed: Name) -> NameCommand {
-        let value = self.dice.below(3).to_string();
+        let value = self.rng.below(3).to_string();
         let metadata = Metadata::from([("value".to_owned(), value.into())]);
-        let member = self.dice.chance(500).then_some(agent.clone());
-        match self.dice.below(8) {
+        let member = self.rng.chance(500).then_some(agent.clone());
+        match self.rng.below(8) {
             0..=1 => {
                 // Not among the names that nodes claim: those belong to one process.
-                let text = format!("of-{agent}-{}", self.dice.below(4));
+                let text = format!("of-{agent}-{}", self.rng.below(4));
                 let names = Name::new(&text).into_iter().map(|name| (name, metadata.clone()));
                 NameCommand::RegisterFor { holder: agent, names: names.collect() }
             }
@@ -99,7 +99,7 @@ impl Workload {
             _ => RestartPolicy::Permanent,
         };
         spec.handoff.state = name.as_str().ends_with(['0', '1', '2']);
-        Command::StartAgent { spec: Box::new(spec), pin: None, replace: self.dice.chance(200) }
+        Command::StartAgent { spec: Box::new(spec), pin: None, replace: self.rng.chance(200) }
     }
 }
 

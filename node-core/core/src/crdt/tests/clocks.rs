@@ -12,11 +12,11 @@ use crate::records::{Causality, VectorClock};
 #[test]
 fn clocks_compare_like_their_sets_of_writes() {
     for seed in 0..500 {
-        let mut dice = dice(seed);
+        let mut draw = seeded_draw(seed);
         let mut known = vec![(VectorClock::default(), BTreeSet::new()); 4];
         for number in 0..40_u64 {
-            let writer = dice(4);
-            let other = dice(4);
+            let writer = draw(4);
+            let other = draw(4);
             let (theirs, seen) = known[other].clone();
             known[writer].0.merge(&theirs);
             known[writer].1.extend(seen);
@@ -40,10 +40,10 @@ fn clocks_compare_like_their_sets_of_writes() {
 #[test]
 fn merge_is_order_independent() {
     for seed in 0..500 {
-        let mut dice = dice(seed);
+        let mut draw = seeded_draw(seed);
         let [a, b, c] = [(); 3].map(|()| {
             let mut clock = VectorClock::default();
-            (0..10).for_each(|_| clock.observe(dice(4), dice(5) as u64));
+            (0..10).for_each(|_| clock.observe(draw(4), draw(5) as u64));
             clock
         });
         let merged = |clocks: &[&VectorClock<usize>]| {
@@ -61,12 +61,12 @@ fn merge_is_order_independent() {
 #[test]
 fn pruning_adds_no_write_to_a_clock() {
     for seed in 0..500 {
-        let mut dice = dice(seed);
+        let mut draw = seeded_draw(seed);
         let mut clock = VectorClock::default();
-        (0..10).for_each(|_| clock.observe(dice(6), 1 + dice(5) as u64));
+        (0..10).for_each(|_| clock.observe(draw(6), 1 + draw(5) as u64));
         let whole = clock.clone();
 
-        let settled: BTreeSet<usize> = (0..dice(6)).collect();
+        let settled: BTreeSet<usize> = (0..draw(6)).collect();
         clock.prune(|writer| settled.contains(writer));
 
         assert!(matches!(clock.compare(&whole), Causality::Before | Causality::Equal));
@@ -75,7 +75,7 @@ fn pruning_adds_no_write_to_a_clock() {
     }
 }
 
-pub(super) fn dice(seed: u64) -> impl FnMut(u64) -> usize {
+pub(super) fn seeded_draw(seed: u64) -> impl FnMut(u64) -> usize {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     move |bound| usize::try_from(rng.next_u64() % bound).unwrap()
 }

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use covey_state::coordination::MergeStrategy;
 
 use super::{
-    clocks::dice,
-    site::{Disk, Site},
+    clocks::seeded_draw,
+    site::{Disk, TestNode},
 };
 
 const SEEDS: u64 = 1_000;
@@ -18,44 +18,44 @@ const SITES: usize = 3;
 #[test]
 fn counter_contains_every_acknowledged_change_for_every_seed() {
     for seed in 0..SEEDS {
-        let mut dice = dice(seed);
-        let mut sites: Vec<_> = (1..=3).map(Site::new).collect();
-        let mut told = Vec::new();
+        let mut draw = seeded_draw(seed);
+        let mut nodes: Vec<_> = (1..=3).map(TestNode::new).collect();
+        let mut published = Vec::new();
         let mut counted = vec![Vec::new(); SITES];
         let mut least = 0;
         let mut most = 0;
         for _ in 0..STEPS {
-            let at = dice(3);
-            match dice(8) {
+            let at = draw(3);
+            match draw(8) {
                 0..=2 => {
-                    let by = i64::try_from(dice(9)).unwrap();
-                    sites[at].add(by).unwrap();
+                    let by = i64::try_from(draw(9)).unwrap();
+                    nodes[at].add(by).unwrap();
                     counted[at].push(i128::from(by));
                 }
                 3..=4 => {
                     // Each append is one change, except for the first, which also records the
                     // writer's start.
-                    sites[at].sync();
+                    nodes[at].sync();
                     let done: i128 = counted[at].drain(..).sum();
                     (least, most) = (least + done, most + done);
                 }
-                5 => told.push(sites[dice(3)].told()),
-                6 if !told.is_empty() => {
-                    let piece = told[dice(told.len() as u64)].clone();
-                    sites[at].hear(piece);
+                5 => published.push(nodes[draw(3)].published()),
+                6 if !published.is_empty() => {
+                    let piece = published[draw(published.len() as u64)].clone();
+                    nodes[at].merge_entries(piece);
                 }
                 _ => {
-                    most += lose_power(&mut sites[at], &mut counted[at], &mut dice);
+                    most += lose_power(&mut nodes[at], &mut counted[at], &mut draw);
                 }
             }
         }
-        for site in &mut sites {
-            site.sync();
+        for node in &mut nodes {
+            node.sync();
         }
         let rest: i128 = counted.iter().flatten().sum();
-        settle(&mut sites);
+        settle(&mut nodes);
 
-        let ends: BTreeSet<_> = sites.iter().map(Site::counter).collect();
+        let ends: BTreeSet<_> = nodes.iter().map(TestNode::counter).collect();
         let end = *ends.first().unwrap();
         assert_eq!(ends.len(), 1, "seed {seed}: {ends:?}");
         assert!((least + rest..=most + rest).contains(&end), "seed {seed}: {end}");
@@ -65,18 +65,18 @@ fn counter_contains_every_acknowledged_change_for_every_seed() {
 /// Cuts the power. Some pending writes reach the disk, or the disk is lost after its content was
 /// published. Pending changes may or may not count.
 fn lose_power(
-    site: &mut Site,
+    node: &mut TestNode,
     counted: &mut Vec<i128>,
-    dice: &mut impl FnMut(u64) -> usize,
+    draw: &mut impl FnMut(u64) -> usize,
 ) -> i128 {
-    for _ in 0..dice(3) {
-        site.sync_one();
+    for _ in 0..draw(3) {
+        node.sync_one();
     }
-    if dice(4) == 0 {
+    if draw(4) == 0 {
         // The clock was set back to a minute before.
-        site.wall = site.wall.saturating_sub(60_000).max(1);
+        node.wall = node.wall.saturating_sub(60_000).max(1);
     }
-    site.lose_power();
+    node.lose_power();
     counted.drain(..).sum()
 }
 
@@ -84,61 +84,61 @@ fn lose_power(
 #[test]
 fn write_is_superseded_only_by_a_causally_later_one_for_every_seed() {
     for seed in 0..SEEDS {
-        let mut dice = dice(seed);
-        let mut sites: Vec<_> = (1..=3).map(Site::new).collect();
-        let mut told = Vec::new();
+        let mut draw = seeded_draw(seed);
+        let mut nodes: Vec<_> = (1..=3).map(TestNode::new).collect();
+        let mut published = Vec::new();
         // Causal predecessors of each write, which is named by its value.
-        let mut knew: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        let mut predecessors: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for number in 0..STEPS {
-            let at = dice(3);
-            match dice(8) {
+            let at = draw(3);
+            match draw(8) {
                 0..=2 => {
-                    let mut all: BTreeSet<String> = sites[at].values().into_iter().collect();
+                    let mut all: BTreeSet<String> = nodes[at].values().into_iter().collect();
                     let before: Vec<_> =
-                        all.iter().filter_map(|it| knew.get(it)).cloned().collect();
+                        all.iter().filter_map(|it| predecessors.get(it)).cloned().collect();
                     all.extend(before.into_iter().flatten());
                     let value = format!("w{number}");
-                    if sites[at].reading().is_none() {
-                        sites[at].register(&value, MergeStrategy::KeepAll);
+                    if nodes[at].reading().is_none() {
+                        nodes[at].register(&value, MergeStrategy::KeepAll);
                     } else {
-                        sites[at].set(&value);
+                        nodes[at].set(&value);
                     }
-                    sites[at].sync();
-                    knew.insert(value, all);
+                    nodes[at].sync();
+                    predecessors.insert(value, all);
                 }
-                3..=4 => told.push(sites[at].told()),
-                5..=6 if !told.is_empty() => {
-                    let piece = told[dice(told.len() as u64)].clone();
-                    sites[at].hear(piece);
+                3..=4 => published.push(nodes[at].published()),
+                5..=6 if !published.is_empty() => {
+                    let piece = published[draw(published.len() as u64)].clone();
+                    nodes[at].merge_entries(piece);
                 }
-                _ if dice(3) == 0 => {
-                    let [site, ..] = sites[at].me.0;
-                    told.push(sites[at].told());
-                    sites[at] = Site::on(site, Disk::default(), sites[at].wall + 1);
+                _ if draw(3) == 0 => {
+                    let [node, ..] = nodes[at].me.0;
+                    published.push(nodes[at].published());
+                    nodes[at] = TestNode::on(node, Disk::default(), nodes[at].wall + 1);
                 }
-                _ => sites[at].lose_power(),
+                _ => nodes[at].lose_power(),
             }
         }
         // Changes that a node published before it lost its disk eventually reach every node.
-        for piece in told {
-            sites[0].hear(piece);
+        for piece in published {
+            nodes[0].merge_entries(piece);
         }
-        settle(&mut sites);
+        settle(&mut nodes);
 
-        let superseded: BTreeSet<_> = knew.values().flatten().cloned().collect();
-        let standing: Vec<_> =
-            knew.keys().filter(|it| !superseded.contains(*it)).cloned().collect();
-        for site in &sites {
-            assert_eq!(site.values(), standing, "seed {seed}");
+        let superseded: BTreeSet<_> = predecessors.values().flatten().cloned().collect();
+        let concurrent: Vec<_> =
+            predecessors.keys().filter(|it| !superseded.contains(*it)).cloned().collect();
+        for node in &nodes {
+            assert_eq!(node.values(), concurrent, "seed {seed}");
         }
     }
 }
 
 /// Syncs all disks and exchanges all changes until nothing is pending.
-fn settle(sites: &mut [Site]) {
+fn settle(nodes: &mut [TestNode]) {
     for _ in 0..4 {
-        sites.iter_mut().for_each(Site::sync);
-        let told: Vec<_> = sites.iter().flat_map(Site::told).collect();
-        sites.iter_mut().for_each(|site| site.hear(told.clone()));
+        nodes.iter_mut().for_each(TestNode::sync);
+        let published: Vec<_> = nodes.iter().flat_map(TestNode::published).collect();
+        nodes.iter_mut().for_each(|node| node.merge_entries(published.clone()));
     }
 }

@@ -18,7 +18,7 @@ use crate::{
     records::{LocalVariable, MergeTerms, SharedKey, SharedValue},
 };
 
-pub(super) struct Site {
+pub(super) struct TestNode {
     pub(super) me: NodeId,
     pub(super) wall: u64,
     pub(super) disk: Disk,
@@ -35,7 +35,7 @@ pub(super) struct Disk {
     locals: BTreeMap<covey_types::ids::Name, LocalVariable>,
 }
 
-impl Site {
+impl TestNode {
     pub(super) fn new(number: u8) -> Self {
         Self::on(number, Disk::default(), 1_000)
     }
@@ -43,7 +43,7 @@ impl Site {
     /// Restores a node from its disk.
     pub(super) fn on(number: u8, disk: Disk, wall: u64) -> Self {
         let me = NodeId([number; 32]);
-        let heard = disk.shared.values().map(|(stamp, _)| stamp.wall).max().unwrap_or_default();
+        let stamps = disk.shared.values().map(|(stamp, _)| stamp.wall).max().unwrap_or_default();
         let entries =
             disk.shared.iter().map(|(key, (stamp, value))| (key.clone(), *stamp, value.clone()));
         let now = Now { at: Instant(0), wall: Wall(wall) };
@@ -51,7 +51,7 @@ impl Site {
         let locals = disk.locals.clone().into_iter().collect();
         let mut merged = CrdtState::new(me, disk.since, locals);
         merged.rebuild_index(&gossip);
-        let out = Outbox::new(Clock::new(me, heard), [number; 32]);
+        let out = Outbox::new(Clock::new(me, stamps), [number; 32]);
         Self { me, wall, disk, merged, gossip, out, appends: Vec::new() }
     }
 
@@ -74,9 +74,9 @@ impl Site {
         Ok(value)
     }
 
-    pub(super) fn act(&mut self, act: VariableCommand) -> Result<u64, CoordinationError> {
+    pub(super) fn apply(&mut self, command: VariableCommand) -> Result<u64, CoordinationError> {
         let reach = CrdtScope::Global;
-        match self.ask(CrdtCommand::Variable { variable: name("mode"), reach, command: act })? {
+        match self.ask(CrdtCommand::Variable { variable: name("mode"), reach, command })? {
             CrdtOutcome::Wrote { version } => Ok(version),
             CrdtOutcome::Erased => Ok(0),
             counted @ CrdtOutcome::Counted { .. } => panic!("{counted:?}"),
@@ -85,23 +85,22 @@ impl Site {
 
     pub(super) fn register(&mut self, value: &str, strategy: MergeStrategy) -> u64 {
         let merge = MergeTerms { terms: VariableTerms::default(), strategy };
-        self.act(VariableCommand::Register { value: value.to_owned(), merge }).unwrap()
+        self.apply(VariableCommand::Register { value: value.to_owned(), merge }).unwrap()
     }
 
     pub(super) fn set(&mut self, value: &str) -> u64 {
-        self.act(write(value, None)).unwrap()
+        self.apply(write(value, None)).unwrap()
     }
 
     pub(super) fn erase(&mut self) {
-        self.act(VariableCommand::Erase { expected: None }).unwrap();
+        self.apply(VariableCommand::Erase { expected: None }).unwrap();
     }
 
-    pub(super) fn local(&mut self, act: VariableCommand) -> Result<CrdtOutcome, CoordinationError> {
-        self.ask(CrdtCommand::Variable {
-            variable: name("own"),
-            reach: CrdtScope::Local,
-            command: act,
-        })
+    pub(super) fn local(
+        &mut self,
+        command: VariableCommand,
+    ) -> Result<CrdtOutcome, CoordinationError> {
+        self.ask(CrdtCommand::Variable { variable: name("own"), reach: CrdtScope::Local, command })
     }
 
     pub(super) fn local_value(&self) -> Option<&LocalVariable> {
@@ -128,12 +127,12 @@ impl Site {
     }
 
     /// Returns the published values.
-    pub(super) fn told(&self) -> Vec<(SharedKey, Stamp, SharedValue)> {
+    pub(super) fn published(&self) -> Vec<(SharedKey, Stamp, SharedValue)> {
         let entries = self.gossip.shared().entries();
         entries.map(|(key, stamp, value)| (key.clone(), stamp, value.clone())).collect()
     }
 
-    pub(super) fn hear(&mut self, entries: Vec<(SharedKey, Stamp, SharedValue)>) {
+    pub(super) fn merge_entries(&mut self, entries: Vec<(SharedKey, Stamp, SharedValue)>) {
         let now = self.now();
         let from = NodeId([9; 32]);
         let delta = GossipDelta::Shared(entries);
@@ -142,8 +141,8 @@ impl Site {
     }
 
     /// Merges the published values of `other`.
-    pub(super) fn learn(&mut self, other: &Self) {
-        self.hear(other.told());
+    pub(super) fn merge_from(&mut self, other: &Self) {
+        self.merge_entries(other.published());
     }
 
     pub(super) fn counter(&self) -> i128 {

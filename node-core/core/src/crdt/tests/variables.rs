@@ -7,7 +7,7 @@ use covey_types::{ids::NodeId, scope::ReplicationScope};
 
 use super::{
     name,
-    site::{Site, write},
+    site::{TestNode, write},
 };
 use crate::{
     crdt::{CrdtCommand, CrdtScope, VariableCommand},
@@ -94,14 +94,14 @@ fn removal_deletes_only_observed_writes() {
 #[test]
 fn removed_variable_is_not_resurrected_by_a_returning_node() {
     let (mut one, mut two) = pair(MergeStrategy::Max);
-    let mut away = Site::new(3);
-    away.learn(&two);
-    let old = away.told();
+    let mut away = TestNode::new(3);
+    away.merge_from(&two);
+    let old = away.published();
     one.erase();
     exchange(&mut one, &mut two);
 
-    one.hear(old);
-    away.learn(&one);
+    one.merge_entries(old);
+    away.merge_from(&one);
 
     assert_eq!((one.value(), two.value(), away.value()), (None, None, None));
     one.register("second", MergeStrategy::Max);
@@ -115,9 +115,9 @@ fn superseded_write_is_withdrawn_by_its_writer() {
     two.set(&"x".repeat(1_000));
     exchange(&mut one, &mut two);
 
-    let held = |site: &Site| {
-        let said = |value: &SharedValue| matches!(value, SharedValue::Variable(said) if matches!(**said, VariableEntry::Write(_)));
-        site.told().iter().filter(|(_, _, value)| said(value)).count()
+    let held = |node: &TestNode| {
+        let is_written = |value: &SharedValue| matches!(value, SharedValue::Variable(is_written) if matches!(**is_written, VariableEntry::Write(_)));
+        node.published().iter().filter(|(_, _, value)| is_written(value)).count()
     };
 
     assert_eq!((held(&one), held(&two)), (1, 1));
@@ -128,8 +128,8 @@ fn superseded_write_is_withdrawn_by_its_writer() {
 #[test]
 fn writer_keeps_its_sequence_after_a_withdrawal() {
     let (mut one, mut two) = pair(MergeStrategy::KeepAll);
-    let mut three = Site::new(3);
-    three.learn(&one);
+    let mut three = TestNode::new(3);
+    three.merge_from(&one);
     three.set("three, which knew of one's first");
     three.sync();
     two.set("two");
@@ -137,7 +137,7 @@ fn writer_keeps_its_sequence_after_a_withdrawal() {
 
     one.set("one again");
     exchange(&mut one, &mut two);
-    one.learn(&three);
+    one.merge_from(&three);
 
     let both = vec!["one again".to_owned(), "three, which knew of one's first".to_owned()];
     assert_eq!(one.values(), both);
@@ -149,9 +149,9 @@ fn version_grows_with_every_received_write() {
     let first = one.version();
     let conflict =
         Err(CoordinationError::VersionConflict { variable: name("mode"), version: first });
-    assert_eq!(one.act(write("no", Some(first + 1))), conflict);
+    assert_eq!(one.apply(write("no", Some(first + 1))), conflict);
 
-    let second = one.act(write("yes", Some(first))).unwrap();
+    let second = one.apply(write("yes", Some(first))).unwrap();
     two.set("beside");
     exchange(&mut one, &mut two);
 
@@ -161,28 +161,28 @@ fn version_grows_with_every_received_write() {
 
 #[test]
 fn terms_replicate_with_the_variable() {
-    let mut one = Site::new(1);
-    let mut two = Site::new(2);
+    let mut one = TestNode::new(1);
+    let mut two = TestNode::new(2);
     let terms =
         VariableTerms { rule: ValueRule::Integer { min: 1, max: 9 }, writers: [one.me].into() };
     let merge = MergeTerms { terms, strategy: MergeStrategy::Max };
-    one.act(VariableCommand::Register { value: "5".to_owned(), merge }).unwrap();
+    one.apply(VariableCommand::Register { value: "5".to_owned(), merge }).unwrap();
     exchange(&mut one, &mut two);
 
     assert_eq!(
-        one.act(write("ten", None)),
+        one.apply(write("ten", None)),
         Err(CoordinationError::InvalidValue { variable: name("mode") })
     );
     assert_eq!(
-        two.act(write("6", None)),
+        two.apply(write("6", None)),
         Err(CoordinationError::NotWriter { variable: name("mode") })
     );
-    assert!(one.act(write("6", None)).is_ok());
+    assert!(one.apply(write("6", None)).is_ok());
 }
 
 #[test]
 fn write_that_fits_no_strategy_is_refused() {
-    let mut one = Site::new(1);
+    let mut one = TestNode::new(1);
     let register = |value: &str, rule, strategy| {
         let merge =
             MergeTerms { terms: VariableTerms { rule, ..VariableTerms::default() }, strategy };
@@ -191,28 +191,28 @@ fn write_that_fits_no_strategy_is_refused() {
     let unfit = Err(CoordinationError::InvalidValue { variable: name("mode") });
     let most = Variable::MAX_LEN;
 
-    assert_eq!(one.act(register("no array", ValueRule::Text, MergeStrategy::Union)), unfit);
+    assert_eq!(one.apply(register("no array", ValueRule::Text, MergeStrategy::Union)), unfit);
     assert_eq!(
-        one.act(register("true", ValueRule::Boolean, MergeStrategy::Union)),
+        one.apply(register("true", ValueRule::Boolean, MergeStrategy::Union)),
         Err(CoordinationError::InvalidTerms)
     );
     assert_eq!(
-        one.act(register("a", ValueRule::Text, MergeStrategy::Consensus)),
+        one.apply(register("a", ValueRule::Text, MergeStrategy::Consensus)),
         Err(CoordinationError::InvalidTerms)
     );
     let large = register(&"x".repeat(most + 1), ValueRule::Text, MergeStrategy::KeepAll);
     let refused = Err(CoordinationError::TooLarge { bytes: most + 1, capacity: most });
-    assert_eq!(one.act(large), refused);
+    assert_eq!(one.apply(large), refused);
 }
 
 #[test]
 fn values_share_one_size_limit() {
-    let mut one = Site::new(1);
+    let mut one = TestNode::new(1);
     let value = "x".repeat(Variable::MAX_LEN);
     let full = (0..=256).find(|n| {
         let variable = name(&format!("v{n}"));
-        let act = write(&value, None);
-        one.ask(CrdtCommand::Variable { variable, reach: CrdtScope::Global, command: act }).is_err()
+        let command = write(&value, None);
+        one.ask(CrdtCommand::Variable { variable, reach: CrdtScope::Global, command }).is_err()
     });
 
     assert_eq!(full, Some(256));
@@ -220,12 +220,12 @@ fn values_share_one_size_limit() {
 
 #[test]
 fn local_variable_is_not_replicated() {
-    let mut one = Site::new(1);
-    let mut two = Site::new(2);
+    let mut one = TestNode::new(1);
+    let mut two = TestNode::new(2);
     let made = one.local(write("mine", None));
     let Ok(CrdtOutcome::Wrote { version }) = made else { panic!("{made:?}") };
     one.sync();
-    two.learn(&one);
+    two.merge_from(&one);
     one.lose_power();
 
     assert_eq!(one.local_value().map(|it| it.value.as_str()), Some("mine"));
@@ -239,7 +239,7 @@ fn local_variable_is_not_replicated() {
 
 #[test]
 fn name_has_one_scope_on_a_node() {
-    let mut one = Site::new(1);
+    let mut one = TestNode::new(1);
     one.set("global");
     one.local(write("local", None)).unwrap();
     let ask = |variable, reach| CrdtCommand::Variable {
@@ -254,9 +254,9 @@ fn name_has_one_scope_on_a_node() {
 }
 
 /// Returns two nodes that both have one write of the first.
-fn pair(strategy: MergeStrategy) -> (Site, Site) {
-    let mut one = Site::new(1);
-    let mut two = Site::new(2);
+fn pair(strategy: MergeStrategy) -> (TestNode, TestNode) {
+    let mut one = TestNode::new(1);
+    let mut two = TestNode::new(2);
     one.register(if strategy == MergeStrategy::Union { "[]" } else { "0" }, strategy);
     exchange(&mut one, &mut two);
     assert_eq!(one.reading().map(|it| it.writes[0].0.node), Some(NodeId([1; 32])));
@@ -264,11 +264,11 @@ fn pair(strategy: MergeStrategy) -> (Site, Site) {
 }
 
 /// Syncs both disks and exchanges all changes until nothing is pending.
-fn exchange(one: &mut Site, two: &mut Site) {
+fn exchange(one: &mut TestNode, two: &mut TestNode) {
     for _ in 0..3 {
         one.sync();
         two.sync();
-        one.learn(two);
-        two.learn(one);
+        one.merge_from(two);
+        two.merge_from(one);
     }
 }

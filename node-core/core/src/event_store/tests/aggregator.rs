@@ -16,21 +16,21 @@ use super::{EventClass, EventKind, ME, OTHER, Store, report};
 fn thousand_crashes_are_aggregated_into_few_events() {
     let mut store = Store::new();
     for _ in 0..1_000 {
-        for fact in [exited("a", AgentPhase::BackingOff), placed("a"), started("a")] {
-            store.append(fact);
+        for kind in [exited("a", AgentPhase::BackingOff), placed("a"), started("a")] {
+            store.append(kind);
         }
         store.tick(Duration::from_secs(1));
     }
 
     store.tick(Duration::from_mins(10));
 
-    let facts = store.facts();
-    assert!(facts.len() < 50, "{} events", facts.len());
+    let events = store.events();
+    assert!(events.len() < 50, "{} events", events.len());
     for alike in [exited("a", AgentPhase::BackingOff), placed("a"), started("a")] {
-        let of_it = facts.iter().filter(|fact| *fact.known() == alike);
+        let of_it = events.iter().filter(|kind| *kind.known() == alike);
         assert_eq!(of_it.map(times).sum::<u64>(), 1_000, "{alike:?}");
     }
-    assert_eq!(facts.last().map(EventKind::known), Some(&started("a")), "the last is as it is");
+    assert_eq!(events.last().map(EventKind::known), Some(&started("a")), "the last is as it is");
 }
 
 #[test]
@@ -43,13 +43,13 @@ fn agents_with_the_same_outcome_share_one_event() {
     }
     store.tick(Duration::from_secs(1));
 
-    let facts = store.facts();
-    assert_eq!(facts.len(), 21);
-    let repeats = facts[20].repeats().unwrap();
+    let events = store.events();
+    assert_eq!(events.len(), 21);
+    let repeats = events[20].repeats().unwrap();
     assert_eq!((repeats.times, repeats.names.len()), (380, 380));
-    let alone = facts[..20].iter().map(|fact| fact.subject().unwrap().agent().cloned().unwrap());
-    let told: BTreeSet<Name> = alone.chain(repeats.names).collect();
-    assert_eq!(told, names.iter().map(|text| name(text)).collect());
+    let alone = events[..20].iter().map(|kind| kind.subject().unwrap().agent().cloned().unwrap());
+    let published: BTreeSet<Name> = alone.chain(repeats.names).collect();
+    assert_eq!(published, names.iter().map(|text| name(text)).collect());
 }
 
 #[test]
@@ -60,12 +60,12 @@ fn agent_event_is_not_delayed_and_keeps_its_order() {
     }
 
     store.append(started("b"));
-    assert_eq!(store.facts(), [exited("a", AgentPhase::BackingOff), started("b")]);
+    assert_eq!(store.events(), [exited("a", AgentPhase::BackingOff), started("b")]);
     store.append(exited("a", AgentPhase::Failed));
 
-    let facts = store.facts();
-    assert_eq!(facts.iter().map(times).collect::<Vec<_>>(), [2, 1]);
-    assert_eq!(facts[1], exited("a", AgentPhase::Failed));
+    let events = store.events();
+    assert_eq!(events.iter().map(times).collect::<Vec<_>>(), [2, 1]);
+    assert_eq!(events[1], exited("a", AgentPhase::Failed));
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn requested_actions_are_never_aggregated() {
         store.report(vec![report()], EventClass::Local).unwrap();
     }
 
-    assert_eq!(store.facts().len(), 200);
+    assert_eq!(store.events().len(), 200);
 }
 
 impl Store {
@@ -89,13 +89,13 @@ impl Store {
     }
 
     /// Returns the events recorded since the last call.
-    fn facts(&mut self) -> Vec<EventKind> {
+    fn events(&mut self) -> Vec<EventKind> {
         self.sync().iter().map(|event| event.fact.clone()).collect()
     }
 }
 
-fn times(fact: &EventKind) -> u64 {
-    fact.repeats().map_or(1, |repeats| repeats.times)
+fn times(kind: &EventKind) -> u64 {
+    kind.repeats().map_or(1, |repeats| repeats.times)
 }
 
 fn name(text: &str) -> Name {

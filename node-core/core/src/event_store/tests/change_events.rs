@@ -19,9 +19,9 @@ const GROUP: NodeId = NodeId([7; 32]);
 #[test]
 fn duplicate_change_is_stored_once_and_not_pushed() {
     let mut store = Store::new();
-    store.agreed(&[1, 2]);
-    store.agreed(&[2, 3]);
-    store.hear(vec![change(3)]);
+    store.apply_changes(&[1, 2]);
+    store.apply_changes(&[2, 3]);
+    store.receive(vec![change(3)]);
 
     assert_eq!(numbers(&store.sync()), [1, 2, 3]);
     assert_eq!(store.settle(StoreContext::Accompanied), []);
@@ -32,9 +32,9 @@ fn duplicate_change_is_stored_once_and_not_pushed() {
 #[test]
 fn change_received_from_a_peer_is_not_stored_again() {
     let mut store = Store::new();
-    store.hear(vec![change(1), change(2)]);
+    store.receive(vec![change(1), change(2)]);
 
-    store.agreed(&[1, 2, 3]);
+    store.apply_changes(&[1, 2, 3]);
 
     assert_eq!(numbers(&store.sync()), [1, 2, 3]);
 }
@@ -42,7 +42,7 @@ fn change_received_from_a_peer_is_not_stored_again() {
 #[test]
 fn changes_after_a_gap_wait_for_those_of_peers() {
     let mut store = Store::new();
-    store.agreed(&[4, 5]);
+    store.apply_changes(&[4, 5]);
     assert!(store.sync().is_empty());
 
     store.pass(Duration::from_secs(2));
@@ -62,7 +62,7 @@ fn changes_after_a_gap_wait_for_those_of_peers() {
 #[test]
 fn unfilled_gap_is_skipped() {
     let mut store = Store::new();
-    store.agreed(&[4, 5]);
+    store.apply_changes(&[4, 5]);
     let due = store.events.next_timeout().unwrap();
     store.pass(Duration::from_secs(3));
     assert!(due <= store.now.at);
@@ -74,7 +74,7 @@ fn unfilled_gap_is_skipped() {
 }
 
 impl Store {
-    fn agreed(&mut self, numbers: &[u64]) {
+    fn apply_changes(&mut self, numbers: &[u64]) {
         let events = numbers.iter().copied().map(change).collect();
         self.events.on_log_events(self.now, events, &mut self.out);
     }
@@ -82,8 +82,8 @@ impl Store {
 
 fn change(seq: u64) -> Arc<EventRecord> {
     let stamp = Stamp { wall: Wall(seq), counter: 0, node: GROUP };
-    let fact = EventKind::CounterCreated { counter: Name::new("hits").unwrap() };
-    Arc::new(EventRecord { origin: GROUP, seq, stamp, actor: Some(ME), fact })
+    let kind = EventKind::CounterCreated { counter: Name::new("hits").unwrap() };
+    Arc::new(EventRecord { origin: GROUP, seq, stamp, actor: Some(ME), fact: kind })
 }
 
 fn numbers(events: &[Arc<EventRecord>]) -> Vec<u64> {

@@ -18,17 +18,17 @@ fn own_events_are_recovered_and_numbering_continues_above_them() {
     store.append(started());
     assert_eq!(store.sync(), [], "nothing has a number yet");
 
-    store.hear_digest(OTHER, 3);
+    store.receive_digest(OTHER, 3);
     let want = SyncMessage::WantEvents { origin: ME, from: 1 };
     assert_eq!(store.sent(), [(OTHER, Message::Repair(want))]);
-    store.take_piece(OTHER, (1..=3).map(|seq| event(ME, seq, None)).collect());
+    store.receive_batch(OTHER, (1..=3).map(|seq| event(ME, seq, None)).collect());
     assert_eq!(numbers(&store.sync()), [1, 2, 3]);
     store.wait(Duration::from_secs(3));
 
-    let told = store.sync();
-    assert_eq!(numbers(&told), [33, 34]);
-    assert_eq!(told[0].fact, EventKind::EventsLost { from: 4, to: 32 });
-    assert_eq!(told[1].fact, started());
+    let published = store.sync();
+    assert_eq!(numbers(&published), [33, 34]);
+    assert_eq!(published[0].fact, EventKind::EventsLost { from: 4, to: 32 });
+    assert_eq!(published[1].fact, started());
     store.pass(Duration::from_secs(1));
     store.events.on_timeout(store.now, &mut store.out);
     let Some(Publication::Events(pushed)) = store.published().pop() else { panic!("not pushed") };
@@ -37,12 +37,12 @@ fn own_events_are_recovered_and_numbering_continues_above_them() {
 
 #[test]
 fn numbering_skips_ahead_if_no_peer_has_own_events() {
-    for (standing, patience) in [(StoreContext::Single, 0), (StoreContext::Lonely, 10)] {
+    for (context, patience) in [(StoreContext::Single, 0), (StoreContext::Lonely, 10)] {
         let mut store = store(33);
         store.append(started());
         store.pass(Duration::from_secs(patience));
 
-        store.settle(standing);
+        store.settle(context);
 
         let records = store.records();
         assert!(
@@ -68,13 +68,13 @@ fn disk_that_lost_its_latest_events_is_detected() {
     let mut store = store(1);
     store.append(started());
     store.sync();
-    store.hear_kept(OTHER, 1);
-    store.hear_digest(THIRD, 1);
+    store.receive_ack(OTHER, 1);
+    store.receive_digest(THIRD, 1);
     assert!(store.forgotten().is_empty(), "others hold what it holds");
 
-    store.hear_kept(OTHER, 3);
-    store.hear_digest(THIRD, 3);
-    store.hear_digest(THIRD, 4);
+    store.receive_ack(OTHER, 3);
+    store.receive_digest(THIRD, 3);
+    store.receive_digest(THIRD, 4);
 
     assert_eq!(store.forgotten(), [3, 4], "each that is found, once");
 }
@@ -84,8 +84,8 @@ fn disk_that_lost_its_latest_events_is_detected() {
 fn own_events_under_recovery_are_not_reported_missing() {
     let mut store = store(33);
 
-    store.hear_kept(OTHER, 3);
-    store.hear_digest(OTHER, 3);
+    store.receive_ack(OTHER, 3);
+    store.receive_digest(OTHER, 3);
 
     assert!(store.forgotten().is_empty());
 }
@@ -95,10 +95,10 @@ fn own_events_under_recovery_are_not_reported_missing() {
 fn peers_keep_their_events_from_before_a_loss() {
     for (held, took) in [(5, true), (3, true), (2, false)] {
         let mut store = Store::new();
-        store.hear((1..=held).map(|seq| event(OTHER, seq, None)).collect());
+        store.receive((1..=held).map(|seq| event(OTHER, seq, None)).collect());
         store.sync();
 
-        store.hear(vec![lost(OTHER, 4, 33), event(OTHER, 34, None)]);
+        store.receive(vec![lost(OTHER, 4, 33), event(OTHER, 34, None)]);
 
         let last = if took { 34 } else { held };
         assert_eq!(store.events.ranges()[&OTHER], SeqRange { first: 1, last }, "{held}");
@@ -114,7 +114,7 @@ fn peers_keep_their_events_from_before_a_loss() {
 fn new_node_starts_at_a_loss_without_earlier_events() {
     let mut store = Store::new();
 
-    store.hear(vec![lost(THIRD, 1, 33)]);
+    store.receive(vec![lost(THIRD, 1, 33)]);
 
     assert_eq!(store.events.ranges()[&THIRD], SeqRange { first: 33, last: 33 });
 }
@@ -127,8 +127,8 @@ fn store(from: u64) -> Store {
 }
 
 fn lost(origin: NodeId, from: u64, seq: u64) -> Arc<EventRecord> {
-    let told = EventRecord::clone(&event(origin, seq, None));
-    Arc::new(EventRecord { fact: EventKind::EventsLost { from, to: seq - 1 }, ..told })
+    let published = EventRecord::clone(&event(origin, seq, None));
+    Arc::new(EventRecord { fact: EventKind::EventsLost { from, to: seq - 1 }, ..published })
 }
 
 fn started() -> EventKind {
@@ -140,16 +140,16 @@ fn numbers(events: &[Arc<EventRecord>]) -> Vec<u64> {
 }
 
 impl Store {
-    pub(super) fn append(&mut self, fact: EventKind) {
-        self.events.append(self.now, None, fact, &mut self.out);
+    pub(super) fn append(&mut self, kind: EventKind) {
+        self.events.append(self.now, None, kind, &mut self.out);
     }
 
-    fn hear_digest(&mut self, from: NodeId, last: u64) {
+    fn receive_digest(&mut self, from: NodeId, last: u64) {
         let digest = Digest { events: [(ME, SeqRange::up_to(last))].into(), ..Digest::default() };
         self.events.on_digest(self.now, from, &digest, &mut self.out);
     }
 
-    fn take_piece(&mut self, from: NodeId, events: Vec<Arc<EventRecord>>) {
+    fn receive_batch(&mut self, from: NodeId, events: Vec<Arc<EventRecord>>) {
         let held = SeqRange::up_to(events.last().unwrap().seq);
         let piece = EventBatch { origin: ME, held, events };
         self.events.on_chunk(self.now, from, piece, &mut self.out);

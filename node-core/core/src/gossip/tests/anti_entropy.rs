@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use covey_types::{ids::NodeId, node_summary::NodeSummary, wire};
 
-use super::replicas::{A, B, C, Copy, claim, converse, key};
+use super::replicas::{A, B, C, Replica, claim, key, run_sync};
 use crate::{
     gossip::shard::Shard,
     message::{GossipDelta, SyncMessage},
@@ -13,8 +13,8 @@ use crate::{
 
 #[test]
 fn range_that_skips_a_change_triggers_a_fetch() {
-    let mut a = Copy::new(A);
-    let mut b = Copy::new(B);
+    let mut a = Replica::new(A);
+    let mut b = Replica::new(B);
     a.claim("one");
     let first = a.changes_after(0);
     a.claim("two");
@@ -30,8 +30,8 @@ fn range_that_skips_a_change_triggers_a_fetch() {
 
 #[test]
 fn repair_converges_after_any_loss() {
-    let mut a = Copy::new(A);
-    let mut b = Copy::new(B);
+    let mut a = Replica::new(A);
+    let mut b = Replica::new(B);
     for n in 0..100 {
         a.claim(&format!("a{n}"));
         b.claim(&format!("b{n}"));
@@ -39,7 +39,7 @@ fn repair_converges_after_any_loss() {
     }
     a.unclaim("a7");
 
-    converse(&mut a, &mut b);
+    run_sync(&mut a, &mut b);
 
     assert_eq!(a.digest(), b.digest());
     assert_eq!(b.names(A).len(), 99);
@@ -47,14 +47,14 @@ fn repair_converges_after_any_loss() {
 
 #[test]
 fn diverged_replicas_with_equal_versions_are_detected_and_repaired() {
-    let mut a = Copy::new(A);
-    let mut b = Copy::new(B);
+    let mut a = Replica::new(A);
+    let mut b = Replica::new(B);
     a.claim("one");
     let GossipDelta::Shard(mut delta) = a.changes_after(0) else { panic!("a shard") };
     delta.changes[0].1 = key("flipped");
     b.take(A, GossipDelta::Shard(delta));
 
-    converse(&mut a, &mut b);
+    run_sync(&mut a, &mut b);
 
     assert_eq!(b.names(A), ["one"]);
 }
@@ -62,18 +62,18 @@ fn diverged_replicas_with_equal_versions_are_detected_and_repaired() {
 /// In either order of arrival.
 #[test]
 fn newer_incarnation_decides_between_an_old_claim_and_its_removal() {
-    let mut old = Copy::new(A);
-    let mut reborn = Copy::with_life(A, 2);
+    let mut old = Replica::new(A);
+    let mut restarted = Replica::with_incarnation(A, 2);
     old.claim("kept");
     old.claim("gone");
     let old = old.changes_after(0);
-    reborn.claim("kept");
-    reborn.claim("gone");
-    reborn.unclaim("gone");
-    let new = reborn.changes_after(0);
+    restarted.claim("kept");
+    restarted.claim("gone");
+    restarted.unclaim("gone");
+    let new = restarted.changes_after(0);
 
     for order in [[&old, &new], [&new, &old]] {
-        let mut b = Copy::new(B);
+        let mut b = Replica::new(B);
         for delta in order {
             b.take(A, delta.clone());
         }
@@ -83,28 +83,28 @@ fn newer_incarnation_decides_between_an_old_claim_and_its_removal() {
 
 #[test]
 fn empty_newer_incarnation_drops_the_names_of_the_older() {
-    let mut a = Copy::new(A);
-    let mut b = Copy::new(B);
+    let mut a = Replica::new(A);
+    let mut b = Replica::new(B);
     a.claim("old");
-    converse(&mut a, &mut b);
-    let mut reborn = Copy::with_life(A, 2);
-    reborn.say(NodeRecordKey::Summary, Some(summary(A)));
+    run_sync(&mut a, &mut b);
+    let mut restarted = Replica::with_incarnation(A, 2);
+    restarted.publish(NodeRecordKey::Summary, Some(summary(A)));
 
-    converse(&mut reborn, &mut b);
+    run_sync(&mut restarted, &mut b);
 
     assert_eq!(b.names(A), Vec::<&str>::new());
-    assert_eq!(reborn.digest(), b.digest());
+    assert_eq!(restarted.digest(), b.digest());
 }
 
 /// A node that missed removals whose tombstones are gone gets the whole shard. Entries that both
 /// sides hold never disappear in between.
 #[test]
 fn lagging_peer_gets_the_whole_shard_without_a_flap() {
-    let mut a = Copy::new(A);
-    let mut b = Copy::new(B);
+    let mut a = Replica::new(A);
+    let mut b = Replica::new(B);
     a.claim("stays");
     a.claim("goes");
-    converse(&mut a, &mut b);
+    run_sync(&mut a, &mut b);
     a.unclaim("goes");
     for n in 0..=Shard::MAX_REMOVALS {
         a.claim(&format!("n{n}"));
@@ -113,10 +113,10 @@ fn lagging_peer_gets_the_whole_shard_without_a_flap() {
     a.claim("comes");
     b.changed(A);
 
-    let said = converse(&mut a, &mut b);
+    let messages = run_sync(&mut a, &mut b);
 
     let whole = |repair: &SyncMessage| matches!(repair, SyncMessage::Changes(GossipDelta::Shard(delta)) if delta.whole);
-    assert!(said.iter().any(|(from, repair)| *from == A && whole(repair)));
+    assert!(messages.iter().any(|(from, repair)| *from == A && whole(repair)));
     assert_eq!(b.changed(A), [key("goes"), key("comes")]);
     assert_eq!(a.digest(), b.digest());
 }
@@ -124,21 +124,21 @@ fn lagging_peer_gets_the_whole_shard_without_a_flap() {
 /// Small, vital records precede large ones, from each node alike.
 #[test]
 fn new_node_receives_nodes_then_agents_then_names() {
-    let mut a = Copy::new(A);
-    let mut b = Copy::new(B);
-    let mut c = Copy::new(C);
-    for (copy, prefix) in [(&mut a, "a"), (&mut b, "b")] {
+    let mut a = Replica::new(A);
+    let mut b = Replica::new(B);
+    let mut c = Replica::new(C);
+    for (replica, prefix) in [(&mut a, "a"), (&mut b, "b")] {
         for n in 0..20_000 {
-            copy.claim(&format!("{prefix}{n}"));
+            replica.claim(&format!("{prefix}{n}"));
         }
-        copy.share(1);
-        copy.say(NodeRecordKey::Summary, Some(summary(copy.me)));
+        replica.share(1);
+        replica.publish(NodeRecordKey::Summary, Some(summary(replica.me)));
     }
-    converse(&mut a, &mut b);
+    run_sync(&mut a, &mut b);
 
-    let said = converse(&mut c, &mut a);
+    let messages = run_sync(&mut c, &mut a);
 
-    let order: Vec<Option<RecordKind>> = said
+    let order: Vec<Option<RecordKind>> = messages
         .iter()
         .filter_map(|(from, repair)| {
             let SyncMessage::Changes(delta) = repair else { return None };
@@ -154,21 +154,21 @@ fn new_node_receives_nodes_then_agents_then_names() {
 /// The cost is proportional to the change: if one of many nodes differs, only that node is listed.
 #[test]
 fn digest_exchange_lists_only_differing_groups() {
-    let mut a = Copy::new(A);
-    let mut b = Copy::new(B);
+    let mut a = Replica::new(A);
+    let mut b = Replica::new(B);
     for n in 3..200 {
-        let mut other = Copy::new(NodeId([n; 32]));
+        let mut other = Replica::new(NodeId([n; 32]));
         other.claim("name");
-        converse(&mut other, &mut a);
-        converse(&mut other, &mut b);
+        run_sync(&mut other, &mut a);
+        run_sync(&mut other, &mut b);
     }
     a.claim("one");
-    converse(&mut a, &mut b);
+    run_sync(&mut a, &mut b);
     a.claim("two");
 
-    let said = converse(&mut b, &mut a);
+    let messages = run_sync(&mut b, &mut a);
 
-    let compared = said.iter().find_map(|(_, repair)| {
+    let compared = messages.iter().find_map(|(_, repair)| {
         let SyncMessage::Compare { digest, .. } = repair else { return None };
         Some((digest.groups.clone(), digest.holdings.len()))
     });
@@ -178,16 +178,16 @@ fn digest_exchange_lists_only_differing_groups() {
 
 #[test]
 fn new_node_receives_each_shard_once_from_many_peers() {
-    let mut a = Copy::new(A);
-    let mut b = Copy::new(B);
+    let mut a = Replica::new(A);
+    let mut b = Replica::new(B);
     for n in 0..5_000 {
         a.claim(&format!("a{n}"));
     }
-    converse(&mut a, &mut b);
-    let mut c = Copy::new(C);
+    run_sync(&mut a, &mut b);
+    let mut c = Replica::new(C);
     let none = BTreeMap::new();
-    for copy in [&mut a, &mut b] {
-        copy.gossip.on_connected(copy.now, C, &none, &mut copy.out);
+    for replica in [&mut a, &mut b] {
+        replica.gossip.on_connected(replica.now, C, &none, &mut replica.out);
     }
     for peer in [A, B] {
         c.gossip.on_connected(c.now, peer, &none, &mut c.out);
@@ -196,12 +196,12 @@ fn new_node_receives_each_shard_once_from_many_peers() {
     let mut bytes = 0;
     for _ in 0..40 {
         for n in 0..3 {
-            let mut copies = [&mut a, &mut b, &mut c];
-            let from = copies[n].me;
-            copies[n].tick(1);
-            for (to, repair) in copies[n].sent() {
+            let mut replicas = [&mut a, &mut b, &mut c];
+            let from = replicas[n].me;
+            replicas[n].tick(1);
+            for (to, repair) in replicas[n].sent() {
                 bytes += if to == C { wire::encode(&repair).len() } else { 0 };
-                let to = copies.iter_mut().find(|copy| copy.me == to).unwrap();
+                let to = replicas.iter_mut().find(|replica| replica.me == to).unwrap();
                 to.on_sync_message(from, repair);
             }
         }
@@ -221,8 +221,8 @@ fn new_node_receives_each_shard_once_from_many_peers() {
 
 #[test]
 fn response_to_a_crossed_offer_leaves_the_other_sync_running() {
-    let mut a = Copy::new(A);
-    let mut b = Copy::new(B);
+    let mut a = Replica::new(A);
+    let mut b = Replica::new(B);
     let none = BTreeMap::new();
     a.gossip.on_connected(a.now, B, &none, &mut a.out);
     b.gossip.on_connected(b.now, A, &none, &mut b.out);
@@ -244,7 +244,7 @@ fn response_to_a_crossed_offer_leaves_the_other_sync_running() {
 
 #[test]
 fn timed_out_sync_is_replaced_by_the_next() {
-    let mut a = Copy::new(A);
+    let mut a = Replica::new(A);
     let none = BTreeMap::new();
     a.gossip.on_connected(a.now, B, &none, &mut a.out);
     a.gossip.on_connected(a.now, C, &none, &mut a.out);
@@ -258,8 +258,8 @@ fn timed_out_sync_is_replaced_by_the_next() {
 /// The benchmark measures the time.
 #[test]
 fn read_sends_no_message() {
-    let mut a = Copy::new(A);
-    a.say(key("name"), Some(claim(1)));
+    let mut a = Replica::new(A);
+    a.publish(key("name"), Some(claim(1)));
     a.pushed();
 
     for _ in 0..1_000 {

@@ -9,7 +9,7 @@ use rand_chacha::{
     rand_core::{Rng as _, SeedableRng as _},
 };
 
-use super::replicas::{A, B, C, Copy, claim, converse, key};
+use super::replicas::{A, B, C, Replica, claim, key, run_sync};
 use crate::{
     message::GossipDelta,
     records::{NodeRecord, NodeRecordKey, SharedKey, SharedValue},
@@ -21,9 +21,9 @@ const WRITES: u64 = 60;
 #[test]
 fn replicas_equal_the_model_after_any_interleaving() {
     for seed in 0..SEEDS {
-        run(seed, |_, copies, from, delta| {
-            for copy in copies.iter_mut().filter(|copy| copy.me != from) {
-                copy.take(from, delta.clone());
+        run(seed, |_, replicas, from, delta| {
+            for replica in replicas.iter_mut().filter(|replica| replica.me != from) {
+                replica.take(from, delta.clone());
             }
         });
     }
@@ -34,17 +34,17 @@ fn replicas_equal_the_model_after_any_interleaving() {
 fn replicas_equal_the_model_despite_lost_duplicated_and_late_pushes() {
     for seed in 0..SEEDS {
         let mut late: Vec<(NodeId, GossipDelta)> = Vec::new();
-        run(seed, move |dice, copies, from, delta| {
+        run(seed, move |draw, replicas, from, delta| {
             late.push((from, delta));
-            for _ in 0..dice(3) {
-                let pick = usize::try_from(dice(late.len() as u64)).unwrap();
+            for _ in 0..draw(3) {
+                let pick = usize::try_from(draw(late.len() as u64)).unwrap();
                 let (from, delta) = late[pick].clone();
-                if dice(2) == 0 {
+                if draw(2) == 0 {
                     late.swap_remove(pick);
                 }
-                let to = usize::try_from(dice(3)).unwrap();
-                if copies[to].me != from {
-                    copies[to].take(from, delta);
+                let to = usize::try_from(draw(3)).unwrap();
+                if replicas[to].me != from {
+                    replicas[to].take(from, delta);
                 }
                 if late.is_empty() {
                     return;
@@ -54,57 +54,57 @@ fn replicas_equal_the_model_despite_lost_duplicated_and_late_pushes() {
     }
 }
 
-type Dice<'a> = &'a mut dyn FnMut(u64) -> u64;
+type SimRng<'a> = &'a mut dyn FnMut(u64) -> u64;
 
-fn run(seed: u64, mut deliver: impl FnMut(Dice<'_>, &mut [Copy; 3], NodeId, GossipDelta)) {
+fn run(seed: u64, mut deliver: impl FnMut(SimRng<'_>, &mut [Replica; 3], NodeId, GossipDelta)) {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    let mut dice = move |sides: u64| rng.next_u64() % sides;
-    let mut copies = [A, B, C].map(Copy::new);
-    let mut said: BTreeMap<(NodeId, NodeRecordKey), NodeRecord> = BTreeMap::new();
+    let mut draw = move |sides: u64| rng.next_u64() % sides;
+    let mut replicas = [A, B, C].map(Replica::new);
+    let mut messages: BTreeMap<(NodeId, NodeRecordKey), NodeRecord> = BTreeMap::new();
     let mut shared: BTreeMap<SharedKey, (Stamp, SharedValue)> = BTreeMap::new();
     for write in 1..=WRITES {
-        let writer = usize::try_from(dice(3)).unwrap();
-        let copy = &mut copies[writer];
-        if dice(3) == 0 {
-            let key = SharedKey::Revoked(NodeId([u8::try_from(dice(4)).unwrap(); 32]));
-            let value = if dice(2) == 0 {
+        let writer = usize::try_from(draw(3)).unwrap();
+        let replica = &mut replicas[writer];
+        if draw(3) == 0 {
+            let key = SharedKey::Revoked(NodeId([u8::try_from(draw(4)).unwrap(); 32]));
+            let value = if draw(2) == 0 {
                 SharedValue::Revoked(Arc::default())
             } else {
                 SharedValue::Deleted
             };
-            let stamp = Stamp { wall: Wall(dice(50)), counter: 0, node: copy.me };
-            copy.gossip.adopt(copy.now, key.clone(), stamp, value.clone(), &mut copy.out);
+            let stamp = Stamp { wall: Wall(draw(50)), counter: 0, node: replica.me };
+            replica.gossip.adopt(replica.now, key.clone(), stamp, value.clone(), &mut replica.out);
             let held = shared.entry(key).or_insert((stamp, value.clone()));
             if held.0 < stamp {
                 *held = (stamp, value);
             }
         } else {
-            let name = key(&format!("n{}", dice(6)));
-            let value = (dice(3) > 0).then(|| claim(write));
-            copy.say(name.clone(), value.clone());
+            let name = key(&format!("n{}", draw(6)));
+            let value = (draw(3) > 0).then(|| claim(write));
+            replica.publish(name.clone(), value.clone());
             match value {
-                Some(value) => said.insert((copy.me, name), value),
-                None => said.remove(&(copy.me, name)),
+                Some(value) => messages.insert((replica.me, name), value),
+                None => messages.remove(&(replica.me, name)),
             };
         }
-        if dice(3) == 0 {
-            let from = copies[writer].me;
-            let deltas = copies[writer].pushed();
+        if draw(3) == 0 {
+            let from = replicas[writer].me;
+            let deltas = replicas[writer].pushed();
             for delta in deltas {
-                deliver(&mut dice, &mut copies, from, delta);
+                deliver(&mut draw, &mut replicas, from, delta);
             }
         }
     }
-    settle(&mut copies);
+    settle(&mut replicas);
 
-    for copy in &copies {
+    for replica in &replicas {
         let held: BTreeMap<_, _> = [A, B, C]
             .into_iter()
-            .flat_map(|origin| copy.gossip.records_of(origin).map(move |entry| (origin, entry)))
+            .flat_map(|origin| replica.gossip.records_of(origin).map(move |entry| (origin, entry)))
             .map(|(origin, (key, value))| ((origin, key.clone()), value.clone()))
             .collect();
-        assert_eq!(held, said, "seed {seed}");
-        let held: BTreeMap<_, _> = copy
+        assert_eq!(held, messages, "seed {seed}");
+        let held: BTreeMap<_, _> = replica
             .gossip
             .shared()
             .entries()
@@ -115,7 +115,7 @@ fn run(seed: u64, mut deliver: impl FnMut(Dice<'_>, &mut [Copy; 3], NodeId, Goss
 }
 
 /// Stops the pushes, and runs anti-entropy between all pairs.
-fn settle([a, b, c]: &mut [Copy; 3]) {
+fn settle([a, b, c]: &mut [Replica; 3]) {
     for _ in 0..2 {
         meet(a, b);
         meet(b, c);
@@ -123,8 +123,8 @@ fn settle([a, b, c]: &mut [Copy; 3]) {
     }
 }
 
-fn meet(one: &mut Copy, other: &mut Copy) {
+fn meet(one: &mut Replica, other: &mut Replica) {
     one.tick(2_000);
     other.tick(2_000);
-    converse(one, other);
+    run_sync(one, other);
 }

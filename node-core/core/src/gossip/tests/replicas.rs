@@ -23,34 +23,34 @@ pub(super) const NOW: Now = Now { at: Instant(1_000_000), wall: Wall(1_000) };
 pub(super) const ID: ShardId =
     ShardId { origin: A, incarnation: Incarnation(1), kind: RecordKind::Names };
 
-pub(super) struct Copy {
+pub(super) struct Replica {
     pub(super) gossip: GossipState,
     pub(super) out: Outbox,
     pub(super) me: NodeId,
     pub(super) now: Now,
 }
 
-impl Copy {
+impl Replica {
     pub(super) fn new(me: NodeId) -> Self {
-        Self::with_life(me, 1)
+        Self::with_incarnation(me, 1)
     }
 
-    pub(super) fn with_life(me: NodeId, life: u64) -> Self {
+    pub(super) fn with_incarnation(me: NodeId, incarnation: u64) -> Self {
         let out = Outbox::new(Clock::new(me, Wall(0)), [1; 32]);
-        let gossip = GossipState::new(NOW, me, Incarnation(life), Vec::new());
+        let gossip = GossipState::new(NOW, me, Incarnation(incarnation), Vec::new());
         Self { gossip, out, me, now: NOW }
     }
 
-    pub(super) fn say(&mut self, key: NodeRecordKey, value: Option<NodeRecord>) {
+    pub(super) fn publish(&mut self, key: NodeRecordKey, value: Option<NodeRecord>) {
         self.gossip.write_record(self.now, key, value, &mut self.out);
     }
 
     pub(super) fn claim(&mut self, name: &str) {
-        self.say(key(name), Some(claim(1)));
+        self.publish(key(name), Some(claim(1)));
     }
 
     pub(super) fn unclaim(&mut self, name: &str) {
-        self.say(key(name), None);
+        self.publish(key(name), None);
     }
 
     pub(super) fn share(&mut self, n: u8) {
@@ -158,24 +158,24 @@ impl Copy {
 }
 
 /// Runs a complete sync session that `a` starts, and returns its messages.
-pub(super) fn converse(a: &mut Copy, b: &mut Copy) -> Vec<(NodeId, SyncMessage)> {
+pub(super) fn run_sync(a: &mut Replica, b: &mut Replica) -> Vec<(NodeId, SyncMessage)> {
     a.sent();
     b.sent();
-    let mut said = Vec::new();
+    let mut messages = Vec::new();
     a.gossip.on_connected(a.now, b.me, &BTreeMap::new(), &mut a.out);
     for _ in 0..20 {
         for (to, repair) in a.sent() {
             assert_eq!(to, b.me);
-            said.push((a.me, repair.clone()));
+            messages.push((a.me, repair.clone()));
             b.on_sync_message(a.me, repair);
         }
         for (to, repair) in b.sent() {
             assert_eq!(to, a.me);
-            said.push((b.me, repair.clone()));
+            messages.push((b.me, repair.clone()));
             a.on_sync_message(b.me, repair);
         }
     }
-    said
+    messages
 }
 
 pub(super) fn key(name: &str) -> NodeRecordKey {

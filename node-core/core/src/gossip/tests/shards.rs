@@ -47,50 +47,50 @@ fn large_shard_is_split_into_contiguous_ranges() {
 /// duplicated or delayed while the writer continues.
 #[test]
 fn no_entry_is_lost_at_any_split() {
-    for (seed, (size, writes, copies)) in
+    for (seed, (size, writes, replicas)) in
         (1..).zip([(1, 6_000, 2), (40, 12_000, 1), (700, 12_000, 1), (PUSH_SIZE, 6_000, 2)])
     {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let mut dice = move |sides: u64| rng.next_u64() % sides;
+        let mut draw = move |sides: u64| rng.next_u64() % sides;
         let mut writer = Shard::new(ID);
-        let mut copies = vec![Shard::new(ID); copies];
+        let mut replicas = vec![Shard::new(ID); replicas];
         let mut late = Vec::new();
         for write in 0..writes {
-            let value = (dice(5) > 0).then(|| claim(write));
-            writer.write(key(&format!("n{}", dice(2_000))), value);
+            let value = (draw(5) > 0).then(|| claim(write));
+            writer.write(key(&format!("n{}", draw(2_000))), value);
             if write % 50 > 0 {
                 continue;
             }
-            for copy in &mut copies {
-                let mut pieces = writer.changes_after(copy.digest().version, size);
+            for replica in &mut replicas {
+                let mut pieces = writer.changes_after(replica.digest().version, size);
                 if let Some(second) = pieces.get(1) {
                     late.push(second.clone());
                 }
-                if dice(4) == 0 {
-                    let lost = usize::try_from(dice(pieces.len() as u64 + 1)).unwrap();
+                if draw(4) == 0 {
+                    let lost = usize::try_from(draw(pieces.len() as u64 + 1)).unwrap();
                     pieces.truncate(lost);
                 }
                 pieces.extend(late.pop());
-                pieces.into_iter().for_each(|piece| offer(copy, piece));
+                pieces.into_iter().for_each(|piece| offer(replica, piece));
             }
         }
 
-        for copy in &mut copies {
-            for piece in writer.changes_after(copy.digest().version, size) {
-                offer(copy, piece);
+        for replica in &mut replicas {
+            for piece in writer.changes_after(replica.digest().version, size) {
+                offer(replica, piece);
             }
-            assert_eq!(copy.digest(), writer.digest(), "at a cut of {size}");
-            assert!(copy.iter().eq(writer.iter()));
+            assert_eq!(replica.digest(), writer.digest(), "at a cut of {size}");
+            assert!(replica.iter().eq(writer.iter()));
         }
     }
 }
 
 /// Applies a range as a receiver does: a range that leaves a gap is ignored.
-fn offer(copy: &mut Shard, piece: ShardDelta) {
-    let held = copy.digest().version;
+fn offer(replica: &mut Shard, piece: ShardDelta) {
+    let held = replica.digest().version;
     if piece.whole && piece.to > held {
-        copy.replace(piece.to, piece.changes);
+        replica.replace(piece.to, piece.changes);
     } else if piece.from <= held && piece.to > held {
-        copy.extend(piece.to, piece.changes);
+        replica.extend(piece.to, piece.changes);
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use covey_types::{hlc::Stamp, time::Wall};
 
-use super::replicas::{A, B, Copy, NOW};
+use super::replicas::{A, B, NOW, Replica};
 use crate::{
     message::GossipDelta,
     records::{SharedKey, SharedValue},
@@ -20,8 +20,8 @@ fn later_stamp_wins_in_any_order_of_arrival() {
             if wall == 2 { SharedValue::Revoked(Arc::default()) } else { SharedValue::Deleted },
         )
     };
-    let mut x = Copy::new(A);
-    let mut y = Copy::new(B);
+    let mut x = Replica::new(A);
+    let mut y = Replica::new(B);
 
     x.take(B, GossipDelta::Shared(vec![write(1, A), write(2, B)]));
     y.take(A, GossipDelta::Shared(vec![write(2, B), write(1, A)]));
@@ -36,7 +36,7 @@ fn later_stamp_wins_in_any_order_of_arrival() {
 /// Ten minutes ahead.
 #[test]
 fn impossible_stamp_is_refused() {
-    let mut b = Copy::new(B);
+    let mut b = Replica::new(B);
     let stamp = Stamp { wall: Wall(NOW.wall.0 + 400 * 365 * 86_400_000), counter: 0, node: A };
 
     b.take(

@@ -45,10 +45,10 @@ fn node_with_late_timers_accuses_later() {
     let mut steady = Watcher::of(3);
     let mut struggling = Watcher::of(3);
     let late = Duration::from_millis(300);
-    struggling.hears_late(Duration::from_secs(5), &[1, 2, 3], late);
+    struggling.receive_late_heartbeats(Duration::from_secs(5), &[1, 2, 3], late);
 
-    steady.hears_for(silence, &[2, 3]);
-    struggling.hears_late(silence, &[2, 3], late);
+    steady.receive_heartbeats_for(silence, &[2, 3]);
+    struggling.receive_late_heartbeats(silence, &[2, 3], late);
 
     assert_eq!(steady.state(1), PeerState::Down);
     assert_ne!(struggling.state(1), PeerState::Down);
@@ -59,10 +59,10 @@ fn resumed_node_listens_before_it_suspects_peers() {
     let mut watcher = Watcher::of(3);
 
     watcher.pass(Duration::from_secs(5));
-    watcher.hears_for(Duration::from_millis(500), &[]);
+    watcher.receive_heartbeats_for(Duration::from_millis(500), &[]);
 
     for number in 1..=3 {
         assert_eq!(watcher.state(number), PeerState::Alive);
     }
-    assert!(watcher.happened().iter().any(|what| matches!(what, InternalEvent::Stalled)));
+    assert!(watcher.events().iter().any(|what| matches!(what, InternalEvent::Stalled)));
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_types::ids::Incarnation;
 
-use super::watcher::{ME, Watcher, peer, sign};
+use super::watcher::{ME, Watcher, liveness_stamp, peer};
 use crate::{
     message::{DetectorMessage, LivenessStamp, Reachability},
     outbox::DialFailure,
@@ -15,10 +15,10 @@ use crate::{
 fn single_heartbeat_does_not_mark_a_peer_alive() {
     let mut watcher = Watcher::connected(1);
 
-    watcher.heartbeat(1, sign(0));
+    watcher.heartbeat(1, liveness_stamp(0));
 
     assert_eq!(watcher.state(1), PeerState::Unseen);
-    watcher.heartbeat(1, sign(0));
+    watcher.heartbeat(1, liveness_stamp(0));
     assert_eq!(watcher.state(1), PeerState::Alive);
 }
 
@@ -29,44 +29,44 @@ fn heartbeat_without_an_echo_is_late_and_has_no_round_trip() {
     assert_eq!((silent.late_percent(), silent.round_trip(95)), (100, None));
     let (seq, _) = silent.sent.unwrap();
 
-    watcher.hears(1, DetectorMessage::Echo { seq });
+    watcher.receive(1, DetectorMessage::Echo { seq });
 
-    let heard = &watcher.node.peers[&peer(1)];
-    assert!(heard.late_percent() < 100 && heard.round_trip(95).is_some());
+    let tracked = &watcher.node.peers[&peer(1)];
+    assert!(tracked.late_percent() < 100 && tracked.round_trip(95).is_some());
 }
 
 #[test]
 fn accused_node_broadcasts_a_refutation_with_a_higher_count() {
     let mut watcher = Watcher::of(3);
 
-    watcher.hears(1, DetectorMessage::Accusation { target: ME, stamp: sign(0) });
+    watcher.receive(1, DetectorMessage::Accusation { target: ME, stamp: liveness_stamp(0) });
 
-    let refutation = DetectorMessage::Refutation { target: ME, stamp: sign(1) };
+    let refutation = DetectorMessage::Refutation { target: ME, stamp: liveness_stamp(1) };
     assert_eq!(watcher.sent(), [1, 2, 3].map(|number| (peer(number), refutation)));
 }
 
 #[test]
 fn refuted_accusation_is_answered_to_the_accuser_only() {
     let mut watcher = Watcher::of(3);
-    watcher.hears(1, DetectorMessage::Accusation { target: ME, stamp: sign(0) });
+    watcher.receive(1, DetectorMessage::Accusation { target: ME, stamp: liveness_stamp(0) });
     watcher.sent();
 
-    watcher.hears(2, DetectorMessage::Accusation { target: ME, stamp: sign(0) });
+    watcher.receive(2, DetectorMessage::Accusation { target: ME, stamp: liveness_stamp(0) });
 
-    let refutation = DetectorMessage::Refutation { target: ME, stamp: sign(1) };
+    let refutation = DetectorMessage::Refutation { target: ME, stamp: liveness_stamp(1) };
     assert_eq!(watcher.sent(), [(peer(2), refutation)]);
 }
 
 #[test]
 fn refutation_ends_suspicion_and_reaches_the_other_accusers() {
     let mut watcher = Watcher::of(3);
-    watcher.hears_for(Duration::from_secs(3), &[2, 3]);
+    watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3]);
     assert_eq!(watcher.state(1), PeerState::Suspect);
-    watcher.hears(3, DetectorMessage::Accusation { target: peer(1), stamp: sign(0) });
+    watcher.receive(3, DetectorMessage::Accusation { target: peer(1), stamp: liveness_stamp(0) });
     watcher.sent();
 
-    let refutation = DetectorMessage::Refutation { target: peer(1), stamp: sign(1) };
-    watcher.hears(2, refutation);
+    let refutation = DetectorMessage::Refutation { target: peer(1), stamp: liveness_stamp(1) };
+    watcher.receive(2, refutation);
 
     assert_eq!(watcher.state(1), PeerState::Alive);
     assert_eq!(watcher.sent(), [(peer(3), refutation)]);
@@ -76,49 +76,50 @@ fn refutation_ends_suspicion_and_reaches_the_other_accusers() {
 fn suspicion_is_sent_to_the_suspect_and_broadcast() {
     let mut watcher = Watcher::of(4);
 
-    watcher.hears_for(Duration::from_secs(3), &[2, 3, 4]);
+    watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3, 4]);
 
-    let accusation = DetectorMessage::Accusation { target: peer(1), stamp: sign(0) };
-    let told: Vec<_> = watcher.sent().into_iter().filter(|(_, said)| *said == accusation).collect();
+    let accusation = DetectorMessage::Accusation { target: peer(1), stamp: liveness_stamp(0) };
+    let notified: Vec<_> =
+        watcher.sent().into_iter().filter(|(_, said)| *said == accusation).collect();
     for number in 1..=4 {
-        assert!(told.contains(&(peer(number), accusation)), "{number}: {told:?}");
+        assert!(notified.contains(&(peer(number), accusation)), "{number}: {notified:?}");
     }
 }
 
 #[test]
 fn older_liveness_stamps_are_ignored() {
     let mut watcher = Watcher::of(3);
-    watcher.heartbeat(1, sign(2));
-    watcher.hears_for(Duration::from_secs(3), &[2, 3]);
+    watcher.heartbeat(1, liveness_stamp(2));
+    watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3]);
     assert_eq!(watcher.state(1), PeerState::Suspect);
     let old_life = LivenessStamp { incarnation: Incarnation(4), refuted: 9 };
     watcher.sent();
 
-    for old in [sign(1), old_life] {
+    for old in [liveness_stamp(1), old_life] {
         watcher.heartbeat(1, old);
-        watcher.hears(2, DetectorMessage::Refutation { target: peer(1), stamp: old });
-        watcher.hears(2, DetectorMessage::Accusation { target: peer(1), stamp: old });
+        watcher.receive(2, DetectorMessage::Refutation { target: peer(1), stamp: old });
+        watcher.receive(2, DetectorMessage::Accusation { target: peer(1), stamp: old });
     }
-    watcher.hears(1, DetectorMessage::Goodbye { incarnation: Incarnation(4) });
-    watcher.hears(1, DetectorMessage::Sleep { incarnation: Incarnation(4), seq: 1_000 });
-    watcher.hears(2, DetectorMessage::Refutation { target: peer(1), stamp: sign(2) });
+    watcher.receive(1, DetectorMessage::Goodbye { incarnation: Incarnation(4) });
+    watcher.receive(1, DetectorMessage::Sleep { incarnation: Incarnation(4), seq: 1_000 });
+    watcher.receive(2, DetectorMessage::Refutation { target: peer(1), stamp: liveness_stamp(2) });
 
     assert_eq!(watcher.state(1), PeerState::Suspect);
-    assert_eq!(watcher.node.peers[&peer(1)].stamp, sign(2));
+    assert_eq!(watcher.node.peers[&peer(1)].stamp, liveness_stamp(2));
     assert!(watcher.node.peers[&peer(1)].accusers.is_empty());
-    let answer = DetectorMessage::Refutation { target: peer(1), stamp: sign(2) };
+    let answer = DetectorMessage::Refutation { target: peer(1), stamp: liveness_stamp(2) };
     assert_eq!(watcher.sent(), [(peer(2), answer)], "to the accusation of this life alone");
 }
 
 #[test]
 fn later_incarnation_needs_two_heartbeats_and_voids_the_earlier() {
     let mut watcher = Watcher::of(2);
-    watcher.hears(1, DetectorMessage::Goodbye { incarnation: Incarnation(5) });
+    watcher.receive(1, DetectorMessage::Goodbye { incarnation: Incarnation(5) });
     let next = LivenessStamp { incarnation: Incarnation(6), refuted: 0 };
 
     watcher.heartbeat(1, next);
     assert_eq!(watcher.state(1), PeerState::Left);
-    watcher.heartbeat(1, sign(7));
+    watcher.heartbeat(1, liveness_stamp(7));
     assert_eq!(watcher.state(1), PeerState::Left);
     watcher.heartbeat(1, next);
 
@@ -130,7 +131,7 @@ fn peer_confirmed_by_another_member_stays_alive() {
     let mut watcher = Watcher::of(3);
 
     for _ in 0..40 {
-        watcher.hears_for(Duration::from_millis(500), &[2, 3]);
+        watcher.receive_heartbeats_for(Duration::from_millis(500), &[2, 3]);
         let probes: Vec<_> = watcher
             .sent()
             .into_iter()
@@ -140,7 +141,7 @@ fn peer_confirmed_by_another_member_stays_alive() {
             let target = peer(1);
             let incarnation = Incarnation(5);
             let reach = Reachability::Heard { silence_ms: 400 };
-            watcher.hears(2, DetectorMessage::ProbeAnswer { target, incarnation, reach });
+            watcher.receive(2, DetectorMessage::ProbeAnswer { target, incarnation, reach });
         }
         assert_eq!(watcher.state(1), PeerState::Alive);
     }
@@ -150,12 +151,12 @@ fn peer_confirmed_by_another_member_stays_alive() {
 #[test]
 fn stale_confirmation_does_not_keep_a_peer_alive() {
     let mut watcher = Watcher::of(3);
-    watcher.hears_for(Duration::from_secs(3), &[2, 3]);
+    watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3]);
     let target = peer(1);
     let incarnation = Incarnation(5);
 
     let reach = Reachability::Heard { silence_ms: 3_000 };
-    watcher.hears(2, DetectorMessage::ProbeAnswer { target, incarnation, reach });
+    watcher.receive(2, DetectorMessage::ProbeAnswer { target, incarnation, reach });
 
     assert_eq!(watcher.state(1), PeerState::Suspect);
 }
@@ -166,13 +167,19 @@ fn heartbeat_from_before_a_sleep_does_not_revive_the_peer() {
     let mut watcher = Watcher::of(2);
     let incarnation = Incarnation(5);
 
-    watcher.hears(1, DetectorMessage::Sleep { incarnation, seq: 1_000 });
+    watcher.receive(1, DetectorMessage::Sleep { incarnation, seq: 1_000 });
     for seq in 990..1_001 {
-        watcher.hears(1, DetectorMessage::Heartbeat { stamp: sign(0), seq, resuming: false });
+        watcher.receive(
+            1,
+            DetectorMessage::Heartbeat { stamp: liveness_stamp(0), seq, resuming: false },
+        );
     }
     assert_eq!(watcher.state(1), PeerState::Sleeping);
     for seq in 1_001..1_003 {
-        watcher.hears(1, DetectorMessage::Heartbeat { stamp: sign(0), seq, resuming: true });
+        watcher.receive(
+            1,
+            DetectorMessage::Heartbeat { stamp: liveness_stamp(0), seq, resuming: true },
+        );
     }
 
     assert_eq!(watcher.state(1), PeerState::Alive);
@@ -201,7 +208,7 @@ fn killed_peer_is_down_at_once_although_its_listener_accepted_a_dial() {
     let incarnation = Incarnation(5);
     watcher.node.on_disconnected(watcher.now, target, &mut watcher.out);
     let reach = Reachability::Refused;
-    watcher.hears(2, DetectorMessage::ProbeAnswer { target, incarnation, reach });
+    watcher.receive(2, DetectorMessage::ProbeAnswer { target, incarnation, reach });
 
     for failure in [DialFailure::Unreachable, DialFailure::Refused] {
         assert_eq!((watcher.state(1), watcher.dials()), (PeerState::Alive, 1));

@@ -21,13 +21,13 @@ fn setting_the_same_members_twice_has_no_effect() {
     watcher.node.on_roster(watcher.now, &roster, &mut watcher.out);
     let before: Vec<_> = watcher.node.peers.keys().copied().collect();
     assert_eq!(before, [peer(1), peer(2), peer(3)]);
-    watcher.happened();
+    watcher.events();
 
     watcher.node.on_roster(watcher.now, &roster, &mut watcher.out);
 
     let after: Vec<_> = watcher.node.peers.keys().copied().collect();
     assert_eq!(after, before);
-    assert!(watcher.happened().is_empty());
+    assert!(watcher.events().is_empty());
     assert!(watcher.out.poll_effect().is_none());
 }
 

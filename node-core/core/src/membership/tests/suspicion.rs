@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_types::limits::{SILENCE_TIMEOUT, SILENCE_UNCONFIRMED};
 
-use super::watcher::{Watcher, peer, sign};
+use super::watcher::{Watcher, liveness_stamp, peer};
 use crate::{
     membership::{CONFIRMATIONS, timeout},
     message::DetectorMessage,
@@ -46,14 +46,17 @@ fn falls_after(accusers: &[u8]) -> Duration {
     let mut watcher = Watcher::of(5);
     let start = watcher.node.peers[&peer(1)].phi.clone();
     let others = [2, 3, 4, 5];
-    watcher.hears_for(Duration::from_secs(3), &others);
+    watcher.receive_heartbeats_for(Duration::from_secs(3), &others);
     for accuser in accusers {
-        watcher.hears(*accuser, DetectorMessage::Accusation { target: peer(1), stamp: sign(0) });
+        watcher.receive(
+            *accuser,
+            DetectorMessage::Accusation { target: peer(1), stamp: liveness_stamp(0) },
+        );
     }
     while watcher.state(1) != PeerState::Down {
-        watcher.hears_for(Duration::from_millis(100), &[]);
+        watcher.receive_heartbeats_for(Duration::from_millis(100), &[]);
         for other in others {
-            watcher.heartbeat(other, sign(0));
+            watcher.heartbeat(other, liveness_stamp(0));
         }
     }
     let silence = start.silence(watcher.now.at);

@@ -31,7 +31,7 @@ pub(super) fn peer(number: u8) -> NodeId {
 }
 
 /// Returns a liveness stamp of the first incarnation.
-pub(super) fn sign(refuted: u32) -> LivenessStamp {
+pub(super) fn liveness_stamp(refuted: u32) -> LivenessStamp {
     LivenessStamp { incarnation: Incarnation(5), refuted }
 }
 
@@ -57,30 +57,27 @@ impl Watcher {
     pub(super) fn of(peers: u8) -> Self {
         let mut watcher = Self::connected(peers);
         let all: Vec<u8> = (1..=peers).collect();
-        watcher.hears_for(Duration::from_secs(5), &all);
+        watcher.receive_heartbeats_for(Duration::from_secs(5), &all);
         watcher.sent();
         watcher
     }
 
-    pub(super) fn hears(&mut self, from: u8, detect: DetectorMessage) {
+    pub(super) fn receive(&mut self, from: u8, detect: DetectorMessage) {
         self.node.on_detect(self.now, peer(from), detect, &mut self.out);
     }
 
-    pub(super) fn heartbeat(&mut self, from: u8, sign: LivenessStamp) {
+    pub(super) fn heartbeat(&mut self, from: u8, stamp: LivenessStamp) {
         self.seq += 1;
-        self.hears(
-            from,
-            DetectorMessage::Heartbeat { stamp: sign, seq: self.seq, resuming: false },
-        );
+        self.receive(from, DetectorMessage::Heartbeat { stamp, seq: self.seq, resuming: false });
     }
 
     /// Advances the clock with punctual timers. Only the peers in `alive` send heartbeats.
-    pub(super) fn hears_for(&mut self, span: Duration, alive: &[u8]) {
-        self.hears_late(span, alive, Duration::ZERO);
+    pub(super) fn receive_heartbeats_for(&mut self, span: Duration, alive: &[u8]) {
+        self.receive_late_heartbeats(span, alive, Duration::ZERO);
     }
 
     /// Like the method above, but every local timer fires `late`.
-    pub(super) fn hears_late(&mut self, span: Duration, alive: &[u8], late: Duration) {
+    pub(super) fn receive_late_heartbeats(&mut self, span: Duration, alive: &[u8], late: Duration) {
         let end = self.now.at + span;
         let mut beat = self.now.at;
         while self.now.at < end {
@@ -88,8 +85,8 @@ impl Watcher {
             if self.now.at.since(beat) >= HEARTBEAT_INTERVAL {
                 beat = self.now.at;
                 for from in alive {
-                    let sign = self.node.peers[&peer(*from)].stamp.max(sign(0));
-                    self.heartbeat(*from, sign);
+                    let stamp = self.node.peers[&peer(*from)].stamp.max(liveness_stamp(0));
+                    self.heartbeat(*from, stamp);
                 }
             }
             self.node.begin_step(self.now, &mut self.out);
@@ -127,7 +124,7 @@ impl Watcher {
     }
 
     /// Returns the events since the last call.
-    pub(super) fn happened(&mut self) -> Vec<InternalEvent> {
+    pub(super) fn events(&mut self) -> Vec<InternalEvent> {
         std::iter::from_fn(|| self.out.poll_internal_event()).collect()
     }
 }

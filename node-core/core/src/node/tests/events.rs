@@ -8,7 +8,7 @@ use covey_types::{
     ids::{NodeId, Ticket},
 };
 
-use super::{Alone, now};
+use super::{TestNode, now};
 use crate::{
     node::{Command, Input, Node},
     outbox::{CommandError, CommandOutcome, StoreRecord},
@@ -21,7 +21,7 @@ const UNUSED: u64 = 33;
 /// Regression: the error blamed the disk, which was intact.
 #[test]
 fn report_is_refused_while_the_node_fetches_its_own_events() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.admit(NodeId([9; 32]));
     let mut node = node.restart_without_events();
 
@@ -40,7 +40,7 @@ fn report_is_refused_while_the_node_fetches_its_own_events() {
     assert!(receipt.first > UNUSED, "{receipt:?}");
 }
 
-impl Alone {
+impl TestNode {
     /// Adds a member, which stays unreachable.
     fn admit(&mut self, member: NodeId) {
         let now = now(self.at_ms);

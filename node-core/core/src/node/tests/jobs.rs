@@ -3,12 +3,12 @@
 use covey_state::balancer::NewTask;
 use covey_types::{agent::ProgramPolicy, job::JobSpec};
 
-use super::Alone;
+use super::TestNode;
 use crate::node::Command;
 
 #[test]
 fn job_goes_to_no_node_whose_system_runs_no_programs() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let spec = JobSpec { command: vec!["true".to_owned()], ..JobSpec::default() };
     let queue = NewTask::job(&spec, node.node.id()).unwrap().queue;
     assert_eq!(node.node.task_candidates(&queue).len(), 1);

@@ -40,7 +40,7 @@ fn failed_health_check_is_a_problem_and_then_an_alert() {
 
 #[test]
 fn agent_whose_dependency_does_not_exist_is_unplaced() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let mut spec = echo("a");
     spec.placement.near = vec![Name::new("db").unwrap()];
 
@@ -51,7 +51,7 @@ fn agent_whose_dependency_does_not_exist_is_unplaced() {
 
 #[test]
 fn alert_about_a_threshold_is_a_problem_until_it_is_acknowledged() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let rule = AlertRule::Cpu;
     let subject = covey_types::alert::Subject::Node(node.node.id());
     let breach = Breach { rule, subject: subject.clone(), since: Wall(1), value: 93 };
@@ -70,25 +70,25 @@ fn alert_about_a_threshold_is_a_problem_until_it_is_acknowledged() {
     assert!(node.node.problems()[0].is_notice());
 }
 
-fn with_agent() -> Alone {
-    let mut node = Alone::start();
+fn with_agent() -> TestNode {
+    let mut node = TestNode::start();
     start(&mut node, echo("a"));
     node
 }
 
-fn start(node: &mut Alone, spec: AgentSpec) {
+fn start(node: &mut TestNode, spec: AgentSpec) {
     let command = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
     node.input(Input::Command { ticket: Ticket(900), actor: node.node.id(), command });
     node.sync();
 }
 
-fn wait(node: &mut Alone, seconds: u32) {
+fn wait(node: &mut TestNode, seconds: u32) {
     for _ in 0..seconds {
         node.run_for_ms(1_000);
         node.measure();
     }
 }
 
-fn kinds(node: &Alone) -> Vec<ProblemKind> {
+fn kinds(node: &TestNode) -> Vec<ProblemKind> {
     node.node.problems().iter().map(|problem| problem.kind).collect()
 }

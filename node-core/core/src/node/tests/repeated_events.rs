@@ -6,7 +6,7 @@ use covey_types::{
     scope::ReplicationScope,
 };
 
-use super::Alone;
+use super::TestNode;
 use crate::{
     crdt::{CrdtCommand, CrdtScope, VariableCommand},
     node::Command,
@@ -15,28 +15,28 @@ use crate::{
 
 #[test]
 fn events_of_a_flapping_breaker_are_limited_per_minute() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let turn = EventKind::BreakerChanged { name: name("adder"), to: BreakerTransition::Opened };
 
     for _ in 0..EventBudget::MAX_PER_NAME + 5 {
         node.command(Command::NoteGuard { events: vec![(name("adder"), turn.clone())] });
     }
-    let within = node.told();
+    let within = node.stored_events();
     node.run_for_ms(61_000);
 
-    assert_eq!(within.iter().filter(|fact| **fact == turn).count(), 60);
+    assert_eq!(within.iter().filter(|kind| **kind == turn).count(), 60);
     let omitted = |count| EventKind::EventsOmitted { name: Some(name("adder")), count };
     assert_eq!(within.last(), Some(&omitted(None)));
-    assert_eq!(node.told().last(), Some(&omitted(Some(5))));
+    assert_eq!(node.stored_events().last(), Some(&omitted(Some(5))));
 }
 
 /// The value of a local variable stays on this node.
 #[test]
 fn changes_without_consensus_are_recorded_where_they_are_made() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(Command::Merged(CrdtCommand::Count { counter: name("hits"), by: -3 }));
-    let write = |variable, reach, act| {
-        Command::Merged(CrdtCommand::Variable { variable: name(variable), reach, command: act })
+    let write = |variable, reach, command| {
+        Command::Merged(CrdtCommand::Variable { variable: name(variable), reach, command })
     };
     let value = |text: &str| VariableCommand::Write { value: text.to_owned(), expected: None };
     let erase = || VariableCommand::Erase { expected: None };
@@ -48,7 +48,7 @@ fn changes_without_consensus_are_recorded_where_they_are_made() {
     node.command(write("mode", CrdtScope::Global, erase()));
     node.command(write("mode", CrdtScope::Global, erase()));
 
-    let told: Vec<EventKind> = node.told();
+    let published: Vec<EventKind> = node.stored_events();
     let hits = EventKind::CounterChanged { counter: name("hits"), by: -3, value: "-3".to_owned() };
     let wrote = |variable, scope, (old, new): (Option<&str>, Option<&str>), removed| {
         let old = old.map(Excerpt::of);
@@ -56,7 +56,7 @@ fn changes_without_consensus_are_recorded_where_they_are_made() {
         EventKind::VariableWritten { variable: name(variable), scope, old, new, removed }
     };
     assert_eq!(
-        told[told.len() - 6..],
+        published[published.len() - 6..],
         [
             hits,
             wrote("mode", ReplicationScope::Global, (None, Some("a")), false),
@@ -68,14 +68,14 @@ fn changes_without_consensus_are_recorded_where_they_are_made() {
     );
 }
 
-impl Alone {
+impl TestNode {
     /// Returns all events on disk.
-    fn told(&mut self) -> Vec<EventKind> {
+    fn stored_events(&mut self) -> Vec<EventKind> {
         self.sync();
-        let fact = |record: &StoreRecord| {
+        let kind = |record: &StoreRecord| {
             if let StoreRecord::Event(event) = record { Some(event.fact.clone()) } else { None }
         };
-        self.disk.iter().filter_map(fact).collect()
+        self.disk.iter().filter_map(kind).collect()
     }
 }
 

@@ -6,7 +6,7 @@ use covey_types::{
     secret::{SecretName, SecretValue},
 };
 
-use super::Alone;
+use super::TestNode;
 use crate::{
     node::Command,
     outbox::{CommandError, StoreRecord},
@@ -15,7 +15,7 @@ use crate::{
 
 #[test]
 fn agent_that_lacks_its_secret_starts_once_the_secret_is_set() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(start_with_token());
     let missing = node.node.open_secrets(&[token()]).unwrap_err();
     node.report_exit("a", ExitReason::CannotRun { error: missing.to_string() });
@@ -31,7 +31,7 @@ fn agent_that_lacks_its_secret_starts_once_the_secret_is_set() {
 /// The end of the failed start reaches the node after the secret.
 #[test]
 fn secret_that_arrives_during_a_start_is_used_by_the_next() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(start_with_token());
     let missing = node.node.open_secrets(&[token()]).unwrap_err();
     node.command(Command::SetSecret { name: token(), value: value("correct horse") });
@@ -43,7 +43,7 @@ fn secret_that_arrives_during_a_start_is_used_by_the_next() {
 
 #[test]
 fn value_is_encrypted_on_disk_and_survives_a_restart() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(Command::SetSecret { name: token(), value: value("correct horse") });
 
     let node = node.restart();
@@ -59,7 +59,7 @@ fn value_is_encrypted_on_disk_and_survives_a_restart() {
 
 #[test]
 fn removed_secret_is_unknown() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.command(Command::SetSecret { name: token(), value: value("correct horse") });
 
     node.command(Command::RemoveSecret { name: token() });

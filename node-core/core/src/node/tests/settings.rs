@@ -11,7 +11,7 @@ use covey_types::{
     node_summary::{MachineLoad, NodeSummary},
 };
 
-use super::{Alone, echo};
+use super::{TestNode, echo};
 use crate::{
     node::{Command, Input},
     outbox::{CommandError, CommandOutcome, StoreRecord},
@@ -19,7 +19,7 @@ use crate::{
 
 #[test]
 fn invite_lasts_no_longer_than_the_setting() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let invite = Command::Invite { role: Role::Worker, ttl: Duration::from_hours(2) };
     node.command(invite.clone());
     node.sync();
@@ -37,25 +37,25 @@ fn invite_lasts_no_longer_than_the_setting() {
 
 #[test]
 fn load_is_published_at_the_configured_interval() {
-    let told = |loads_per_s| {
-        let mut node = Alone::start();
+    let published = |loads_per_s| {
+        let mut node = TestNode::start();
         node.set(Values { loads_per_s, ..Values::default() });
-        let mut told = Vec::new();
+        let mut published = Vec::new();
         for cpu_percent in [100, 200, 300, 400] {
             node.run_for_ms(400);
             node.input(Input::Sampled(MachineLoad { cpu_percent, ..MachineLoad::default() }));
-            told.push(node.summary().load.cpu_percent);
+            published.push(node.summary().load.cpu_percent);
         }
-        told
+        published
     };
 
-    assert_eq!(told(50), [100, 200, 300, 400]);
-    assert_eq!(told(1), [100, 100, 100, 400]);
+    assert_eq!(published(50), [100, 200, 300, 400]);
+    assert_eq!(published(1), [100, 100, 100, 400]);
 }
 
 #[test]
 fn changed_agent_share_is_published() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let weight_before = node.summary().weight;
 
     node.set(Values { weight: 200, max_agents: 0, ..Values::default() });
@@ -67,8 +67,8 @@ fn changed_agent_share_is_published() {
 
 #[test]
 fn ask_follows_the_setting_and_the_load() {
-    let mut node = Alone::start();
-    let asks = |node: &Alone| node.summary().ask.map(Ask::get);
+    let mut node = TestNode::start();
+    let asks = |node: &TestNode| node.summary().ask.map(Ask::get);
     assert_eq!(asks(&node), Some(1_000));
 
     node.set(Values { market_ask: 400, ..Values::default() });
@@ -84,7 +84,7 @@ fn ask_follows_the_setting_and_the_load() {
 
 #[test]
 fn node_accepts_agents_once_its_limit_allows_them() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.set(Values { max_agents: 0, ..Values::default() });
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     assert_eq!(node.phase("a"), None);
@@ -97,9 +97,9 @@ fn node_accepts_agents_once_its_limit_allows_them() {
 
 #[test]
 fn setting_change_is_recorded_before_the_response() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     node.sync();
-    let fact = EventKind::SettingChanged {
+    let kind = EventKind::SettingChanged {
         key: "locks.lease".parse().unwrap(),
         layer: SettingLayer::Cluster,
         node: None,
@@ -108,16 +108,16 @@ fn setting_change_is_recorded_before_the_response() {
         version: Some(7),
     };
 
-    node.command(Command::NoteSettings { events: vec![fact.clone()] });
+    node.command(Command::NoteSettings { events: vec![kind.clone()] });
 
     assert!(node.replies.is_empty());
     node.sync();
     assert_eq!(node.replies, [(Ticket(900), Ok(CommandOutcome::Done))]);
-    let kept = |record: &StoreRecord| matches!(record, StoreRecord::Event(event) if event.fact == fact && event.actor == Some(event.origin));
+    let kept = |record: &StoreRecord| matches!(record, StoreRecord::Event(event) if event.fact == kind && event.actor == Some(event.origin));
     assert!(node.disk.iter().any(kept));
 }
 
-impl Alone {
+impl TestNode {
     fn set(&mut self, values: Values) {
         self.input(Input::Settings(Box::new(values)));
     }

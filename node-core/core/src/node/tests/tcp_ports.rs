@@ -11,13 +11,13 @@ use covey_types::{
     ids::Name,
 };
 
-use super::{Alone, echo};
+use super::{TestNode, echo};
 use crate::{node::Command, outbox::CommandError};
 
 #[test]
 fn tcp_port_keeps_its_chosen_number_and_no_other_agent_gets_it() {
-    let mut node = Alone::start();
-    let number = |node: &Alone| {
+    let mut node = TestNode::start();
+    let number = |node: &TestNode| {
         let agents = node.node.agents();
         agents.iter().find(|agent| agent.id.as_str() == "db").unwrap().ports[0].number.unwrap()
     };
@@ -36,7 +36,7 @@ fn tcp_port_keeps_its_chosen_number_and_no_other_agent_gets_it() {
 
 #[test]
 fn node_listens_for_an_agent_until_the_agent_starts_there() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let mut elsewhere = server("db", Some(5_432));
     elsewhere.placement.os = vec!["macos".to_owned()];
 
@@ -54,7 +54,7 @@ fn node_listens_for_an_agent_until_the_agent_starts_there() {
 /// A program may listen at all addresses, and finds its port in use if the node listens at one.
 #[test]
 fn node_listens_for_containers_except_while_a_program_of_its_own_starts() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let open = BTreeMap::from([(5_432, Name::new("db").unwrap())]);
     node.command(start(server("db", Some(5_432)), false));
     assert_eq!(node.for_containers, BTreeMap::new());
@@ -71,7 +71,7 @@ fn node_listens_for_containers_except_while_a_program_of_its_own_starts() {
 
 #[test]
 fn node_serves_agents_to_the_lan_if_their_port_is_shared() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let port = Port { reach: PortReach::Lan, ..Port::default() };
     let shared = AgentSpec { ports: vec![port], ..server("photos", None) };
     node.command(start(shared.clone(), false));
@@ -89,7 +89,7 @@ fn node_serves_agents_to_the_lan_if_their_port_is_shared() {
 
 #[test]
 fn web_port_in_a_container_takes_no_number_of_its_node() {
-    let mut node = Alone::start();
+    let mut node = TestNode::start();
     let mut elsewhere = server("db", Some(5_432));
     elsewhere.placement.os = vec!["macos".to_owned()];
     node.command(start(elsewhere, false));

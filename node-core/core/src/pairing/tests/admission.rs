@@ -41,7 +41,7 @@ fn member_with_a_hello_from_before_its_join_is_not_listed_as_nearby() {
     };
     assert_eq!(nearby(&world), [second]);
 
-    world.nodes[0].standing.members = [first, second].into();
+    world.nodes[0].identity.members = [first, second].into();
     world.update_identity(0);
 
     assert_eq!(nearby(&world), []);
@@ -63,7 +63,7 @@ fn rediscovered_members_meet_at_most_every_five_seconds() {
 #[test]
 fn certificate_of_another_node_is_refused() {
     let mut world = pair(3);
-    let certificate = world.nodes[1].standing.certificate.clone();
+    let certificate = world.nodes[1].identity.certificate.clone();
 
     let answer = admit(&mut world, 7, certificate);
 
@@ -87,11 +87,11 @@ fn certificate_of_another_cluster_is_refused() {
 fn revoked_member_and_the_nodes_it_admitted_are_refused() {
     let mut world = pair(5);
     let vouched =
-        world.nodes[1].standing.certificate.issue(&key(1), id(7), Role::Worker, 9, Wall(1), None);
-    world.nodes[0].standing.revoked.insert(id(1), Arc::default());
+        world.nodes[1].identity.certificate.issue(&key(1), id(7), Role::Worker, 9, Wall(1), None);
+    world.nodes[0].identity.revoked.insert(id(1), Arc::default());
     world.update_identity(0);
 
-    let own = world.nodes[1].standing.certificate.clone();
+    let own = world.nodes[1].identity.certificate.clone();
 
     assert_eq!(admit(&mut world, 1, own), LobbyAnswer::Refused(Refusal::Revoked));
     assert_eq!(admit(&mut world, 7, vouched), LobbyAnswer::Refused(Refusal::Revoked));
@@ -104,12 +104,12 @@ fn revoked_node_cannot_be_admitted() {
     world.run(2 * SECOND);
     world.ask(1, 0);
     world.run(SECOND);
-    world.nodes[0].standing.revoked.insert(id(1), Arc::default());
+    world.nodes[0].identity.revoked.insert(id(1), Arc::default());
     world.update_identity(0);
 
     world.accept(0, 1, Role::Worker);
     let ticket = world.ticket();
-    world.act(1, |pairing, now| pairing.withdraw(now, ticket));
+    world.with_pairing(1, |pairing, now| pairing.withdraw(now, ticket));
     world.run(SECOND);
     world.ask(1, 0);
     world.run(SECOND);
@@ -125,7 +125,7 @@ fn only_an_admin_below_the_chain_limit_admits() {
     let mut world = World::new(7, 2, &PairingSettings::default());
     world.all_find_all(SECOND);
     world.run(2 * SECOND);
-    let founder = world.nodes[0].standing.certificate.clone();
+    let founder = world.nodes[0].identity.certificate.clone();
     let mut chain = founder.clone();
     while chain.links.len() < Certificate::MAX_LINKS {
         chain = chain.issue(&key(0), id(0), Role::Admin, 3, Wall(1), None);
@@ -133,7 +133,7 @@ fn only_an_admin_below_the_chain_limit_admits() {
     let worker = founder.issue(&key(0), id(0), Role::Worker, 3, Wall(1), None);
 
     for certificate in [chain, worker] {
-        world.nodes[0].standing.certificate = certificate;
+        world.nodes[0].identity.certificate = certificate;
         world.update_identity(0);
         world.ask(1, 0);
         world.run(SECOND);
@@ -141,7 +141,7 @@ fn only_an_admin_below_the_chain_limit_admits() {
         assert_eq!(world.phase(1), Some(cannot));
     }
     let ticket = world.ticket();
-    world.act(0, |pairing, now| pairing.invite(now, ticket, Role::Worker, SECOND));
+    world.with_pairing(0, |pairing, now| pairing.invite(now, ticket, Role::Worker, SECOND));
     let refused = Err(CommandError::Pairing(Refusal::CannotAdmit));
     assert_eq!(world.nodes[0].replies, [refused]);
 }
@@ -149,11 +149,11 @@ fn only_an_admin_below_the_chain_limit_admits() {
 /// Returns two nodes of one cluster. The second is an admin that the first admitted.
 fn pair(seed: u64) -> World {
     let mut world = World::new(seed, 2, &PairingSettings::default());
-    let host = world.nodes[0].standing.clone();
+    let host = world.nodes[0].identity.clone();
     let certificate = host.certificate.issue(&host.key, id(1), Role::Admin, 2, Wall(1), None);
-    world.nodes[1].standing.certificate = certificate;
+    world.nodes[1].identity.certificate = certificate;
     for node in 0..2 {
-        world.nodes[node].standing.members = [id(0), id(1)].into();
+        world.nodes[node].identity.members = [id(0), id(1)].into();
         world.update_identity(node);
     }
     world

@@ -29,7 +29,7 @@ fn ten_thousand_strangers_leave_sixteen_requests() {
     assert_eq!(view.nearby.len(), 256);
     assert!(view.nearby.iter().any(|near| near.node == world.nodes[1].id), "found, so kept");
     assert!(view.nearby.iter().all(|near| near.name.chars().count() <= 40));
-    assert!(world.nodes[0].facts.len() <= 16);
+    assert!(world.nodes[0].events.len() <= 16);
 }
 
 #[test]

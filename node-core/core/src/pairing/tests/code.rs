@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::world::{Liar, SECOND, World, id};
+use super::world::{MaliciousHost, SECOND, World, id};
 use crate::{
     message::{Commitment, Hello, LobbyAnswer, LobbyRequest, Nonce, Refusal},
     pairing::{OwnRequestPhase, PairingSettings, Transcript, words::WORDS},
@@ -76,13 +76,13 @@ fn both_screens_show_one_code() {
 fn codes_differ_with_a_man_in_the_middle() {
     let mut world = World::new(2, 2, &PairingSettings::default());
     let host_nonce = open(&mut world, MALLORY, Nonce([8; 32])).unwrap();
-    let cluster = world.nodes[0].standing.certificate.cluster;
-    world.liar = Some(Liar::new(MALLORY, None).relaying(cluster, host_nonce));
-    world.find_liar();
+    let cluster = world.nodes[0].identity.certificate.cluster;
+    world.attacker = Some(MaliciousHost::new(MALLORY, None).relaying(cluster, host_nonce));
+    world.discover_attacker();
     world.run(SECOND);
 
     let ticket = world.ticket();
-    world.act(1, |pairing, now| pairing.request_to_join(now, ticket, id(MALLORY)));
+    world.with_pairing(1, |pairing, now| pairing.request_to_join(now, ticket, id(MALLORY)));
     world.run(SECOND);
     let reveal = LobbyRequest::Reveal { nonce: Nonce([8; 32]), proof: None };
     world.put(0, id(MALLORY), reveal);
@@ -98,15 +98,15 @@ fn codes_differ_with_a_man_in_the_middle() {
 #[test]
 fn host_in_another_cluster_than_the_chosen_one_is_refused() {
     let mut world = World::new(6, 2, &PairingSettings::default());
-    let cluster = world.nodes[0].standing.certificate.cluster;
+    let cluster = world.nodes[0].identity.certificate.cluster;
     world.all_find_all(SECOND);
-    world.liar = Some(Liar::new(MALLORY, None).relaying(cluster, Nonce([1; 32])));
-    world.find_liar();
+    world.attacker = Some(MaliciousHost::new(MALLORY, None).relaying(cluster, Nonce([1; 32])));
+    world.discover_attacker();
     world.run(2 * SECOND);
-    world.liar = Some(Liar::new(MALLORY, None));
+    world.attacker = Some(MaliciousHost::new(MALLORY, None));
 
     let ticket = world.ticket();
-    world.act(1, |pairing, now| pairing.request_to_join(now, ticket, id(MALLORY)));
+    world.with_pairing(1, |pairing, now| pairing.request_to_join(now, ticket, id(MALLORY)));
     world.run(SECOND);
 
     let refused = OwnRequestPhase::Refused { reason: Refusal::ClusterChanged };

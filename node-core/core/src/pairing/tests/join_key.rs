@@ -73,7 +73,7 @@ fn nodes_that_know_one_address_form_one_cluster_whichever_is_oldest() {
         let mut world = World::new(seed, 4, &with_key(KEY));
         world.latency = Duration::from_millis(100);
         for node in 0..4 {
-            world.nodes[node].standing.default_role = Role::Operator;
+            world.nodes[node].identity.default_role = Role::Operator;
             world.update_identity(node);
         }
         for _ in 0..8 {
@@ -94,7 +94,7 @@ fn two_clusters_with_one_key_stay_apart() {
     let mut world = World::new(2, 2, &with_key(KEY));
     for node in 0..2 {
         let other = super::world::id(80 + u8::try_from(node).unwrap());
-        world.nodes[node].standing.members.insert(other);
+        world.nodes[node].identity.members.insert(other);
         world.update_identity(node);
     }
     world.all_find_all(SECOND);
@@ -111,7 +111,7 @@ fn lone_node_asks_the_largest_cluster_then_the_oldest() {
         let mut world = World::new(3, 4, &with_key(KEY));
         for (node, count) in members.into_iter().enumerate() {
             let others = (0..count - 1).map(|number| super::world::id(80 + number));
-            world.nodes[node].standing.members.extend(others);
+            world.nodes[node].identity.members.extend(others);
             world.update_identity(node);
         }
         world.all_find_all(SECOND);
@@ -119,7 +119,7 @@ fn lone_node_asks_the_largest_cluster_then_the_oldest() {
         world.run(Duration::from_secs(30));
 
         assert_eq!(world.clusters().len(), 3, "{members:?}");
-        let cluster = |node: usize| world.nodes[node].standing.cluster();
+        let cluster = |node: usize| world.nodes[node].identity.cluster();
         assert_eq!(cluster(3), cluster(expected), "{members:?}");
     }
 }
@@ -161,10 +161,10 @@ fn node_without_a_key_asks_nobody() {
 #[test]
 fn member_of_a_cluster_asks_nobody() {
     let mut world = World::new(8, 2, &with_key(KEY));
-    world.nodes[1].standing.members.insert(super::world::id(80));
-    world.nodes[1].standing.founded = Wall(u64::MAX);
+    world.nodes[1].identity.members.insert(super::world::id(80));
+    world.nodes[1].identity.founded = Wall(u64::MAX);
     world.update_identity(1);
-    world.nodes[0].standing.members.extend([81, 82].map(super::world::id));
+    world.nodes[0].identity.members.extend([81, 82].map(super::world::id));
     world.update_identity(0);
     world.all_find_all(SECOND);
 

@@ -36,7 +36,7 @@ fn host_is_notified_of_a_request_and_its_refusal() {
     let node = world.nodes[1].id;
     let name = String::from("node 1");
     let asked = EventKind::JoinRequested { node, name, code: digits };
-    assert_eq!(world.nodes[0].facts, [asked, EventKind::JoinRefused { node }]);
+    assert_eq!(world.nodes[0].events, [asked, EventKind::JoinRefused { node }]);
     assert_eq!(world.phase(1), Some(OwnRequestPhase::Refused { reason: Refusal::Refused }));
 }
 
@@ -82,7 +82,7 @@ fn withdrawn_request_leaves_the_host() {
     let mut world = waiting(5);
 
     let ticket = world.ticket();
-    world.act(1, |pairing, now| pairing.withdraw(now, ticket));
+    world.with_pairing(1, |pairing, now| pairing.withdraw(now, ticket));
     world.run(SECOND);
 
     assert!(world.nodes[0].pairing.view().requests.is_empty());
@@ -174,7 +174,7 @@ fn lone_node_shows_the_offer_of_an_admin_and_its_user_decides() {
     assert_eq!(world.phase(2), Some(OwnRequestPhase::Waiting), "nobody compared the code here");
 
     let ticket = world.ticket();
-    world.act(2, |pairing, now| pairing.confirm(now, ticket));
+    world.with_pairing(2, |pairing, now| pairing.confirm(now, ticket));
     world.run(SECOND);
     assert_eq!(world.clusters().len(), 1);
 }

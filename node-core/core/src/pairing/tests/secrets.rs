@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_types::certificate::Role;
 
-use super::world::{KEY, Liar, SECOND, World, id, lone, with_key};
+use super::world::{KEY, MaliciousHost, SECOND, World, id, lone, with_key};
 use crate::{
     message::{Commitment, LobbyAnswer, LobbyRequest, Nonce, Proof, Refusal},
     outbox::CommandError,
@@ -26,7 +26,7 @@ fn invite_admits_without_a_person_and_once() {
     world.run(SECOND);
 
     assert_eq!(world.role(1), Role::Operator);
-    assert_eq!(world.nodes[0].standing.members.len(), 2);
+    assert_eq!(world.nodes[0].identity.members.len(), 2);
     assert_eq!(world.phase(2), REFUSED);
     assert!(world.nodes[0].pairing.view().invites.is_empty());
 }
@@ -63,7 +63,7 @@ fn revoked_invite_admits_nobody() {
     let id = world.nodes[0].pairing.view().invites[0].id.clone();
 
     let ticket = world.ticket();
-    world.act(0, |pairing, now| pairing.uninvite(now, ticket, &id));
+    world.with_pairing(0, |pairing, now| pairing.uninvite(now, ticket, &id));
     world.use_invite(1, 0, secret);
     world.run(SECOND);
 
@@ -80,7 +80,7 @@ fn invites_are_bounded_in_number_and_time() {
     let ttls = [HOUR, Duration::ZERO, Duration::from_hours(24 * 31)];
     for ttl in ttls {
         let ticket = world.ticket();
-        world.act(0, |pairing, now| pairing.invite(now, ticket, Role::Worker, ttl));
+        world.with_pairing(0, |pairing, now| pairing.invite(now, ticket, Role::Worker, ttl));
     }
 
     let replies = &world.nodes[0].replies;
@@ -136,8 +136,8 @@ fn node_with_another_join_key_is_ignored() {
 fn host_without_the_key_cannot_forge_its_proof() {
     let mut world = World::new(9, 2, &with_key(KEY));
     let secret = with_key(KEY).secret().unwrap().id();
-    world.liar = Some(Liar::new(60, Some(secret)));
-    world.find_liar();
+    world.attacker = Some(MaliciousHost::new(60, Some(secret)));
+    world.discover_attacker();
 
     world.run(5 * SECOND);
     assert_eq!(world.phase(1), REFUSED);
@@ -145,20 +145,20 @@ fn host_without_the_key_cannot_forge_its_proof() {
     world.run(30 * SECOND);
 
     assert_eq!(
-        world.nodes[1].standing.certificate.cluster,
-        world.nodes[0].standing.certificate.cluster
+        world.nodes[1].identity.certificate.cluster,
+        world.nodes[0].identity.certificate.cluster
     );
-    assert_eq!(world.liar.unwrap().asks, 2);
+    assert_eq!(world.attacker.unwrap().asks, 2);
 }
 
 #[test]
 fn host_that_lacks_the_invite_is_refused() {
     let mut world = World::new(10, 1, &PairingSettings::default());
-    world.liar = Some(Liar::new(60, None));
-    world.find_liar();
+    world.attacker = Some(MaliciousHost::new(60, None));
+    world.discover_attacker();
 
     let ticket = world.ticket();
-    world.act(0, |pairing, now| pairing.use_invite(now, ticket, id(60), [9; 16]));
+    world.with_pairing(0, |pairing, now| pairing.use_invite(now, ticket, id(60), [9; 16]));
     world.run(SECOND);
 
     assert_eq!(world.phase(0), REFUSED);

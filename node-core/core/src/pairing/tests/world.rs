@@ -37,7 +37,7 @@ pub(super) struct World {
     /// Message loss, in percent.
     pub(super) loss: u64,
     /// Malicious host.
-    pub(super) liar: Option<Liar>,
+    pub(super) attacker: Option<MaliciousHost>,
     wire: BTreeMap<(Instant, u64), (usize, Delivery)>,
     asked: BTreeMap<Ticket, (usize, Ticket)>,
     count: u64,
@@ -46,8 +46,8 @@ pub(super) struct World {
 pub(super) struct TestNode {
     pub(super) id: NodeId,
     pub(super) pairing: Pairing,
-    pub(super) standing: LocalIdentity,
-    pub(super) facts: Vec<EventKind>,
+    pub(super) identity: LocalIdentity,
+    pub(super) events: Vec<EventKind>,
     pub(super) replies: Vec<Result<CommandOutcome, CommandError>>,
     pub(super) met: Vec<NodeId>,
     pub(super) joins: usize,
@@ -73,7 +73,7 @@ impl World {
             rng: ChaCha20Rng::seed_from_u64(seed),
             latency: Duration::from_millis(20),
             loss: 0,
-            liar: None,
+            attacker: None,
             wire: BTreeMap::new(),
             asked: BTreeMap::new(),
             count: 0,
@@ -90,13 +90,13 @@ impl World {
         let mut seed = [number; 32];
         self.rng.fill_bytes(&mut seed);
         let mut pairing = Pairing::new(self.now, id, settings, seed);
-        let standing = lone(number, Wall(BEGIN.0 + u64::from(number)));
-        pairing.set_identity(self.now, standing.clone());
+        let identity = lone(number, Wall(BEGIN.0 + u64::from(number)));
+        pairing.set_identity(self.now, identity.clone());
         self.nodes.push(TestNode {
             id,
             pairing,
-            standing,
-            facts: Vec::new(),
+            identity,
+            events: Vec::new(),
             replies: Vec::new(),
             met: Vec::new(),
             joins: 0,
@@ -139,8 +139,8 @@ impl World {
         }
     }
 
-    pub(super) fn find_liar(&mut self) {
-        let node = id(self.liar.as_ref().unwrap().number);
+    pub(super) fn discover_attacker(&mut self) {
+        let node = id(self.attacker.as_ref().unwrap().number);
         for to in 0..self.nodes.len() {
             self.post(
                 to,
@@ -150,8 +150,12 @@ impl World {
         }
     }
 
-    pub(super) fn act<T>(&mut self, node: usize, act: impl FnOnce(&mut Pairing, Now) -> T) -> T {
-        let result = act(&mut self.nodes[node].pairing, self.now);
+    pub(super) fn with_pairing<T>(
+        &mut self,
+        node: usize,
+        action: impl FnOnce(&mut Pairing, Now) -> T,
+    ) -> T {
+        let result = action(&mut self.nodes[node].pairing, self.now);
         self.drain(node);
         result
     }
@@ -172,7 +176,7 @@ impl World {
             }
         }
         for output in others {
-            self.obey(to, output);
+            self.perform(to, output);
         }
         assert_eq!(answers.len(), 1, "one answer to one request");
         let (of, answer) = answers.remove(0);
@@ -182,12 +186,12 @@ impl World {
 
     /// Returns the other admins in the node's cluster.
     fn admins_beside(&self, node: usize) -> Vec<Referral> {
-        let cluster = self.nodes[node].standing.certificate.cluster;
+        let cluster = self.nodes[node].identity.certificate.cluster;
         let others = self.nodes.iter().filter(|other| other.id != self.nodes[node].id);
         others
-            .filter(|other| other.standing.certificate.cluster == cluster)
-            .filter(|other| other.standing.certificate.role() == Some(Role::Admin))
-            .map(|other| Referral { node: other.id, addresses: other.standing.addresses.clone() })
+            .filter(|other| other.identity.certificate.cluster == cluster)
+            .filter(|other| other.identity.certificate.role() == Some(Role::Admin))
+            .map(|other| Referral { node: other.id, addresses: other.identity.addresses.clone() })
             .collect()
     }
 
@@ -217,19 +221,21 @@ impl World {
         }
         for node in 0..self.nodes.len() {
             if self.nodes[node].pairing.next_timeout().is_some_and(|at| at <= self.now.at) {
-                self.act(node, Pairing::on_timeout);
+                self.with_pairing(node, Pairing::on_timeout);
             }
         }
     }
 
     fn deliver(&mut self, to: usize, delivery: Delivery) {
         match delivery {
-            Delivery::Found(found) => self.act(to, |pairing, now| pairing.on_found(now, found)),
+            Delivery::Found(found) => {
+                self.with_pairing(to, |pairing, now| pairing.on_found(now, found));
+            }
             Delivery::Answer { ticket, result } => {
                 if let Ok(answer @ LobbyAnswer::Refused(_)) = &result {
                     self.nodes[to].refusals.push(answer.clone());
                 }
-                self.act(to, |pairing, now| pairing.on_answered(now, ticket, result));
+                self.with_pairing(to, |pairing, now| pairing.on_answered(now, ticket, result));
             }
             Delivery::Request { from, ticket, request } => {
                 if matches!(request, LobbyRequest::Ask { .. }) {
@@ -247,16 +253,18 @@ impl World {
 
     fn drain(&mut self, node: usize) {
         while let Some(output) = self.nodes[node].pairing.take_output() {
-            self.obey(node, output);
+            self.perform(node, output);
         }
     }
 
-    fn obey(&mut self, node: usize, output: PairingOutput) {
+    fn perform(&mut self, node: usize, output: PairingOutput) {
         match output {
             PairingOutput::Request { ticket, to, request } => {
                 let from = self.nodes[node].id;
-                if let Some(liar) = self.liar.as_mut().filter(|liar| id(liar.number) == to) {
-                    let result = Ok(liar.answer(from, &request));
+                if let Some(attacker) =
+                    self.attacker.as_mut().filter(|attacker| id(attacker.number) == to)
+                {
+                    let result = Ok(attacker.answer(from, &request));
                     return self.post(node, Delivery::Answer { ticket, result }, self.latency);
                 }
                 let host = self.nodes.iter().position(|host| host.id == to && host.reachable);
@@ -278,30 +286,30 @@ impl World {
             }
             PairingOutput::Joined { certificate, host, host_id, cluster_name, founded, .. } => {
                 let me = self.nodes[node].id;
-                let standing = &mut self.nodes[node].standing;
+                let identity = &mut self.nodes[node].identity;
                 assert!(host.verify(certificate.cluster, self.now.wall).is_ok());
-                standing.members = [me, host_id].into();
-                standing.default_role = Role::Operator;
-                standing.revoked = Revocations::default();
-                (standing.certificate, standing.founded) = (certificate, founded);
-                standing.cluster_name = cluster_name;
+                identity.members = [me, host_id].into();
+                identity.default_role = Role::Operator;
+                identity.revoked = Revocations::default();
+                (identity.certificate, identity.founded) = (certificate, founded);
+                identity.cluster_name = cluster_name;
                 self.nodes[node].joins += 1;
                 self.update_identity(node);
             }
             PairingOutput::Admitted { node: joiner, .. } => {
-                self.nodes[node].standing.members.insert(joiner);
-                self.nodes[node].standing.default_role = Role::Operator;
+                self.nodes[node].identity.members.insert(joiner);
+                self.nodes[node].identity.default_role = Role::Operator;
                 self.update_identity(node);
             }
             PairingOutput::MemberMet { node: member, .. } => self.nodes[node].met.push(member),
-            PairingOutput::Event(fact) => self.nodes[node].facts.push(fact),
+            PairingOutput::Event(kind) => self.nodes[node].events.push(kind),
             PairingOutput::Reply { result, .. } => self.nodes[node].replies.push(result),
         }
     }
 
     pub(super) fn update_identity(&mut self, node: usize) {
-        let standing = self.nodes[node].standing.clone();
-        self.act(node, |pairing, now| pairing.set_identity(now, standing));
+        let identity = self.nodes[node].identity.clone();
+        self.with_pairing(node, |pairing, now| pairing.set_identity(now, identity));
     }
 
     fn post(&mut self, to: usize, delivery: Delivery, within: Duration) {
@@ -333,7 +341,7 @@ impl World {
     /// Returns the distinct clusters.
     pub(super) fn clusters(&self) -> Vec<ClusterId> {
         let mut clusters: Vec<ClusterId> =
-            self.nodes.iter().map(|node| node.standing.certificate.cluster).collect();
+            self.nodes.iter().map(|node| node.identity.certificate.cluster).collect();
         clusters.sort();
         clusters.dedup();
         clusters
@@ -342,24 +350,24 @@ impl World {
     pub(super) fn ask(&mut self, joiner: usize, host: usize) {
         let ticket = self.ticket();
         let peer = self.nodes[host].id;
-        self.act(joiner, |pairing, now| pairing.request_to_join(now, ticket, peer));
+        self.with_pairing(joiner, |pairing, now| pairing.request_to_join(now, ticket, peer));
     }
 
     pub(super) fn accept(&mut self, host: usize, joiner: usize, role: Role) {
         let ticket = self.ticket();
         let node = self.nodes[joiner].id;
-        self.act(host, |pairing, now| pairing.accept(now, ticket, node, role));
+        self.with_pairing(host, |pairing, now| pairing.accept(now, ticket, node, role));
     }
 
     pub(super) fn refuse(&mut self, host: usize, joiner: usize) {
         let ticket = self.ticket();
         let node = self.nodes[joiner].id;
-        self.act(host, |pairing, now| pairing.refuse(now, ticket, node));
+        self.with_pairing(host, |pairing, now| pairing.refuse(now, ticket, node));
     }
 
     pub(super) fn invite(&mut self, host: usize, role: Role, ttl: Duration) -> [u8; 16] {
         let ticket = self.ticket();
-        self.act(host, |pairing, now| pairing.invite(now, ticket, role, ttl));
+        self.with_pairing(host, |pairing, now| pairing.invite(now, ticket, role, ttl));
         let outcome = self.nodes[host].replies.pop().unwrap().unwrap();
         let CommandOutcome::Invite { secret, .. } = outcome else { panic!("{outcome:?}") };
         secret
@@ -368,7 +376,7 @@ impl World {
     pub(super) fn use_invite(&mut self, joiner: usize, host: usize, secret: [u8; 16]) {
         let ticket = self.ticket();
         let host = self.nodes[host].id;
-        self.act(joiner, |pairing, now| pairing.use_invite(now, ticket, host, secret));
+        self.with_pairing(joiner, |pairing, now| pairing.use_invite(now, ticket, host, secret));
     }
 
     /// Returns the phase of the node's own join request.
@@ -378,12 +386,12 @@ impl World {
 
     /// The role that a node's certificate gives.
     pub(super) fn role(&self, node: usize) -> Role {
-        self.nodes[node].standing.certificate.role().unwrap()
+        self.nodes[node].identity.certificate.role().unwrap()
     }
 }
 
 /// Malicious host that admits every node, and claims that its cluster is the oldest.
-pub(super) struct Liar {
+pub(super) struct MaliciousHost {
     number: u8,
     join_key: Option<SecretId>,
     /// Cluster to claim and nonce to relay, instead of admitting nodes.
@@ -391,7 +399,7 @@ pub(super) struct Liar {
     pub(super) asks: usize,
 }
 
-impl Liar {
+impl MaliciousHost {
     pub(super) fn new(number: u8, join_key: Option<SecretId>) -> Self {
         Self { number, join_key, relay: None, asks: 0 }
     }
@@ -401,8 +409,8 @@ impl Liar {
     }
 
     fn answer(&mut self, from: NodeId, request: &LobbyRequest) -> LobbyAnswer {
-        let standing = lone(self.number, Wall(1));
-        let mut hello = standing.hello(self.join_key);
+        let identity = lone(self.number, Wall(1));
+        let mut hello = identity.hello(self.join_key);
         let own = (hello.cluster, Nonce([1; 32]));
         let (cluster, nonce) = self.relay.unwrap_or(own);
         hello.cluster = cluster;
@@ -418,17 +426,17 @@ impl Liar {
             LobbyRequest::Reveal { proof, .. } => {
                 let issued = Wall(2);
                 LobbyAnswer::Accepted {
-                    certificate: standing.certificate.issue(
-                        &standing.key,
+                    certificate: identity.certificate.issue(
+                        &identity.key,
                         from,
                         Role::Worker,
                         7,
                         issued,
                         None,
                     ),
-                    host: standing.certificate,
-                    cluster_name: standing.cluster_name,
-                    founded: standing.founded,
+                    host: identity.certificate,
+                    cluster_name: identity.cluster_name,
+                    founded: identity.founded,
                     proof: *proof,
                     addresses: Vec::new(),
                 }

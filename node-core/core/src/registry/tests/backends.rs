@@ -144,8 +144,8 @@ fn only_the_replicated_backend_publishes_names() {
 
         world.register().unwrap();
 
-        let told = world.gossip.record_of(ME, &NodeRecordKey::Claim(name())).is_some();
-        assert_eq!(told, backend == NameBackend::Replicated);
+        let reported = world.gossip.record_of(ME, &NodeRecordKey::Claim(name())).is_some();
+        assert_eq!(reported, backend == NameBackend::Replicated);
     }
 }
 
@@ -170,8 +170,8 @@ fn names_stay_when_their_backend_changes() {
         world.share(SharedKey::Namespace("default".to_owned()), SharedValue::Namespace(backend));
 
         assert_eq!(world.registry.claim(&name(), ME).cloned(), before, "{backend:?}");
-        let told = world.gossip.record_of(ME, &NodeRecordKey::Claim(name())).is_some();
-        assert_eq!(told, backend == NameBackend::Replicated);
+        let reported = world.gossip.record_of(ME, &NodeRecordKey::Claim(name())).is_some();
+        assert_eq!(reported, backend == NameBackend::Replicated);
     }
 }
 

@@ -13,14 +13,14 @@ use crate::{
 #[test]
 fn thousand_instances_use_the_memory_of_one() {
     let mut world = World::new();
-    for life in 1..=1_000 {
+    for incarnation in 1..=1_000 {
         for n in 0..5 {
-            let key = NodeRecordKey::Claim(named(&format!("name-{life}-{n}")));
+            let key = NodeRecordKey::Claim(named(&format!("name-{incarnation}-{n}")));
             let claim = NameClaimRecord {
-                metadata: metadata(&[("life", &life.to_string())]),
+                metadata: metadata(&[("life", &incarnation.to_string())]),
                 ..NameClaimRecord::without_metadata((Wall(5), 0))
             };
-            world.others_say(LARGE, life, key, Some(claim));
+            world.receive_record(LARGE, incarnation, key, Some(claim));
         }
     }
 

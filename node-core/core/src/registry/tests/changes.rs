@@ -23,9 +23,9 @@ fn conflict_is_reported_once_and_before_its_consequence() {
     world.claim(SMALL, 1, (0, 100));
     world.peer(SMALL, Liveness::Present);
 
-    let told = told(&world, 0);
+    let reported = changes_after(&world, 0);
     assert_eq!(
-        told,
+        reported,
         ["registered LARGE", "conflict SMALL beats LARGE", "removed LARGE", "registered SMALL"]
     );
 }
@@ -43,14 +43,14 @@ fn conflict_names_its_reason() {
 
         world.claim(SMALL, 1, winner);
 
-        let told = world.changes(0).into_iter().find_map(|change| {
+        let reported = world.changes(0).into_iter().find_map(|change| {
             if let ChangeKind::Conflict { reason, .. } = change.change {
                 Some(reason)
             } else {
                 None
             }
         });
-        assert_eq!(told, Some(why));
+        assert_eq!(reported, Some(why));
     }
 }
 
@@ -60,9 +60,9 @@ fn winning_incumbent_is_not_reported_as_new() {
     world.claim(SMALL, 1, (0, 100));
 
     world.claim(LARGE, 1, (0, 200));
-    world.others_say(LARGE, 1, key(), None);
+    world.receive_record(LARGE, 1, key(), None);
 
-    assert_eq!(told(&world, 0), ["registered SMALL", "conflict SMALL beats LARGE"]);
+    assert_eq!(changes_after(&world, 0), ["registered SMALL", "conflict SMALL beats LARGE"]);
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn wait_for_an_existing_name_ends_at_once() {
 }
 
 /// The changes in short.
-fn told(world: &World, after: u64) -> Vec<String> {
+fn changes_after(world: &World, after: u64) -> Vec<String> {
     let who = |node: NodeId| match node {
         SMALL => "SMALL",
         LARGE => "LARGE",

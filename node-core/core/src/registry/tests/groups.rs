@@ -25,7 +25,7 @@ fn members_leave_with_their_node_and_their_agent() {
     for node in [SMALL, LARGE] {
         let place = GroupMembership { group: group(), agent: None };
         let key = NodeRecordKey::Joined(Arc::new(place));
-        world.others_say(node, 1, key, Some(NameClaimRecord::without_metadata((Wall(5), 0))));
+        world.receive_record(node, 1, key, Some(NameClaimRecord::without_metadata((Wall(5), 0))));
     }
     assert_eq!(
         members(&world),
@@ -45,14 +45,14 @@ fn holders_of_a_key_are_found_with_their_metadata() {
     let mut world = World::new();
     let agent = named("printer");
     world.runs(&agent, 7);
-    let told = metadata(&[("room", "3")]);
-    world.registry.join(world.now, &group(), Some(&agent), told, &mut world.out).unwrap();
+    let fields_set = metadata(&[("room", "3")]);
+    world.registry.join(world.now, &group(), Some(&agent), fields_set, &mut world.out).unwrap();
     let place = GroupMembership { group: group(), agent: None };
     let claim = NameClaimRecord {
         metadata: metadata(&[("room", "7")]),
         ..NameClaimRecord::without_metadata((Wall(5), 0))
     };
-    world.others_say(SMALL, 1, NodeRecordKey::Joined(Arc::new(place)), Some(claim));
+    world.receive_record(SMALL, 1, NodeRecordKey::Joined(Arc::new(place)), Some(claim));
 
     let found = |key: &Name| -> Vec<_> {
         let members = world.registry.members(key).into_iter();

@@ -29,18 +29,18 @@ use crate::{
 
 #[test]
 fn holder_and_others_see_the_fencing_token() {
-    let mut world = agreed();
+    let mut world = consensus_world();
 
     world.register().unwrap();
 
-    let token = world.group.agreed.name_leases().get(&name()).map(|held| held.token);
+    let token = world.group.state.name_leases().get(&name()).map(|held| held.token);
     assert!(token.is_some());
     assert_eq!(world.owner(), Some(NameOwner { node: ME, epoch: Epoch(0), token }));
 }
 
 #[test]
 fn taken_name_is_refused_and_granted_once_it_is_free() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     let token = world.another_claims(&name());
 
     let refused = world.register();
@@ -54,7 +54,7 @@ fn taken_name_is_refused_and_granted_once_it_is_free() {
 /// Another node may have released the name without this node knowing yet.
 #[test]
 fn raft_group_decides_instead_of_the_local_view() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     let token = world.another_claims(&name());
     world.group.silent = true;
     world.another(NameLeaseCommand::Release { names: vec![(name(), token)] });
@@ -68,7 +68,7 @@ fn raft_group_decides_instead_of_the_local_view() {
 
 #[test]
 fn node_releases_a_name_before_its_lease_can_expire() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     let asked = world.now.at;
     world.register().unwrap();
 
@@ -84,7 +84,7 @@ fn node_releases_a_name_before_its_lease_can_expire() {
 
 #[test]
 fn renewal_keeps_the_names() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     world.register().unwrap();
     for _ in 0..10 {
         world.pass(Duration::from_secs(3));
@@ -97,12 +97,12 @@ fn renewal_keeps_the_names() {
 /// The renewal creates a new lease, which inherits no names from the first.
 #[test]
 fn second_lease_holds_no_names_of_the_first() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     world.register().unwrap();
     world.group.silent = true;
     world.group.end_lease(ME);
 
-    world.hear_over();
+    world.deliver_expiry();
     world.register_name(None, &named("other"), metadata(&[])).unwrap_err();
     world.group.silent = false;
 
@@ -112,7 +112,7 @@ fn second_lease_holds_no_names_of_the_first() {
 
 #[test]
 fn resumed_node_holds_no_names_until_its_lease_is_renewed() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     world.register().unwrap();
 
     world.out.internal_event(InternalEvent::Resumed);
@@ -126,12 +126,12 @@ fn resumed_node_holds_no_names_until_its_lease_is_renewed() {
 
 #[test]
 fn without_a_majority_requests_fail_at_once_and_change_nothing() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     world.register().unwrap();
     let have = 1;
     let need = 2;
 
-    world.hear(Input::Voters(Voters { have, need }));
+    world.deliver(Input::Voters(Voters { have, need }));
     let refused = Err(CommandError::NoQuorum { have, need });
 
     assert_eq!(world.register_name(None, &named("other"), metadata(&[])), refused);
@@ -142,15 +142,15 @@ fn without_a_majority_requests_fail_at_once_and_change_nothing() {
 
 #[test]
 fn many_names_are_claimed_by_few_proposals() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     let names = (0..300).map(|n| (named(&format!("n-{n}")), metadata(&[]))).collect();
-    let before = world.group.agreed.revision();
+    let before = world.group.state.revision();
 
     let outcomes = world.register_all(None, names);
 
     assert!(outcomes.iter().all(Result::is_ok) && outcomes.len() == 300);
-    let wishes = world.group.agreed.revision() - before;
-    assert_eq!(wishes, 4, "a lease, and three of 128 names at most");
+    let proposals = world.group.state.revision() - before;
+    assert_eq!(proposals, 4, "a lease, and three of 128 names at most");
 }
 
 /// The first claim in the log wins, regardless of the claims' own stamps.
@@ -189,10 +189,10 @@ fn loser_of_a_backend_switch_is_notified_and_withdraws() {
 
     assert_eq!(world.owner().map(|owner| owner.node), Some(SMALL));
     assert!(world.gossip.record_of(ME, &key()).is_none());
-    let lost = world.facts.iter().any(|fact| {
-        matches!(fact, EventKind::ClaimLost { winner: SMALL, reason: Precedence::Earlier, .. })
+    let lost = world.events.iter().any(|kind| {
+        matches!(kind, EventKind::ClaimLost { winner: SMALL, reason: Precedence::Earlier, .. })
     });
-    assert!(lost, "{:?}", world.facts);
+    assert!(lost, "{:?}", world.events);
 }
 
 /// Without a majority the names stay with their owners, but are not exclusive.
@@ -200,14 +200,14 @@ fn loser_of_a_backend_switch_is_notified_and_withdraws() {
 fn backend_switch_waits_for_the_majority() {
     let mut world = World::new();
     world.register().unwrap();
-    world.hear(Input::Voters(Voters { have: 1, need: 2 }));
+    world.deliver(Input::Voters(Voters { have: 1, need: 2 }));
 
     world.share(
         SharedKey::Namespace("default".to_owned()),
         SharedValue::Namespace(NameBackend::Consensus),
     );
     let waits = world.owner();
-    world.hear(Input::Voters(Voters { have: 2, need: 2 }));
+    world.deliver(Input::Voters(Voters { have: 2, need: 2 }));
     world.settle();
 
     assert_eq!(waits, Some(NameOwner { node: ME, epoch: Epoch(0), token: None }));
@@ -216,7 +216,7 @@ fn backend_switch_waits_for_the_majority() {
 
 #[test]
 fn names_that_leave_consensus_are_gossiped_and_released_in_the_log() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     world.register().unwrap();
 
     let replicated = SharedValue::Namespace(NameBackend::Replicated);
@@ -232,7 +232,7 @@ fn names_that_leave_consensus_are_gossiped_and_released_in_the_log() {
 /// of it.
 #[test]
 fn name_is_not_held_once_its_release_is_proposed() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     world.register().unwrap();
     let token = world.owner().unwrap().token;
     world.group.slow = true;
@@ -246,7 +246,7 @@ fn name_is_not_held_once_its_release_is_proposed() {
     let Some(Effect::ProposeNameLease { ticket, .. }) = world.group.held_back.pop() else {
         panic!("asked")
     };
-    world.hear(Input::NameLeaseResponse { ticket, result: Err(NameCommandError::NoLeader) });
+    world.deliver(Input::NameLeaseResponse { ticket, result: Err(NameCommandError::NoLeader) });
 
     assert_eq!(meanwhile, None);
     assert_eq!(world.owner().and_then(|owner| owner.token), token, "nothing came of it");
@@ -255,7 +255,7 @@ fn name_is_not_held_once_its_release_is_proposed() {
 /// The agent exited while its proposal was pending.
 #[test]
 fn name_granted_to_an_exited_agent_is_released() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     let agent = named("printer");
     world.runs(&agent, 7);
     world.group.slow = true;
@@ -268,7 +268,7 @@ fn name_granted_to_an_exited_agent_is_released() {
 
     world.gone(&agent, 7);
     world.group.slow = false;
-    world.hear_late();
+    world.deliver_late();
     world.send_background_requests();
 
     assert_eq!(world.owner(), None);
@@ -277,20 +277,20 @@ fn name_granted_to_an_exited_agent_is_released() {
 
 #[test]
 fn empty_lease_is_released() {
-    let mut world = agreed();
+    let mut world = consensus_world();
     world.register().unwrap();
     world.deregister().unwrap();
 
     world.renew();
     world.renew();
 
-    assert!(world.group.agreed.coordination().lock_state(&LockKey::names(ME)).is_none());
+    assert!(world.group.state.coordination().lock_state(&LockKey::names(ME)).is_none());
     world.register().unwrap();
     assert_eq!(world.owner().map(|owner| owner.node), Some(ME));
 }
 
 /// Returns a world whose default namespace uses the consensus backend.
-fn agreed() -> World {
+fn consensus_world() -> World {
     let mut world = World::new();
     world.share(
         SharedKey::Namespace("default".to_owned()),
@@ -302,11 +302,11 @@ fn agreed() -> World {
 /// Stand-in for the Raft group: a single log.
 #[derive(Default)]
 pub(super) struct Group {
-    agreed: ClusterState,
+    state: ClusterState,
     /// The node's claim on its lease, and the lease's duration.
     claim: Option<(Epoch, Duration)>,
     /// Last revision delivered to the node.
-    told: u64,
+    delivered: u64,
     /// Suppresses all updates to the node.
     silent: bool,
     /// Holds the node's requests back.
@@ -341,14 +341,14 @@ impl Group {
                 self.end_lease(ME);
                 None
             }
-            Effect::ProposeNameLease { ticket, command: act } => {
-                let result = self.act(ME, act).map_err(NameCommandError::Refused);
+            Effect::ProposeNameLease { ticket, command } => {
+                let result = self.act(ME, command).map_err(NameCommandError::Refused);
                 Some(Input::NameLeaseResponse { ticket, result })
             }
             _ => None,
         };
         // The two may arrive in either order.
-        answer.into_iter().chain(self.news()).collect()
+        answer.into_iter().chain(self.updates()).collect()
     }
 
     fn unanswered(&self, effect: Effect) -> Vec<Input> {
@@ -366,18 +366,18 @@ impl Group {
     }
 
     /// Returns the changes since the last update of the node.
-    fn news(&mut self) -> Option<Input> {
-        let holdings = self.agreed.name_leases();
+    fn updates(&mut self) -> Option<Input> {
+        let holdings = self.state.name_leases();
         let index = holdings.changed();
-        let names = holdings.changed_after(self.told)?;
+        let names = holdings.changed_after(self.delivered)?;
         let names = names.map(|name| (name.clone(), holdings.get(name).cloned())).collect();
-        let news = index > self.told;
-        self.told = index;
-        news.then_some(Input::NamesHeld { index, whole: false, names })
+        let has_updates = index > self.delivered;
+        self.delivered = index;
+        has_updates.then_some(Input::NamesHeld { index, whole: false, names })
     }
 
     fn holder(&self, name: &Name) -> Option<NodeId> {
-        self.agreed.name_leases().get(name).map(|held| held.node)
+        self.state.name_leases().get(name).map(|held| held.node)
     }
 
     fn apply(
@@ -385,15 +385,15 @@ impl Group {
         actor: NodeId,
         request: covey_state::cluster_state::Proposal,
     ) -> Result<ApplyResponse, ApplyError> {
-        self.agreed.apply(ProposalEntry::new(actor, Wall(7), request))
+        self.state.apply(ProposalEntry::new(actor, Wall(7), request))
     }
 
     fn act(
         &mut self,
         node: NodeId,
-        act: NameLeaseCommand,
+        command: NameLeaseCommand,
     ) -> Result<NameLeaseResponse, covey_state::name_leases::NameLeaseError> {
-        match self.apply(node, act.into()) {
+        match self.apply(node, command.into()) {
             Ok(ApplyResponse::Names(done)) => Ok(done),
             Err(ApplyError::Names(refused)) => Err(refused),
             other => panic!("{other:?}"),
@@ -405,8 +405,9 @@ impl Group {
         let lock = LockKey::names(node);
         let permits = 1;
         let wait = false;
-        let act = coordination::CoordinationCommand::Acquire { lock, holder, permits, lease, wait };
-        match self.apply(node, act.into()) {
+        let command =
+            coordination::CoordinationCommand::Acquire { lock, holder, permits, lease, wait };
+        match self.apply(node, command.into()) {
             Ok(ApplyResponse::Coordination(coordination::CoordinationResponse::Held { token })) => {
                 token
             }
@@ -417,25 +418,25 @@ impl Group {
     fn end_lease(&mut self, node: NodeId) {
         let lock = LockKey::names(node);
         if let Some(token) = self.lease_of(node) {
-            let act = coordination::CoordinationCommand::Release { lock, token };
-            self.apply(node, act.into()).unwrap();
+            let command = coordination::CoordinationCommand::Release { lock, token };
+            self.apply(node, command.into()).unwrap();
         }
     }
 
     fn lease_of(&self, node: NodeId) -> Option<u64> {
-        let seats = self.agreed.coordination().lock_state(&LockKey::names(node))?;
+        let seats = self.state.coordination().lock_state(&LockKey::names(node))?;
         seats.leases.first().map(|hold| hold.token)
     }
 }
 
 impl World {
     /// Another node asks the group.
-    fn another(&mut self, act: NameLeaseCommand) {
-        self.group.act(SMALL, act).unwrap();
+    fn another(&mut self, command: NameLeaseCommand) {
+        self.group.act(SMALL, command).unwrap();
         if !self.group.silent
-            && let Some(news) = self.group.news()
+            && let Some(has_updates) = self.group.updates()
         {
-            self.hear(news);
+            self.deliver(has_updates);
         }
     }
 
@@ -451,22 +452,22 @@ impl World {
             metadata: Metadata::new(),
         };
         self.another(NameLeaseCommand::Claim { lease, names: vec![wanted] });
-        self.group.agreed.revision()
+        self.group.state.revision()
     }
 
     fn renew(&mut self) {
         let (claim, lease) = self.group.claim.unwrap();
         if let Some(token) = self.group.lease_of(ME) {
             let lease_update = LeaseUpdate::Granted { token, until: self.now.at + lease };
-            self.hear(Input::Lease { lock: LockKey::names(ME), claim, lease_update });
+            self.deliver(Input::Lease { lock: LockKey::names(ME), claim, lease_update });
             self.settle();
         }
     }
 
-    fn hear_over(&mut self) {
+    fn deliver_expiry(&mut self) {
         let (claim, _) = self.group.claim.unwrap();
         let lease_update = LeaseUpdate::Over { holder: None };
-        self.hear(Input::Lease { lock: LockKey::names(ME), claim, lease_update });
+        self.deliver(Input::Lease { lock: LockKey::names(ME), claim, lease_update });
         self.settle();
     }
 
@@ -492,10 +493,10 @@ impl World {
         }
     }
 
-    fn hear_late(&mut self) {
+    fn deliver_late(&mut self) {
         for effect in std::mem::take(&mut self.group.held_back) {
             for input in self.group.execute(self.now, effect) {
-                self.hear(input);
+                self.deliver(input);
             }
         }
         self.settle();

@@ -19,14 +19,14 @@ use crate::{
 #[test]
 fn search_equals_the_model_under_random_changes() {
     for seed in 0..100 {
-        let mut dice = ChaCha8Rng::seed_from_u64(seed);
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let mut world = World::new();
         for step in 0..150 {
-            change(&mut world, &mut dice);
+            change(&mut world, &mut rng);
             if step % 10 == 9 {
                 let terms: Vec<NameTerm> =
-                    (0..below(&mut dice, 4)).map(|_| term(&mut dice, true)).collect();
-                let limit = 1 + u32::try_from(below(&mut dice, 7)).unwrap();
+                    (0..below(&mut rng, 4)).map(|_| term(&mut rng, true)).collect();
+                let limit = 1 + u32::try_from(below(&mut rng, 7)).unwrap();
                 check(&world, &NameQuery { limit: Some(limit), ..NameQuery::all(terms) });
             }
         }
@@ -101,7 +101,7 @@ fn release_by_pattern_affects_only_local_names() {
         world.register_name(None, &named(text), metadata(&[])).unwrap();
     }
     let key = NodeRecordKey::Claim(named("queue-3"));
-    world.others_say(SMALL, 1, key, Some(NameClaimRecord::without_metadata((Wall(5), 0))));
+    world.receive_record(SMALL, 1, key, Some(NameClaimRecord::without_metadata((Wall(5), 0))));
     world.runs(&named("queue-4"), 7);
     let query = NameQuery::all(vec![NameTerm::Prefix { prefix: "queue-".to_owned() }]);
 
@@ -127,31 +127,33 @@ fn search_without_an_index_stops_at_its_bound() {
     assert_eq!(page.next, Some(named("name-009999")));
 }
 
-fn change(world: &mut World, dice: &mut ChaCha8Rng) {
-    let name = named(["a", "b", "c", "x/a", "x/b", "y/a"][below(dice, 6)]);
-    let fields: Vec<(&str, &str)> = (0..below(dice, 4))
-        .map(|_| (["gpu", "room"][below(dice, 2)], ["1", "2", "10", "a", ""][below(dice, 5)]))
+fn change(world: &mut World, rng: &mut ChaCha8Rng) {
+    let name = named(["a", "b", "c", "x/a", "x/b", "y/a"][below(rng, 6)]);
+    let fields: Vec<(&str, &str)> = (0..below(rng, 4))
+        .map(|_| (["gpu", "room"][below(rng, 2)], ["1", "2", "10", "a", ""][below(rng, 5)]))
         .collect();
-    let told = metadata(&fields);
-    let other = [SMALL, LARGE][below(dice, 2)];
-    match below(dice, 9) {
-        0..=2 => drop(world.register_name(None, &name, told)),
+    let fields_set = metadata(&fields);
+    let other = [SMALL, LARGE][below(rng, 2)];
+    match below(rng, 9) {
+        0..=2 => drop(world.register_name(None, &name, fields_set)),
         3 => drop(world.deregister_name(&name)),
         4 => {
-            let since = (Wall(900 + u64::try_from(below(dice, 200)).unwrap()), 0);
-            let claim =
-                NameClaimRecord { metadata: told, ..NameClaimRecord::without_metadata(since) };
-            world.others_say(other, 1, NodeRecordKey::Claim(name), Some(claim));
+            let since = (Wall(900 + u64::try_from(below(rng, 200)).unwrap()), 0);
+            let claim = NameClaimRecord {
+                metadata: fields_set,
+                ..NameClaimRecord::without_metadata(since)
+            };
+            world.receive_record(other, 1, NodeRecordKey::Claim(name), Some(claim));
         }
-        5 => world.others_say(other, 1, NodeRecordKey::Claim(name), None),
+        5 => world.receive_record(other, 1, NodeRecordKey::Claim(name), None),
         6 => {
-            let liveness = [Liveness::Present, Liveness::Absent][below(dice, 2)];
+            let liveness = [Liveness::Present, Liveness::Absent][below(rng, 2)];
             world.peer(other, liveness);
         }
         7 => {
             let mut spec = spec(&name);
-            spec.metadata = told;
-            spec.capabilities = vec![["add", "mul"][below(dice, 2)].to_owned()];
+            spec.metadata = fields_set;
+            spec.capabilities = vec![["add", "mul"][below(rng, 2)].to_owned()];
             if world.registry.owner(&name).is_none() {
                 world.runs_with(spec, 7);
             }
@@ -161,20 +163,20 @@ fn change(world: &mut World, dice: &mut ChaCha8Rng) {
     world.settle();
 }
 
-fn term(dice: &mut ChaCha8Rng, negate: bool) -> NameTerm {
-    let field = ["gpu", "room", "none"][below(dice, 3)].to_owned();
-    match below(dice, if negate { 10 } else { 9 }) {
-        0 => NameTerm::Namespace { namespace: ["default", "x", "z"][below(dice, 3)].to_owned() },
-        1 => NameTerm::Prefix { prefix: ["a", "x/", "y"][below(dice, 3)].to_owned() },
-        2 => NameTerm::Node { node: [ME, SMALL, LARGE][below(dice, 3)] },
+fn term(rng: &mut ChaCha8Rng, negate: bool) -> NameTerm {
+    let field = ["gpu", "room", "none"][below(rng, 3)].to_owned();
+    match below(rng, if negate { 10 } else { 9 }) {
+        0 => NameTerm::Namespace { namespace: ["default", "x", "z"][below(rng, 3)].to_owned() },
+        1 => NameTerm::Prefix { prefix: ["a", "x/", "y"][below(rng, 3)].to_owned() },
+        2 => NameTerm::Node { node: [ME, SMALL, LARGE][below(rng, 3)] },
         3 => NameTerm::Kind { kind: RuntimeKind::Builtin },
         4 => NameTerm::State { state: NameState::Registered },
         5 => NameTerm::Capabilities { all: vec!["add".to_owned()] },
-        6 => NameTerm::Equals { field, value: ["1", "10", ""][below(dice, 3)].to_owned() },
+        6 => NameTerm::Equals { field, value: ["1", "10", ""][below(rng, 3)].to_owned() },
         7 => NameTerm::BeginsWith { field, prefix: "1".to_owned() },
         8 if negate => NameTerm::Between { field, min: Some(2), max: None },
         8 => NameTerm::Exists { field },
-        _ => NameTerm::Not { not: Box::new(term(dice, false)) },
+        _ => NameTerm::Not { not: Box::new(term(rng, false)) },
     }
 }
 
@@ -247,6 +249,6 @@ fn found(world: &World, query: &NameQuery) -> BTreeMap<Name, NameView> {
     page.names.into_iter().map(|view| (view.id.clone(), view)).collect()
 }
 
-fn below(dice: &mut ChaCha8Rng, bound: u64) -> usize {
-    usize::try_from(dice.next_u64() % bound).unwrap()
+fn below(rng: &mut ChaCha8Rng, bound: u64) -> usize {
+    usize::try_from(rng.next_u64() % bound).unwrap()
 }

@@ -34,8 +34,8 @@ pub(super) struct World {
     pub(super) registry: Registry,
     pub(super) gossip: GossipState,
     pub(super) out: Outbox,
-    pub(super) told: Vec<InternalEvent>,
-    pub(super) facts: Vec<EventKind>,
+    pub(super) internal_events: Vec<InternalEvent>,
+    pub(super) events: Vec<EventKind>,
     pub(super) now: Now,
     pub(super) group: Group,
     asked: u64,
@@ -49,8 +49,8 @@ impl World {
             registry: Registry::new(ME),
             gossip: GossipState::new(NOW, ME, Incarnation(1), Vec::new()),
             out: Outbox::new(Clock::new(ME, Wall(0)), [1; 32]),
-            told: Vec::new(),
-            facts: Vec::new(),
+            internal_events: Vec::new(),
+            events: Vec::new(),
             now: NOW,
             group: Group::default(),
             // Far from the tickets of waiters.
@@ -58,7 +58,7 @@ impl World {
             answers: Vec::new(),
             versions: BTreeMap::new(),
         };
-        world.hear(Input::Voters(Voters { have: 1, need: 1 }));
+        world.deliver(Input::Voters(Voters { have: 1, need: 1 }));
         world.peer(SMALL, Liveness::Present);
         world.peer(LARGE, Liveness::Present);
         world
@@ -82,23 +82,23 @@ impl World {
             ..NameClaimRecord::without_metadata(since)
         };
         assert_eq!(version, self.versions.get(&(node, 1)).copied().unwrap_or(0) + 1);
-        self.others_say(node, 1, key(), Some(claim));
+        self.receive_record(node, 1, key(), Some(claim));
     }
 
     /// Delivers a record from one incarnation of another node.
-    pub(super) fn others_say(
+    pub(super) fn receive_record(
         &mut self,
         node: NodeId,
-        life: u64,
+        incarnation: u64,
         key: NodeRecordKey,
         claim: Option<NameClaimRecord>,
     ) {
-        let version = self.versions.entry((node, life)).or_default();
+        let version = self.versions.entry((node, incarnation)).or_default();
         *version += 1;
         let value = claim.map(|claim| NodeRecord::Claim(Arc::new(claim)));
         let delta = GossipDelta::Shard(ShardDelta {
             origin: node,
-            incarnation: Incarnation(life),
+            incarnation: Incarnation(incarnation),
             kind: key.kind(),
             from: *version - 1,
             to: *version,
@@ -267,13 +267,13 @@ impl World {
             let Some(effect) = self.out.poll_effect() else { return };
             let inputs = self.group.execute(self.now, effect);
             for input in inputs {
-                self.hear(input);
+                self.deliver(input);
             }
         }
     }
 
     /// Delivers an input from the Raft group.
-    pub(super) fn hear(&mut self, input: Input) {
+    pub(super) fn deliver(&mut self, input: Input) {
         let now = self.now;
         let gossip = &self.gossip;
         let out = &mut self.out;
@@ -301,11 +301,11 @@ impl World {
                 self.gossip.write_record(self.now, key, value, &mut self.out);
             } else if let InternalEvent::WriteShared(key, value) = event {
                 self.gossip.share(self.now, key, value, &mut self.out);
-            } else if let InternalEvent::Event(_, fact) = event {
-                self.facts.push(fact);
+            } else if let InternalEvent::Event(_, kind) = event {
+                self.events.push(kind);
             } else {
                 self.registry.on_internal_event(self.now, &event, &self.gossip, &mut self.out);
-                self.told.push(event);
+                self.internal_events.push(event);
             }
         }
     }

@@ -49,7 +49,7 @@ async fn worker_may_cancel_its_work_and_not_revoke_leases() {
 
     let cancelled = worker.call("task.cancel", json!({ "tasks": submitted["tasks"] })).await;
     worker.call("workflow.cancel", json!({ "name": "garden" })).await.unwrap();
-    let revoke = json!({ "lock": door(), "token": 1 });
+    let revoke = json!({ "lock": door_lock(), "token": 1 });
     let refusal = refused(&worker, "lease.revoke", revoke).await;
 
     assert_eq!(cancelled.unwrap()["tasks"], submitted["tasks"]);
@@ -101,7 +101,7 @@ async fn agents_act_under_their_own_names_and_as_workers() {
         let answer = dispatch_for(&agent, entry.name, json!({ "no_such": 1 })).await;
         assert!(answer == Ok(None) || entry.role <= Role::Worker, "{}: {answer:?}", entry.name);
     }
-    let lock = json!({ "lock": door(), "session": "you" });
+    let lock = json!({ "lock": door_lock(), "session": "you" });
     let refusal = dispatch_for(&agent, "lease.acquire", lock).await.unwrap_err();
     assert!(refusal.why.contains("its own name, me"), "{refusal}");
     let opening = json!({ "amount": 5, "nonce": "" });
@@ -152,7 +152,7 @@ async fn values_out_of_bounds_are_refused_by_name() {
         ("name.register", json!({ "names": [] }), "names"),
         ("node.get", json!({ "node": "nobody" }), "node"),
         ("rate.reset", json!({ "operation": "counter.add" }), "operation"),
-        ("lease.acquire", json!({ "lock": door(), "wait_ms": 3_600_001 }), "wait_ms"),
+        ("lease.acquire", json!({ "lock": door_lock(), "wait_ms": 3_600_001 }), "wait_ms"),
         ("counter.add", json!({ "counter": "c", "by": 1, "key": long_key() }), "key"),
         ("counter.add", json!({ "counter": "c", "by": 1, "scope": "local" }), "scope"),
     ] {
@@ -189,9 +189,9 @@ async fn refusal_of_the_node_reaches_the_caller() {
 async fn names_for_an_agent_are_registered_for_it() {
     let (_site, control) = alone().await;
     start(&control, "adder", "counter").await;
-    let wish = json!({ "names": [{ "name": "queue" }], "holder": "adder" });
+    let request = json!({ "names": [{ "name": "queue" }], "holder": "adder" });
 
-    control.call("name.register", wish).await.unwrap();
+    control.call("name.register", request).await.unwrap();
 
     let held = json!({ "terms": [{ "term": "holder", "agent": "adder" }] });
     let names = control.call("name.search", held).await.unwrap();
@@ -217,12 +217,12 @@ async fn large_counter_is_a_string_and_lease_has_a_default() {
     let ask = async |command, arguments| control.call(command, arguments).await.unwrap();
 
     ask("counter.add", json!({ "counter": "hits", "by": i64::MAX })).await;
-    ask("lease.acquire", json!({ "lock": door() })).await;
+    ask("lease.acquire", json!({ "lock": door_lock() })).await;
 
     let counter = ask("counter.get", json!({ "counter": "hits" })).await;
     assert_eq!(counter["found"]["value"], i64::MAX.to_string());
     assert!(counter["index"].is_u64(), "{counter}");
-    let lock = ask("lease.watch", json!({ "lock": door() })).await;
+    let lock = ask("lease.watch", json!({ "lock": door_lock() })).await;
     assert_eq!(lock["found"]["leases"][0]["lease_ms"], 30_000);
     assert_eq!(ask("variable.get", json!({ "variable": "mode" })).await["found"], Value::Null);
 }
@@ -267,7 +267,7 @@ async fn omitted_scope_defaults_to_that_of_the_existing_name() {
 async fn guarantees_that_need_a_majority_are_refused_in_other_scopes() {
     let (_site, control) = alone().await;
     scopes(&control).await;
-    let fence = json!({ "lock": door(), "token": 3 });
+    let fence = json!({ "lock": door_lock(), "token": 3 });
 
     for (command, arguments) in [
         ("counter.add", json!({ "counter": "visits", "by": 1, "key": "k" })),
@@ -288,8 +288,9 @@ async fn guarantees_that_need_a_majority_are_refused_in_other_scopes() {
     for (scope, strategy) in
         [("cluster", "max"), ("global", "consensus"), ("local", "last_write_wins")]
     {
-        let wish = json!({ "variable": "v", "value": "1", "scope": scope, "strategy": strategy });
-        let found = refused(&control, "variable.register", wish).await;
+        let request =
+            json!({ "variable": "v", "value": "1", "scope": scope, "strategy": strategy });
+        let found = refused(&control, "variable.register", request).await;
         assert!(
             matches!(found, ErrorCode::BadValue { field, .. } if field == "strategy"),
             "{scope}"
@@ -301,7 +302,7 @@ async fn guarantees_that_need_a_majority_are_refused_in_other_scopes() {
 async fn raft_errors_keep_their_causes() {
     let (_site, control) = alone().await;
 
-    let fenced = refused(&control, "lease.renew", json!({ "lock": door(), "token": 7 })).await;
+    let fenced = refused(&control, "lease.renew", json!({ "lock": door_lock(), "token": 7 })).await;
 
     let lock = LockKey::lock(Name::new("door").unwrap());
     let reason = Box::new(CoordinationError::Fenced { lock, token: 7 });
@@ -361,8 +362,8 @@ async fn rate_limit_spares_only_settings_and_guard_commands() {
     let ErrorCode::GuardRejected { reason } = refusal else { panic!("{refusal:?}") };
     let GuardError::Rate { actor, operation, shortage, .. } = *reason else { panic!("{reason:?}") };
     assert_eq!((&*actor, &*operation, shortage), ("eager", "lease.acquire", Shortage::Rate));
-    let agreed = control.call("coordination.get", json!({})).await.unwrap();
-    assert_eq!(agreed["locks"].as_array().unwrap().len(), 1);
+    let response = control.call("coordination.get", json!({})).await.unwrap();
+    assert_eq!(response["locks"].as_array().unwrap().len(), 1);
     for command in ["guard.get", "setting.list"].repeat(2) {
         control.call(command, json!({})).await.unwrap();
     }
@@ -411,7 +412,7 @@ async fn agent_sees_no_command_and_no_variables_of_others() {
     assert_eq!((&runtime["command"], &runtime["env"]), (&json!([]), &json!({})), "{agents}");
 }
 
-fn door() -> Value {
+fn door_lock() -> Value {
     json!({ "kind": "lock", "name": "door" })
 }
 

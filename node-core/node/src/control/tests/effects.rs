@@ -19,7 +19,7 @@ use crate::control::{COMMANDS, Control, ErrorCode, http::HttpEndpoint};
 /// Executes commands on one node as the command line does, and records their names.
 struct Person<'a> {
     control: Control,
-    door: HttpEndpoint,
+    endpoint: HttpEndpoint,
     done: &'a RefCell<BTreeSet<String>>,
 }
 
@@ -29,7 +29,7 @@ async fn every_command_does_what_its_name_says() {
     let done = RefCell::default();
     let person = async |name| {
         let control = site.start(name).await;
-        Person { door: open(&control).await, control, done: &done }
+        Person { endpoint: open(&control).await, control, done: &done }
     };
     let [otter, heron, wren] = [person("otter").await, person("heron").await, person("wren").await];
 
@@ -70,7 +70,7 @@ async fn every_command_does_what_its_name_says() {
 impl Person<'_> {
     async fn run(&self, command: &str, arguments: Value) -> Value {
         self.done.borrow_mut().insert(command.to_owned());
-        let (status, reply) = post(&self.door, command, &arguments).await;
+        let (status, reply) = post(&self.endpoint, command, &arguments).await;
         assert_eq!(status, 200, "{command}: {reply}");
         reply
     }

@@ -31,7 +31,7 @@ const TOKEN: [u8; 32] = [0xab; 32];
 /// Read-only commands without arguments succeed. All others are refused because of their arguments.
 #[tokio::test]
 async fn every_command_responds_alike_over_http_and_in_process() {
-    let (_site, control, door) = opened().await;
+    let (_site, control, endpoint) = opened().await;
     let local = Local::new(control.clone(), Handle::current());
     let mut done = 0;
     for entry in COMMANDS {
@@ -47,7 +47,7 @@ async fn every_command_responds_alike_over_http_and_in_process() {
         // Two equal local responses show that the state did not change in between.
         let (expected, answer) = eventually(&control, async || {
             let before = here().await;
-            let (status, there) = post(&door, entry.name, &arguments).await;
+            let (status, there) = post(&endpoint, entry.name, &arguments).await;
             (before == here().await).then_some((before, (status == 200, there)))
         })
         .await;
@@ -60,11 +60,11 @@ async fn every_command_responds_alike_over_http_and_in_process() {
 
 #[tokio::test]
 async fn errors_are_alike_over_http_and_in_process() {
-    let (_site, control, door) = opened().await;
+    let (_site, control, endpoint) = opened().await;
     let local = Local::new(control, Handle::current());
 
     let here = local.call("agent.stop".to_owned(), json!({ "nmae": "x" })).await;
-    let (status, there) = post(&door, "agent.stop", &json!({ "nmae": "x" })).await;
+    let (status, there) = post(&endpoint, "agent.stop", &json!({ "nmae": "x" })).await;
 
     assert_eq!(status, 400);
     assert_eq!(to_json(&here.unwrap_err()), there);
@@ -72,40 +72,40 @@ async fn errors_are_alike_over_http_and_in_process() {
 
 #[tokio::test]
 async fn frames_are_alike_over_http_and_in_process() {
-    let (_site, views, control, door) = published().await;
+    let (_site, views, control, endpoint) = published().await;
     let local = Local::new(control, Handle::current());
     let (sender, mut here) = mpsc::channel(8);
 
     let _watching =
         local.subscribe(1, "agents", json!({}), move |frame| sender.try_send(frame).is_ok());
-    let mut there = socket(&door, "agents").await;
+    let mut there = socket(&endpoint, "agents").await;
 
-    assert_eq!(timeless(here.recv().await.unwrap()), timeless(frame(&mut there).await));
+    assert_eq!(without_times(here.recv().await.unwrap()), without_times(frame(&mut there).await));
     views.change(|views| views.agents.clear());
-    assert_eq!(timeless(here.recv().await.unwrap()), timeless(frame(&mut there).await));
+    assert_eq!(without_times(here.recv().await.unwrap()), without_times(frame(&mut there).await));
 }
 
 #[tokio::test]
 async fn hidden_rows_are_deferred_over_http_and_in_process() {
-    let (_site, views, control, door) = published().await;
+    let (_site, views, control, endpoint) = published().await;
     views.change(|views| views.agents = (0..9).map(|i| agent(&format!("agent-{i}"))).collect());
     let local = Local::new(control, Handle::current());
     let (sender, mut here) = mpsc::channel(8);
     let watching = local
         .subscribe(1, "agents", json!({}), move |frame| sender.try_send(frame).is_ok())
         .unwrap();
-    let mut there = socket(&door, "agents").await;
-    assert_eq!(timeless(here.recv().await.unwrap()), timeless(frame(&mut there).await));
+    let mut there = socket(&endpoint, "agents").await;
+    assert_eq!(without_times(here.recv().await.unwrap()), without_times(frame(&mut there).await));
 
     watching.viewport().set_visible(Some(vec!["agent-4".to_owned()]));
-    say(&mut there, &json!({ "see": { "id": 1, "rows": ["agent-4"] } })).await;
+    send_json(&mut there, &json!({ "see": { "id": 1, "rows": ["agent-4"] } })).await;
     // A response proves that the earlier messages were read.
-    say(&mut there, &json!({ "subscribe": { "id": 2, "topic": "weather" } })).await;
+    send_json(&mut there, &json!({ "subscribe": { "id": 2, "topic": "weather" } })).await;
     frame(&mut there).await;
     views.change(|views| views.agents.iter_mut().for_each(|agent| agent.restarts += 1));
 
-    for told in [here.recv().await.unwrap(), frame(&mut there).await] {
-        let Frame::Patch(FrameRows { rows, .. }) = told else { panic!("{told:?}") };
+    for reported in [here.recv().await.unwrap(), frame(&mut there).await] {
+        let Frame::Patch(FrameRows { rows, .. }) = reported else { panic!("{reported:?}") };
         assert!(rows.len() < 9 && rows.iter().any(|row| row["id"] == "agent-4"), "{rows:?}");
     }
 }
@@ -126,8 +126,8 @@ async fn dropped_watch_ends_its_subscription() {
 
 #[tokio::test]
 async fn request_without_the_token_of_this_launch_is_refused() {
-    let (_site, control, door) = opened().await;
-    let host = door.address().to_string();
+    let (_site, control, endpoint) = opened().await;
+    let host = endpoint.address().to_string();
     let other = Token::new([0xac; 32]).reveal();
 
     for header in [
@@ -137,7 +137,7 @@ async fn request_without_the_token_of_this_launch_is_refused() {
         format!("Authorization: Basic {}\r\n", Token::new(TOKEN).reveal()),
     ] {
         let head = format!("POST /api/command/node.stop HTTP/1.1\r\nHost: {host}\r\n{header}");
-        let (status, body) = exchange(&door, &head, "{}").await;
+        let (status, body) = exchange(&endpoint, &head, "{}").await;
 
         assert_eq!(status, 401, "{header}");
         assert_eq!(parsed(&body)["code"], "unauthorized");
@@ -151,29 +151,29 @@ async fn worker_exchanges_no_files() {
     let host = site.start("otter").await;
     let worker = site.start("heron").await;
     join(&worker, &host, "worker").await;
-    let door = open(&worker).await;
+    let endpoint = open(&worker).await;
     let token = Token::new(TOKEN).reveal();
 
     for request in ["POST /api/content/tree".to_owned(), format!("GET /api/content/tree/{token}")] {
         let head = format!(
             "{request} HTTP/1.1\r\nHost: {}\r\nAuthorization: Bearer {token}\r\n",
-            door.address()
+            endpoint.address()
         );
 
-        assert_eq!(exchange(&door, &head, "").await.0, 403, "{request}");
+        assert_eq!(exchange(&endpoint, &head, "").await.0, 403, "{request}");
     }
 }
 
 #[tokio::test]
 async fn prometheus_metrics_require_the_token() {
-    let (_site, _, door) = opened().await;
-    let host = door.address();
+    let (_site, _, endpoint) = opened().await;
+    let host = endpoint.address();
     let token = Token::new(TOKEN).reveal();
     let head = format!("GET /metrics HTTP/1.1\r\nHost: {host}\r\n");
 
-    let (refused, _) = exchange(&door, &head, "").await;
+    let (refused, _) = exchange(&endpoint, &head, "").await;
     let shown = format!("{head}Authorization: Bearer {token}\r\n");
-    let (status, answer) = exchange(&door, &shown, "").await;
+    let (status, answer) = exchange(&endpoint, &shown, "").await;
 
     assert_eq!((refused, status), (401, 200), "{answer}");
     assert!(answer.contains("content-type: text/plain; version=0.0.4; charset=utf-8"), "{answer}");
@@ -182,9 +182,9 @@ async fn prometheus_metrics_require_the_token() {
 
 #[tokio::test]
 async fn foreign_host_or_origin_is_refused_even_with_the_token() {
-    let (_site, _, door) = opened().await;
-    let ours = door.address().to_string();
-    let port = door.address().port();
+    let (_site, _, endpoint) = opened().await;
+    let ours = endpoint.address().to_string();
+    let port = endpoint.address().port();
     let token = Token::new(TOKEN).reveal();
 
     for (host, origin, expected) in [
@@ -208,7 +208,7 @@ async fn foreign_host_or_origin_is_refused_even_with_the_token() {
             "POST /api/command/status.get HTTP/1.1\r\nHost: {host}\r\n{origin}\
              Authorization: Bearer {token}\r\n"
         );
-        let (status, _) = exchange(&door, &head, "{}").await;
+        let (status, _) = exchange(&endpoint, &head, "{}").await;
 
         assert_eq!(status, expected, "{host} {origin}");
     }
@@ -216,30 +216,30 @@ async fn foreign_host_or_origin_is_refused_even_with_the_token() {
 
 #[tokio::test]
 async fn page_of_another_site_reaches_no_agent() {
-    let (_site, _, door) = opened().await;
+    let (_site, _, endpoint) = opened().await;
     let head = "GET / HTTP/1.1\r\nHost: photos.localhost\r\n";
 
     // There is no such agent.
-    let (without, _) = exchange(&door, head, "").await;
+    let (without, _) = exchange(&endpoint, head, "").await;
     let (status, answer) =
-        exchange(&door, &format!("{head}Origin: http://evil.example\r\n"), "").await;
+        exchange(&endpoint, &format!("{head}Origin: http://evil.example\r\n"), "").await;
 
     assert_eq!((without, status), (404, 403), "{answer}");
 }
 
 #[tokio::test]
 async fn page_of_an_agent_reaches_no_command_even_with_the_token() {
-    let (_site, _, door) = opened().await;
-    let page = format!("photos.localhost:{}", door.address().port());
+    let (_site, _, endpoint) = opened().await;
+    let page = format!("photos.localhost:{}", endpoint.address().port());
     let token = Token::new(TOKEN).reveal();
 
     // The address of the page leads to its agent, which does not exist here.
-    for (host, expected) in [(page.clone(), 404), (door.address().to_string(), 403)] {
+    for (host, expected) in [(page.clone(), 404), (endpoint.address().to_string(), 403)] {
         let head = format!(
             "POST /api/command/status.get HTTP/1.1\r\nHost: {host}\r\nOrigin: http://{page}\r\n\
              Authorization: Bearer {token}\r\n"
         );
-        let (status, answer) = exchange(&door, &head, "{}").await;
+        let (status, answer) = exchange(&endpoint, &head, "{}").await;
 
         assert_eq!(status, expected, "{answer}");
         assert!(!answer.to_lowercase().contains("access-control-"), "{answer}");
@@ -248,12 +248,12 @@ async fn page_of_an_agent_reaches_no_command_even_with_the_token() {
 
 #[tokio::test]
 async fn socket_without_the_token_is_refused() {
-    let (_site, _, door) = opened().await;
+    let (_site, _, endpoint) = opened().await;
     let other = Token::new([0; 32]).reveal();
 
     for protocols in [format!("covey, {other}"), "covey".to_owned(), other.clone()] {
         let mut request =
-            format!("ws://{}/api/subscribe", door.address()).into_client_request().unwrap();
+            format!("ws://{}/api/subscribe", endpoint.address()).into_client_request().unwrap();
         request.headers_mut().insert("sec-websocket-protocol", protocols.parse().unwrap());
 
         let opened = tokio_tungstenite::connect_async(request).await;
@@ -264,10 +264,10 @@ async fn socket_without_the_token_is_refused() {
 
 #[tokio::test]
 async fn body_over_the_limit_is_refused() {
-    let (_site, _, door) = opened().await;
+    let (_site, _, endpoint) = opened().await;
     let body = json!({ "name": "x".repeat(3 << 20) });
 
-    let (status, refusal) = post(&door, "agent.stop", &body).await;
+    let (status, refusal) = post(&endpoint, "agent.stop", &body).await;
 
     assert_eq!(status, 413);
     assert_eq!(refusal["code"], "request_too_large");
@@ -275,10 +275,10 @@ async fn body_over_the_limit_is_refused() {
 
 #[tokio::test]
 async fn panel_is_served_with_a_same_origin_content_policy() {
-    let (_site, _, door) = opened().await;
-    let head = format!("GET / HTTP/1.1\r\nHost: {}\r\n", door.address());
+    let (_site, _, endpoint) = opened().await;
+    let head = format!("GET / HTTP/1.1\r\nHost: {}\r\n", endpoint.address());
 
-    let (status, page) = exchange(&door, &head, "").await;
+    let (status, page) = exchange(&endpoint, &head, "").await;
 
     assert_eq!(status, 200);
     assert!(page.to_lowercase().contains("content-security-policy: default-src 'self'"), "{page}");
@@ -287,27 +287,28 @@ async fn panel_is_served_with_a_same_origin_content_policy() {
 
 #[tokio::test]
 async fn panel_opens_by_a_forwarded_port_and_guides_other_host_names() {
-    let (_site, _, door) = opened().await;
+    let (_site, _, endpoint) = opened().await;
 
-    let (status, page) = exchange(&door, "GET / HTTP/1.1\r\nHost: localhost:8080\r\n", "").await;
+    let (status, page) =
+        exchange(&endpoint, "GET / HTTP/1.1\r\nHost: localhost:8080\r\n", "").await;
     assert_eq!(status, 200);
     assert!(page.contains("connect-src 'self' ws://localhost:8080;"), "{page}");
 
-    let (status, page) = exchange(&door, "GET / HTTP/1.1\r\nHost: shelf.lan\r\n", "").await;
+    let (status, page) = exchange(&endpoint, "GET / HTTP/1.1\r\nHost: shelf.lan\r\n", "").await;
     assert_eq!(status, 403);
-    assert!(page.contains(&format!("at {}\n", door.url())), "{page}");
+    assert!(page.contains(&format!("at {}\n", endpoint.url())), "{page}");
 }
 
 #[tokio::test]
 async fn endpoint_proves_the_token_without_revealing_it() {
-    let (_site, _, door) = opened().await;
+    let (_site, _, endpoint) = opened().await;
     let token = Token::new(TOKEN);
     let nonce = [7; 32];
-    let port = door.address().port();
+    let port = endpoint.address().port();
     let path = covey_types::ids::hex(&nonce);
-    let head = format!("GET /api/proof/{path} HTTP/1.1\r\nHost: {}\r\n", door.address());
+    let head = format!("GET /api/proof/{path} HTTP/1.1\r\nHost: {}\r\n", endpoint.address());
 
-    let (status, answer) = exchange(&door, &head, "").await;
+    let (status, answer) = exchange(&endpoint, &head, "").await;
 
     assert_eq!((status, answer.ends_with(&token.proof(&nonce, port))), (200, true), "{answer}");
     assert!(!answer.contains(&token.reveal()), "{answer}");
@@ -316,42 +317,42 @@ async fn endpoint_proves_the_token_without_revealing_it() {
 
 #[tokio::test]
 async fn address_without_the_token_opens_the_panel_once() {
-    let (_site, _, door) = opened().await;
-    let host = door.address();
+    let (_site, _, endpoint) = opened().await;
+    let host = endpoint.address();
     let token = Token::new(TOKEN).reveal();
     let open = format!("GET /login/7f HTTP/1.1\r\nHost: {host}\r\n");
     let add = format!("POST /api/login/7f HTTP/1.1\r\nHost: {host}\r\n");
 
-    assert_eq!(exchange(&door, &add, "").await.0, 401);
-    assert_eq!(exchange(&door, &open, "").await.0, 410);
+    assert_eq!(exchange(&endpoint, &add, "").await.0, 401);
+    assert_eq!(exchange(&endpoint, &open, "").await.0, 410);
     let add = format!("{add}Authorization: Bearer {token}\r\n");
-    assert_eq!(exchange(&door, &add, "").await.0, 200);
+    assert_eq!(exchange(&endpoint, &add, "").await.0, 200);
 
-    let (status, answer) = exchange(&door, &open, "").await;
+    let (status, answer) = exchange(&endpoint, &open, "").await;
 
     assert_eq!(status, 303);
     assert!(answer.to_lowercase().contains(&format!("location: /#token={token}\r\n")), "{answer}");
-    assert_eq!(exchange(&door, &open, "").await.0, 410);
+    assert_eq!(exchange(&endpoint, &open, "").await.0, 410);
 }
 
 /// Browsers resolve `NAME.localhost` to both addresses.
 #[tokio::test]
 async fn no_other_program_gets_the_port_at_the_other_address_of_loopback() {
-    let (_site, _, door) = opened().await;
+    let (_site, _, endpoint) = opened().await;
 
-    let other = TcpListener::bind((Ipv6Addr::LOCALHOST, door.address().port())).await;
+    let other = TcpListener::bind((Ipv6Addr::LOCALHOST, endpoint.address().port())).await;
 
     assert!(other.is_err());
 }
 
 #[tokio::test]
 async fn subscription_ends_on_request_and_errors_are_frames() {
-    let (_site, views, _, door) = published().await;
-    let mut socket = socket(&door, "agents").await;
+    let (_site, views, _, endpoint) = published().await;
+    let mut socket = socket(&endpoint, "agents").await;
     frame(&mut socket).await;
 
-    say(&mut socket, &json!({ "unsubscribe": 1 })).await;
-    say(&mut socket, &json!({ "subscribe": { "id": 2, "topic": "weather" } })).await;
+    send_json(&mut socket, &json!({ "unsubscribe": 1 })).await;
+    send_json(&mut socket, &json!({ "subscribe": { "id": 2, "topic": "weather" } })).await;
 
     let Frame::Error { id: 2, error } = frame(&mut socket).await else { panic!("no error") };
     assert!(error.to_string().contains("weather"), "{error}");
@@ -361,10 +362,10 @@ async fn subscription_ends_on_request_and_errors_are_frames() {
 
 #[tokio::test]
 async fn topics_that_change_together_share_one_message() {
-    let (_site, views, _, door) = published().await;
-    let mut socket = socket(&door, "agents").await;
+    let (_site, views, _, endpoint) = published().await;
+    let mut socket = socket(&endpoint, "agents").await;
     frame(&mut socket).await;
-    say(&mut socket, &json!({ "subscribe": { "id": 2, "topic": "nodes" } })).await;
+    send_json(&mut socket, &json!({ "subscribe": { "id": 2, "topic": "nodes" } })).await;
     frame(&mut socket).await;
     // Afterwards either endpoint may send the next change at once.
     sleep(Subscription::FRAME_INTERVAL).await;
@@ -379,11 +380,11 @@ async fn topics_that_change_together_share_one_message() {
 
 #[tokio::test]
 async fn closed_endpoint_ends_its_sockets() {
-    let (_site, _, door) = opened().await;
-    let mut socket = socket(&door, "status").await;
+    let (_site, _, endpoint) = opened().await;
+    let mut socket = socket(&endpoint, "status").await;
     frame(&mut socket).await;
 
-    timeout(Duration::from_secs(1), door.close()).await.unwrap();
+    timeout(Duration::from_secs(1), endpoint.close()).await.unwrap();
 
     assert!(matches!(socket.next().await, None | Some(Ok(Message::Close(_)) | Err(_))));
 }
@@ -409,7 +410,7 @@ async fn panel_keeps_its_port_and_token_over_a_restart() {
     let open = async |data: &tempfile::TempDir| {
         HttpEndpoint::open_in(control.clone(), local_address(), data.path()).await.unwrap()
     };
-    let (door, posted) = open(&one).await;
+    let (endpoint, posted) = open(&one).await;
     let before = posted.endpoint().panel();
     let (_neighbour, beside) = open(&other).await;
     assert_ne!(beside.endpoint().url, posted.endpoint().url);
@@ -419,23 +420,23 @@ async fn panel_keeps_its_port_and_token_over_a_restart() {
         let kept = std::fs::metadata(one.path().join("panel.json")).unwrap();
         assert_eq!(kept.permissions().mode() & 0o777, 0o600);
     }
-    door.close().await;
+    endpoint.close().await;
     drop(posted);
 
-    let (door, posted) = open(&one).await;
+    let (endpoint, posted) = open(&one).await;
 
     assert_eq!(posted.endpoint().panel(), before);
     // A second node on a copy of the folder finds the port taken.
     std::fs::copy(one.path().join("panel.json"), other.path().join("panel.json")).unwrap();
     let (copy, _) = open(&other).await;
-    assert_ne!(copy.address(), door.address());
+    assert_ne!(copy.address(), endpoint.address());
 }
 
 #[tokio::test]
 async fn stop_request_is_answered_and_signalled() {
-    let (_site, control, door) = opened().await;
+    let (_site, control, endpoint) = opened().await;
 
-    let (status, _) = post(&door, "node.stop", &json!({})).await;
+    let (status, _) = post(&endpoint, "node.stop", &json!({})).await;
 
     assert_eq!(status, 200);
     timeout(Duration::from_secs(1), control.stop_requested()).await.unwrap();
@@ -454,8 +455,8 @@ pub(super) async fn open(control: &Control) -> HttpEndpoint {
 /// Starts a lone node with its HTTP endpoint.
 async fn opened() -> (Site, Control, HttpEndpoint) {
     let (site, control) = alone().await;
-    let door = open(&control).await;
-    (site, control, door)
+    let endpoint = open(&control).await;
+    (site, control, endpoint)
 }
 
 /// Starts a node whose subscribers see the views that the test publishes.
@@ -463,31 +464,35 @@ async fn published() -> (Site, Published, Control, HttpEndpoint) {
     let (site, control) = alone().await;
     let views = Published::new();
     let control = views.control(&control.node);
-    let door = open(&control).await;
-    (site, views, control, door)
+    let endpoint = open(&control).await;
+    (site, views, control, endpoint)
 }
 
 /// Returns the frame with its time reset to zero.
-fn timeless(mut frame: Frame) -> Frame {
+fn without_times(mut frame: Frame) -> Frame {
     if let Frame::Snapshot(rows) | Frame::Patch(rows) = &mut frame {
         rows.at = Wall(0);
     }
     frame
 }
 
-pub(super) async fn post(door: &HttpEndpoint, command: &str, arguments: &Value) -> (u16, Value) {
+pub(super) async fn post(
+    endpoint: &HttpEndpoint,
+    command: &str,
+    arguments: &Value,
+) -> (u16, Value) {
     let head = format!(
         "POST /api/command/{command} HTTP/1.1\r\nHost: {}\r\nAuthorization: Bearer {}\r\n",
-        door.address(),
+        endpoint.address(),
         Token::new(TOKEN).reveal()
     );
-    let (status, answer) = exchange(door, &head, &arguments.to_string()).await;
+    let (status, answer) = exchange(endpoint, &head, &arguments.to_string()).await;
     (status, parsed(&answer))
 }
 
 /// Sends a raw request, and returns the status and the whole response.
-async fn exchange(door: &HttpEndpoint, head: &str, body: &str) -> (u16, String) {
-    let mut stream = TcpStream::connect(door.address()).await.unwrap();
+async fn exchange(endpoint: &HttpEndpoint, head: &str, body: &str) -> (u16, String) {
+    let mut stream = TcpStream::connect(endpoint.address()).await.unwrap();
     let request =
         format!("{head}Content-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
     // The server may respond and close before it has read the whole request.
@@ -504,17 +509,18 @@ fn parsed(answer: &str) -> Value {
     serde_json::from_str(body).unwrap()
 }
 
-async fn socket(door: &HttpEndpoint, topic: &str) -> Socket {
+async fn socket(endpoint: &HttpEndpoint, topic: &str) -> Socket {
     let mut request =
-        format!("ws://{}/api/subscribe", door.address()).into_client_request().unwrap();
+        format!("ws://{}/api/subscribe", endpoint.address()).into_client_request().unwrap();
     let protocols = format!("covey, {}", Token::new(TOKEN).reveal());
     request.headers_mut().insert("sec-websocket-protocol", protocols.parse().unwrap());
     let (mut socket, _) = tokio_tungstenite::connect_async(request).await.unwrap();
-    say(&mut socket, &json!({ "subscribe": { "id": 1, "topic": topic, "params": {} } })).await;
+    send_json(&mut socket, &json!({ "subscribe": { "id": 1, "topic": topic, "params": {} } }))
+        .await;
     socket
 }
 
-async fn say(socket: &mut Socket, message: &Value) {
+async fn send_json(socket: &mut Socket, message: &Value) {
     socket.send(Message::text(message.to_string())).await.unwrap();
 }
 

@@ -143,19 +143,19 @@ async fn hidden_rows_send_numbers_within_five_seconds_and_texts_at_once() {
     let restart_all = |times| {
         views.change(|views| views.agents.iter_mut().for_each(|agent| agent.restarts = times));
     };
-    let mut told = BTreeMap::new();
+    let mut reported = BTreeMap::new();
 
     for second in 1..=5 {
         restart_all(second);
         let rows = patch(&mut subscription).await.rows;
         assert!(rows.len() < 50, "{} rows in second {second}", rows.len());
         assert!(rows.contains(&json!({ "id": "agent-7", "restarts": second })), "{rows:?}");
-        told.extend(rows.iter().map(|row| (row["id"].to_string(), second)));
+        reported.extend(rows.iter().map(|row| (row["id"].to_string(), second)));
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
-    assert_eq!(told.len(), 100, "each was told of");
+    assert_eq!(reported.len(), 100, "each was told of");
 
-    let older = (0..100).find(|i| told[&format!("\"agent-{i}\"")] < 5).unwrap();
+    let older = (0..100).find(|i| reported[&format!("\"agent-{i}\"")] < 5).unwrap();
     views.change(|views| views.agents[older].should_run = false);
     let rows = patch(&mut subscription).await.rows;
     let word = json!({ "id": format!("agent-{older}"), "restarts": 5, "should_run": false });
@@ -175,8 +175,8 @@ async fn change_of_another_topic_is_not_sent() {
 
     views.change(|views| views.agents.clear());
 
-    let said = timeout(Duration::from_secs(1), subscription.next()).await;
-    assert!(said.is_err(), "{said:?}");
+    let frame = timeout(Duration::from_secs(1), subscription.next()).await;
+    assert!(frame.is_err(), "{frame:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -280,10 +280,10 @@ async fn name_watcher_gets_every_matching_change() {
     register("other").await;
     register("queue-1").await;
 
-    let Some(Frame::Patch(told)) = names.next().await else { panic!("no patch") };
-    assert_eq!((told.rows.len(), &told.rows[0]["name"]), (1, &json!("queue-1")));
-    assert_eq!(told.rows[0]["change"]["kind"], "registered");
-    assert_eq!(told.rows[0]["id"], told.rows[0]["seq"].to_string());
+    let Some(Frame::Patch(reported)) = names.next().await else { panic!("no patch") };
+    assert_eq!((reported.rows.len(), &reported.rows[0]["name"]), (1, &json!("queue-1")));
+    assert_eq!(reported.rows[0]["change"]["kind"], "registered");
+    assert_eq!(reported.rows[0]["id"], reported.rows[0]["seq"].to_string());
 }
 
 /// A gap is reported by a new snapshot.
@@ -291,11 +291,14 @@ async fn name_watcher_gets_every_matching_change() {
 fn name_watcher_is_notified_of_a_gap() {
     let gap = ChangeView { seq: 8, name: None, change: ChangeKind::Gap { missed: 5 } };
 
-    let told = name_rows(&[gap]);
+    let reported = name_rows(&[gap]);
 
     let row =
         json!({ "id": "8", "seq": 8, "name": null, "change": { "kind": "gap", "missed": 5 } });
-    assert_eq!(told, RowChanges { rows: vec![row], is_snapshot: true, ..RowChanges::default() });
+    assert_eq!(
+        reported,
+        RowChanges { rows: vec![row], is_snapshot: true, ..RowChanges::default() }
+    );
 }
 
 /// Every version arrives once and in order, also after a reconnect.
@@ -318,8 +321,8 @@ async fn watcher_of_settings_misses_no_version() {
     let second = set("2m").await;
     let third = set("3m").await;
 
-    let Some(Frame::Patch(told)) = settings.next().await else { panic!("no patch") };
-    assert_eq!(versions(&told), [second, third]);
+    let Some(Frame::Patch(reported)) = settings.next().await else { panic!("no patch") };
+    assert_eq!(versions(&reported), [second, third]);
     drop(settings);
     let fourth = set("4m").await;
     let mut again = control.subscribe(2, "settings", json!({ "after": third })).unwrap();
@@ -356,9 +359,9 @@ const MOMENT: Duration = Duration::from_millis(250);
 
 fn subscribe(views: &Published, topic: &str) -> (TableFeed, Viewport) {
     let topic = Topic::read(topic, json!({})).unwrap();
-    let sight = DeferredChanges::new();
-    let viewport = sight.viewport();
-    (TableFeed::new(1, topic, views.0.subscribe(), sight), viewport)
+    let visibility = DeferredChanges::new();
+    let viewport = visibility.viewport();
+    (TableFeed::new(1, topic, views.0.subscribe(), visibility), viewport)
 }
 
 async fn started(views: &Published, topic: &str) -> (TableFeed, Viewport) {

@@ -42,8 +42,8 @@ impl Published {
 
 pub(super) fn event(seq: u64) -> Arc<EventRecord> {
     let stamp = Stamp { wall: Wall(seq), counter: 0, node: THIS };
-    let fact = EventKind::MemberUp { node: OTHER };
-    Arc::new(EventRecord { origin: THIS, seq, stamp, actor: None, fact })
+    let kind = EventKind::MemberUp { node: OTHER };
+    Arc::new(EventRecord { origin: THIS, seq, stamp, actor: None, fact: kind })
 }
 
 pub(super) fn agent(name: &str) -> AgentView {

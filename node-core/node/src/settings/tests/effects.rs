@@ -5,12 +5,12 @@ use std::time::Instant;
 use covey_state::settings::SCHEMA;
 use serde_json::{Value, json};
 
-use super::{Alone, eventually, guards};
+use super::{TestNode, eventually, guards};
 use crate::control::ErrorCode;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn change_of_each_setting_has_an_effect_without_a_restart() {
-    let node = Alone::start().await;
+    let node = TestNode::start().await;
 
     for setting in SCHEMA {
         Box::pin(observe(&node, setting.key)).await;
@@ -20,7 +20,7 @@ async fn change_of_each_setting_has_an_effect_without_a_restart() {
 }
 
 /// Delivery through real servers: `tests/cluster/tls.rs`.
-async fn mail_needs_a_server(node: &Alone, key: &str) {
+async fn mail_needs_a_server(node: &TestNode, key: &str) {
     let error = async || node.ask("alert.test", json!({})).await.unwrap()[0]["error"].to_string();
     node.set("alerts.notify", "mailto:ann@example.org").await;
     assert!(error().await.contains("no mail server is set"));
@@ -31,7 +31,7 @@ async fn mail_needs_a_server(node: &Alone, key: &str) {
 }
 
 /// Changes one setting, and checks its effect.
-async fn observe(node: &Alone, key: &str) {
+async fn observe(node: &TestNode, key: &str) {
     match key {
         "calls.timeout" => call_ends_in_time(node).await,
         "drains.deadline" => drain_ends_in_time(node).await,
@@ -59,8 +59,8 @@ let now = covey_os::clock::wall();
             node.set(key, "90s").await;
             let place = json!({ "kind": "lock", "name": "door" });
             node.ask("lease.acquire", json!({ "lock": place })).await.unwrap();
-            let agreed = node.ask("coordination.get", json!({})).await.unwrap();
-            assert_eq!(agreed["locks"][0]["leases"][0]["lease_ms"], 90_000);
+            let settings_state = node.ask("coordination.get", json!({})).await.unwrap();
+            assert_eq!(settings_state["locks"][0]["leases"][0]["lease_ms"], 90_000);
         }
         "alerts.notify" => {
             // No server listens at this port.
@@ -107,7 +107,7 @@ let now = covey_os::clock::wall();
 }
 
 /// The measured CPU and memory load raise the price by at most three halves.
-async fn ask_follows(node: &Alone, key: &str) {
+async fn ask_follows(node: &TestNode, key: &str) {
     let asks = async || {
         let nodes = node.ask("node.list", json!({})).await.unwrap();
         nodes[0].get("ask").map(|ask| ask.as_u64().unwrap())
@@ -120,7 +120,7 @@ async fn ask_follows(node: &Alone, key: &str) {
 }
 
 /// `covey_core::monitor::tests::judge` and the test below cover the effect of thresholds.
-async fn rule_follows(node: &Alone, key: &str) {
+async fn rule_follows(node: &TestNode, key: &str) {
     let (value, rule, field, expected) = match key {
         "alerts.after" => ("45s", "cpu", "raise_after_ms", 45_000.0),
         "alerts.clear_after" => ("50s", "cpu", "clear_after_ms", 50_000.0),
@@ -140,7 +140,7 @@ async fn rule_follows(node: &Alone, key: &str) {
 }
 
 /// Relies on every machine using some memory.
-async fn rule_of_a_user_raises(node: &Alone, key: &str) {
+async fn rule_of_a_user_raises(node: &TestNode, key: &str) {
     let named = |rows: &Value| {
         rows.as_array().unwrap().iter().find(|row| row["rule"]["own"] == "used").cloned()
     };
@@ -159,7 +159,7 @@ async fn rule_of_a_user_raises(node: &Alone, key: &str) {
 /// Every machine uses more than 1 % of its memory. The alert is raised, shown and cleared.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn alert_of_this_machine_is_raised_and_cleared() {
-    let node = Alone::start().await;
+    let node = TestNode::start().await;
     let state = async || {
         let alerts = node.ask("alert.list", json!({})).await.unwrap();
         let alerts = alerts.as_array().unwrap().clone();
@@ -188,7 +188,7 @@ async fn alert_of_this_machine_is_raised_and_cleared() {
     node.node.stop("test").await;
 }
 
-async fn agent_is_not_measured(node: &Alone) {
+async fn agent_is_not_measured(node: &TestNode) {
     let measured = async || -> Vec<String> {
         let now = node.ask("metrics.now", json!({})).await.unwrap();
         let names =
@@ -209,7 +209,7 @@ async fn agent_is_not_measured(node: &Alone) {
     }
 }
 
-async fn call_ends_in_time(node: &Alone) {
+async fn call_ends_in_time(node: &TestNode) {
     node.ask("agent.start", echo("sleeper")).await.unwrap();
     let sleep = |ms: u64| json!({ "name": "sleeper", "method": "sleep", "params": { "ms": ms } });
     node.ask("agent.call", sleep(1)).await.unwrap();
@@ -222,7 +222,7 @@ async fn call_ends_in_time(node: &Alone) {
     assert!(begun.elapsed().as_secs() < 10, "{:?}", begun.elapsed());
 }
 
-async fn drain_ends_in_time(node: &Alone) {
+async fn drain_ends_in_time(node: &TestNode) {
     node.set("drains.deadline", "5m").await;
     let before = covey_os::clock::wall().0;
 
@@ -235,7 +235,7 @@ async fn drain_ends_in_time(node: &Alone) {
     node.ask("node.cordon", json!({ "node": node.node.id(), "on": false })).await.unwrap();
 }
 
-async fn agents_wait(node: &Alone) {
+async fn agents_wait(node: &TestNode) {
     let phase = async |name: &str| {
         let agents = node.ask("agent.list", json!({})).await.unwrap();
         let agents = agents.as_array().unwrap().clone();
@@ -252,7 +252,7 @@ async fn agents_wait(node: &Alone) {
         .await;
 }
 
-async fn oldest_go(node: &Alone, key: &str) {
+async fn oldest_go(node: &TestNode, key: &str) {
     let event = json!({ "type": "shop.order", "body": { "text": "x".repeat(60_000) } });
     for _ in 0..4 {
         node.ask("event.append", json!({ "events": vec![event.clone(); 10] })).await.unwrap();
@@ -265,7 +265,7 @@ async fn oldest_go(node: &Alone, key: &str) {
     eventually("the oldest go", async || (bytes().await <= 1 << 20).then_some(())).await;
 }
 
-async fn unused_files_go(node: &Alone, key: &str) {
+async fn unused_files_go(node: &TestNode, key: &str) {
     let store = node.node.parts.content.store();
     // Two mebibytes without repetitions.
     let bytes: Vec<u8> = (0..1_u32 << 19).flat_map(u32::to_le_bytes).collect();
@@ -279,11 +279,11 @@ async fn unused_files_go(node: &Alone, key: &str) {
     node.change(json!([{ "key": key, "value": null }])).await;
 }
 
-async fn kept(node: &Alone) -> Value {
+async fn kept(node: &TestNode) -> Value {
     node.ask("event.statistics", json!({})).await.unwrap()
 }
 
-async fn invite(node: &Alone, arguments: Value) -> Result<Value, ErrorCode> {
+async fn invite(node: &TestNode, arguments: Value) -> Result<Value, ErrorCode> {
     node.ask("invite.create", arguments).await.map_err(|error| error.cause)
 }
 

@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::{Alone, effects::echo, eventually};
+use super::{TestNode, effects::echo, eventually};
 use crate::control::{ApiError, ErrorCode};
 
 /// Changes a guard setting, and checks its effect. Returns `false` for other settings.
-pub(super) async fn observe(node: &Alone, key: &str) -> bool {
+pub(super) async fn observe(node: &TestNode, key: &str) -> bool {
     if !["breakers.", "calls.concurrency", "calls.queue", "rates."]
         .iter()
         .any(|start| key.starts_with(start))
@@ -40,7 +40,7 @@ type Changed = &'static [&'static str];
 
 /// Agent that responds at once, late or never, on request.
 struct Case<'a> {
-    node: &'a Alone,
+    node: &'a TestNode,
     agent: &'a str,
 }
 

@@ -10,7 +10,7 @@ use covey_types::{
 };
 use serde_json::{Value, json};
 
-use super::{Alone, eventually};
+use super::{TestNode, eventually};
 use crate::{
     control::ErrorCode,
     settings::{LocalSettingsError, NodeSettings, PendingChange, SettingsFile},
@@ -18,7 +18,7 @@ use crate::{
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cluster_setting_survives_a_restart_and_local_override_does_not() {
-    let node = Alone::start().await;
+    let node = TestNode::start().await;
     node.set("locks.lease", "1m").await;
     let here = json!({ "changes": [{ "key": "locks.lease", "value": "5s" }] });
     node.ask("setting.override", here).await.unwrap();
@@ -39,7 +39,7 @@ async fn cluster_layer_overrides_the_file() {
         options.settings.insert("logs.lines".parse().unwrap(), "50".to_owned());
         options.weight = std::num::NonZeroU8::new(20).unwrap();
     };
-    let node = Alone::start_with(stated).await;
+    let node = TestNode::start_with(stated).await;
     let value = async |key| {
         let there = node.setting(key).await;
         [there["value"].clone(), there["layer"].clone()]
@@ -55,7 +55,7 @@ async fn cluster_layer_overrides_the_file() {
 /// One event has the author, the old value, the new value and the version.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_change_is_one_event() {
-    let node = Alone::start().await;
+    let node = TestNode::start().await;
     let first = node.set("locks.lease", "1m").await["version"].as_u64().unwrap();
     let this = json!({ "node": node.node.id() });
     let two = json!([
@@ -66,14 +66,14 @@ async fn each_change_is_one_event() {
     let here = json!({ "changes": [{ "key": "logs.lines", "value": "30" }] });
     node.ask("setting.override", here).await.unwrap();
 
-    let facts = eventually("all is told", async || {
-        let facts = node.events().await;
-        (facts.len() >= 4).then_some(facts)
+    let events = eventually("all is told", async || {
+        let events = node.events().await;
+        (events.len() >= 4).then_some(events)
     })
     .await;
 
     let me = node.node.id();
-    let fact = |key: &str, (layer, node), (old, new): (Option<&str>, Option<&str>), version| {
+    let kind = |key: &str, (layer, node), (old, new): (Option<&str>, Option<&str>), version| {
         EventKind::SettingChanged {
             key: key.parse().unwrap(),
             layer,
@@ -84,12 +84,12 @@ async fn each_change_is_one_event() {
         }
     };
     let expected = [
-        fact("locks.lease", (SettingLayer::Cluster, None), (None, Some("1m")), Some(first)),
-        fact("locks.lease", (SettingLayer::Cluster, None), (Some("1m"), None), Some(second)),
-        fact("logs.lines", (SettingLayer::Node, Some(me)), (None, Some("20")), Some(second)),
-        fact("logs.lines", (SettingLayer::Runtime, Some(me)), (None, Some("30")), None),
+        kind("locks.lease", (SettingLayer::Cluster, None), (None, Some("1m")), Some(first)),
+        kind("locks.lease", (SettingLayer::Cluster, None), (Some("1m"), None), Some(second)),
+        kind("logs.lines", (SettingLayer::Node, Some(me)), (None, Some("20")), Some(second)),
+        kind("logs.lines", (SettingLayer::Runtime, Some(me)), (None, Some("30")), None),
     ];
-    assert_eq!(facts, expected);
+    assert_eq!(events, expected);
     let node = node.restart().await;
     assert_eq!(node.events().await.len(), expected.len(), "told once");
     node.node.stop("test").await;
@@ -97,7 +97,7 @@ async fn each_change_is_one_event() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn invalid_change_is_refused_with_its_reason_and_changes_nothing() {
-    let node = Alone::start().await;
+    let node = TestNode::start().await;
     let version = node.set("locks.lease", "1m").await["version"].clone();
     let refused = async |changes: Value| {
         let asked = json!({ "changes": changes, "queue": true });
@@ -128,12 +128,12 @@ async fn pending_changes_survive_a_restart_in_order() {
         let opened = SettingsFile::open(path.clone()).unwrap();
         NodeSettings::new(NodeId([1; 32]), Default::default(), opened)
     };
-    let act = |to| SettingsCommand::RollBack { to, expected: None };
+    let command = |to| SettingsCommand::RollBack { to, expected: None };
     let settings = open();
     for to in 0..u64::try_from(PendingChange::CAPACITY).unwrap() {
-        settings.queue(act(to), None).await.unwrap();
+        settings.queue(command(to), None).await.unwrap();
     }
-    assert!(settings.queue(act(0), None).await.is_err());
+    assert!(settings.queue(command(0), None).await.is_err());
 
     let waiting = open().view().pending;
 
@@ -154,8 +154,8 @@ async fn request_that_is_repeated_under_its_key_is_queued_once() {
     let opened = SettingsFile::open(folder.path().join("settings")).unwrap();
     let settings = NodeSettings::new(NodeId([1; 32]), Default::default(), opened);
     let queue = async |to| {
-        let act = SettingsCommand::RollBack { to, expected: None };
-        settings.queue(act, IdempotencyKey::new("deploy-7")).await
+        let command = SettingsCommand::RollBack { to, expected: None };
+        settings.queue(command, IdempotencyKey::new("deploy-7")).await
     };
 
     let first = queue(1).await.unwrap();
@@ -205,15 +205,15 @@ async fn node_that_joins_another_cluster_adopts_its_settings() {
     let settings = NodeSettings::new(me, Default::default(), opened);
     settings.queue(SettingsCommand::Reset { expected: None }, None).await.unwrap();
 
-    settings.adopt(ClusterId([1; 32]), agreed(7));
+    settings.adopt(ClusterId([1; 32]), cluster_settings(7));
     let first = (settings.values().log_lines, settings.view().pending.len());
     settings.adopt(ClusterId([2; 32]), Settings::default());
 
     assert_eq!(first, (20, 1));
     assert_eq!((settings.values().log_lines, settings.view().pending.len()), (1_000, 0));
     assert_eq!(*settings.version().borrow(), 0);
-    let told = settings.pending_events();
-    assert!(matches!(told.last(), Some(EventKind::SettingsDropped { .. })), "{told:?}");
+    let events = settings.pending_events();
+    assert!(matches!(events.last(), Some(EventKind::SettingsDropped { .. })), "{events:?}");
 }
 
 /// The log of a reopened group proves nothing without a majority.
@@ -224,19 +224,19 @@ async fn cached_settings_apply_until_the_log_catches_up() {
     let settings = NodeSettings::new(NodeId([1; 32]), Default::default(), opened);
     let cluster = ClusterId([1; 32]);
 
-    settings.adopt(cluster, agreed(7));
+    settings.adopt(cluster, cluster_settings(7));
     settings.adopt(cluster, Settings::default());
 
     assert_eq!(settings.values().log_lines, 20);
 }
 
 /// Returns settings in which another node has set the log to twenty lines.
-fn agreed(version: u64) -> Settings {
-    let mut agreed = Settings::default();
+fn cluster_settings(version: u64) -> Settings {
+    let mut settings_state = Settings::default();
     let key = "logs.lines".parse().unwrap();
     let changes =
         vec![SettingChange { key, target: SettingTarget::Cluster, value: Some("20".to_owned()) }];
     let mark = ChangeOrigin { version, by: NodeId([2; 32]), at: Wall(7) };
-    agreed.apply(mark, SettingsCommand::Change { changes, expected: None }).unwrap();
-    agreed
+    settings_state.apply(mark, SettingsCommand::Change { changes, expected: None }).unwrap();
+    settings_state
 }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, iter::successors};
 
 use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime};
 use chrono_tz::Tz;
-use covey_sim::dice::Dice;
+use covey_sim::rng::SimRng;
 use covey_state::{
     balancer::{NewTask, TaskCommand},
     cluster_state::{ApplyResult, ClusterState, Proposal, ProposalEntry},
@@ -91,23 +91,23 @@ fn each_planned_time_is_decided_once_for_every_seed() {
     let mut missed = 0;
     let mut rejected = 0;
     for seed in 1..=1_000 {
-        let mut dice = Dice::new(seed, 0);
-        let change = &changes[dice.index(changes.len())];
-        let (time, calendar) = change.daily(HOURS[dice.index(HOURS.len())], 30);
-        let rule = if dice.chance(500) { MissedRule::Run } else { MissedRule::Skip };
+        let mut rng = SimRng::new(seed, 0);
+        let change = &changes[rng.index(changes.len())];
+        let (time, calendar) = change.daily(HOURS[rng.index(HOURS.len())], 30);
+        let rule = if rng.chance(500) { MissedRule::Run } else { MissedRule::Skip };
         let mut log = Log::new(change.planned(time), rule);
         let mut now = log.planned[0].0;
         let end = change.start + (DAYS - 2) * DAY;
         let mut stewards = [(log.schedule().last, 0_i64); 3];
 
         while now < end - 2 * DAY {
-            let longest = if dice.chance(100) { 2 * DAY } else { 8 * HOUR };
-            now += dice.below(longest);
-            let (known, error) = &mut stewards[dice.index(3)];
-            if dice.chance(300) {
-                *error = dice.below(2 * DAY).cast_signed() - DAY.cast_signed();
+            let longest = if rng.chance(100) { 2 * DAY } else { 8 * HOUR };
+            now += rng.below(longest);
+            let (known, error) = &mut stewards[rng.index(3)];
+            if rng.chance(300) {
+                *error = rng.below(2 * DAY).cast_signed() - DAY.cast_signed();
             }
-            if dice.chance(800) {
+            if rng.chance(800) {
                 *known = log.schedule().last;
             }
             let clock = Wall(now.saturating_add_signed(*error));
@@ -228,8 +228,8 @@ impl Log {
         log
     }
 
-    fn apply(&mut self, act: impl Into<Proposal>) -> ApplyResult {
-        self.state.apply(ProposalEntry::new(NODE, Wall(7), act))
+    fn apply(&mut self, command: impl Into<Proposal>) -> ApplyResult {
+        self.state.apply(ProposalEntry::new(NODE, Wall(7), command))
     }
 
     fn schedule(&self) -> &Schedule {
@@ -241,14 +241,14 @@ impl Log {
     fn act(&mut self, calendar: &Calendar, after: Wall, now: Wall) -> Option<bool> {
         let name = name();
         let last = self.schedule().last;
-        let (act, planned, count) = match calendar.due(self.rule, after, now).unwrap() {
+        let (command, planned, count) = match calendar.due(self.rule, after, now).unwrap() {
             Due::Later(_) => return None,
             Due::Run(planned) => (ScheduleCommand::Run { name, after, planned }, planned, 1),
             Due::Missed { planned, count } => {
                 (ScheduleCommand::Miss { name, after, planned, count }, planned, count)
             }
         };
-        if self.apply(act).is_err() {
+        if self.apply(command).is_err() {
             return Some(false);
         }
         let is_decided = |time: &Wall| last < *time && *time <= planned;

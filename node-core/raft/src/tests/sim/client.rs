@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_sim::{
-    dice::Dice,
-    linear::{Asked, CounterOp, History, LockOp, LockRet, Said, VariableOp, VariableRet},
+    linear::{CounterOp, History, LockOp, LockRet, OpResult, Operation, VariableOp, VariableRet},
+    rng::SimRng,
 };
 use covey_state::{
     cluster_state::{ApplyError, ApplyResponse},
@@ -28,13 +28,13 @@ use crate::{ProposeError, RaftGroup, RaftRole};
 pub(super) struct Client {
     pub(super) node: usize,
     /// Incarnation of the client, which makes its keys and values unique.
-    pub(super) life: u64,
+    pub(super) incarnation: u64,
     pub(super) group: Arc<RaftGroup>,
     pub(super) clock: Clock,
-    pub(super) dice: Dice,
+    pub(super) rng: SimRng,
     pub(super) history: Shared<History>,
     pub(super) planted: Option<Planted>,
-    pub(super) wishes: u64,
+    pub(super) requests: u64,
     pub(super) tokens: BTreeMap<u8, u64>,
     pub(super) versions: BTreeMap<u8, u64>,
 }
@@ -52,31 +52,31 @@ impl Client {
 
     pub(super) async fn run(mut self) {
         loop {
-            let pause = self.dice.micros(Self::PAUSE.0, Self::PAUSE.1);
+            let pause = self.rng.micros(Self::PAUSE.0, Self::PAUSE.1);
             tokio::time::sleep(Duration::from_millis(pause)).await;
-            let object = u8::try_from(self.dice.below(OBJECTS.into())).unwrap();
-            let asked = match self.dice.below(3) {
-                0 => Asked::Lock(self.lock_op(object)),
-                1 => Asked::Counter(self.counter_op()),
-                _ => Asked::Variable(self.variable_op(object)),
+            let object = u8::try_from(self.rng.below(OBJECTS.into())).unwrap();
+            let operation = match self.rng.below(3) {
+                0 => Operation::Lock(self.lock_op(object)),
+                1 => Operation::Counter(self.counter_op()),
+                _ => Operation::Variable(self.variable_op(object)),
             };
-            self.ask(object, &asked).await;
+            self.ask(object, &operation).await;
         }
     }
 
     /// Reads everything, once each.
     pub(super) async fn read_all(mut self) {
         for object in 0..OBJECTS {
-            self.ask(object, &Asked::Lock(LockOp::Look)).await;
-            self.ask(object, &Asked::Counter(CounterOp::Read)).await;
-            self.ask(object, &Asked::Variable(VariableOp::Read)).await;
+            self.ask(object, &Operation::Lock(LockOp::Look)).await;
+            self.ask(object, &Operation::Counter(CounterOp::Read)).await;
+            self.ask(object, &Operation::Variable(VariableOp::Read)).await;
         }
     }
 
     fn lock_op(&mut self, object: u8) -> LockOp {
         let lease = u64::try_from(Self::LEASE.as_micros()).unwrap();
         let token = self.tokens.get(&object).copied();
-        match (token, self.dice.below(8)) {
+        match (token, self.rng.below(8)) {
             (_, 0) => LockOp::Look,
             (Some(token), 1..=4) => LockOp::Renew { token, lease },
             (Some(token), 5..=6) => LockOp::Release { token },
@@ -85,42 +85,42 @@ impl Client {
     }
 
     fn counter_op(&mut self) -> CounterOp {
-        let by = i64::try_from(self.dice.below(9)).unwrap() + 1;
-        if self.dice.chance(400) { CounterOp::Read } else { CounterOp::Add(by) }
+        let by = i64::try_from(self.rng.below(9)).unwrap() + 1;
+        if self.rng.chance(400) { CounterOp::Read } else { CounterOp::Add(by) }
     }
 
     fn variable_op(&mut self, object: u8) -> VariableOp {
         let seen = self.versions.get(&object).copied().unwrap_or(0);
-        let expected = self.dice.chance(600).then_some(seen);
-        self.wishes += 1;
-        let value = (self.life << 32) + self.wishes;
-        match self.dice.below(10) {
+        let expected = self.rng.chance(600).then_some(seen);
+        self.requests += 1;
+        let value = (self.incarnation << 32) + self.requests;
+        match self.rng.below(10) {
             0..=4 => VariableOp::Write { value, expected },
             5 => VariableOp::Erase { expected },
             _ => VariableOp::Read,
         }
     }
 
-    async fn ask(&mut self, object: u8, asked: &Asked) {
-        let timeout = Duration::from_millis(self.dice.micros(200, 3_000));
+    async fn ask(&mut self, object: u8, operation: &Operation) {
+        let timeout = Duration::from_millis(self.rng.micros(200, 3_000));
         let name = name_of(object);
-        let place = self.history.lock().begin(self.clock.now(), &name.to_string(), asked);
-        let said = match self.act(&name, asked) {
-            Some(act) => self.propose(asked, act, timeout).await,
-            None => self.look(&name, asked, timeout).await,
+        let place = self.history.lock().begin(self.clock.now(), &name.to_string(), operation);
+        let result = match self.command_for(&name, operation) {
+            Some(command) => self.propose(operation, command, timeout).await,
+            None => self.look(&name, operation, timeout).await,
         };
-        if let Some(said) = said {
-            self.learn(object, &said);
-            self.history.lock().end(self.clock.now(), &place, asked, said);
+        if let Some(result) = result {
+            self.learn(object, &result);
+            self.history.lock().end(self.clock.now(), &place, operation, result);
         }
     }
 
-    fn act(&self, name: &Name, asked: &Asked) -> Option<CoordinationCommand> {
+    fn command_for(&self, name: &Name, operation: &Operation) -> Option<CoordinationCommand> {
         let lock = lock(name);
         let counter = name.clone();
         let variable = name.clone();
-        Some(match asked {
-            Asked::Lock(LockOp::Acquire { .. }) => {
+        Some(match operation {
+            Operation::Lock(LockOp::Acquire { .. }) => {
                 let holder = LeaseHolder::session(id(self.node), name_of(0));
                 CoordinationCommand::Acquire {
                     lock,
@@ -130,126 +130,144 @@ impl Client {
                     wait: false,
                 }
             }
-            Asked::Lock(LockOp::Renew { token, .. }) => {
+            Operation::Lock(LockOp::Renew { token, .. }) => {
                 CoordinationCommand::Renew { lock, token: *token }
             }
-            Asked::Lock(LockOp::Release { token }) => {
+            Operation::Lock(LockOp::Release { token }) => {
                 CoordinationCommand::Release { lock, token: *token }
             }
-            Asked::Counter(CounterOp::Add(by)) => CoordinationCommand::Add { counter, by: *by },
-            Asked::Variable(VariableOp::Write { value, expected }) => CoordinationCommand::Write {
-                variable,
-                value: value.to_string(),
-                expected: *expected,
-            },
-            Asked::Variable(VariableOp::Erase { expected }) => {
+            Operation::Counter(CounterOp::Add(by)) => CoordinationCommand::Add { counter, by: *by },
+            Operation::Variable(VariableOp::Write { value, expected }) => {
+                CoordinationCommand::Write {
+                    variable,
+                    value: value.to_string(),
+                    expected: *expected,
+                }
+            }
+            Operation::Variable(VariableOp::Erase { expected }) => {
                 CoordinationCommand::Erase { variable, expected: *expected }
             }
-            Asked::Lock(_) | Asked::Counter(_) | Asked::Variable(_) => return None,
+            Operation::Lock(_) | Operation::Counter(_) | Operation::Variable(_) => return None,
         })
     }
 
     /// Returns the outcome; `None` if it is unknown.
     async fn propose(
         &mut self,
-        asked: &Asked,
-        act: CoordinationCommand,
+        operation: &Operation,
+        command: CoordinationCommand,
         timeout: Duration,
-    ) -> Option<Said> {
-        self.wishes += 1;
-        let key = IdempotencyKey::new(&format!("{}-{}", self.life, self.wishes));
-        let repeats = if self.dice.chance(500) { Self::REPEATS } else { 0 };
-        let mut handed_in = false;
+    ) -> Option<OpResult> {
+        self.requests += 1;
+        let key = IdempotencyKey::new(&format!("{}-{}", self.incarnation, self.requests));
+        let repeats = if self.rng.chance(500) { Self::REPEATS } else { 0 };
+        let mut was_submitted = false;
         for _ in 0..=repeats {
-            match self.group.propose(act.clone(), key.clone(), timeout).await {
+            match self.group.propose(command.clone(), key.clone(), timeout).await {
                 // The lease was granted and has expired, so the client never held it.
                 Err(ProposeError::Refused(ApplyError::Coordination(
                     CoordinationError::Fenced { .. },
-                ))) if matches!(asked, Asked::Lock(LockOp::Acquire { .. })) => {
+                ))) if matches!(operation, Operation::Lock(LockOp::Acquire { .. })) => {
                     return None;
                 }
-                Ok(ApplyResponse::Coordination(done)) => return Some(granted(asked, &done)),
-                Ok(other) => panic!("{asked:?}: {other:?}"),
+                Ok(ApplyResponse::Coordination(done)) => return Some(granted(operation, &done)),
+                Ok(other) => panic!("{operation:?}: {other:?}"),
                 // An earlier attempt may still be applied.
-                Err(ProposeError::Refused(_)) if handed_in => return None,
+                Err(ProposeError::Refused(_)) if was_submitted => return None,
                 Err(ProposeError::Refused(ApplyError::Coordination(refused))) => {
-                    return Some(denied(asked, &refused));
+                    return Some(denied(operation, &refused));
                 }
-                Err(ProposeError::Unknown | ProposeError::Stopped { .. }) => handed_in = true,
+                Err(ProposeError::Unknown | ProposeError::Stopped { .. }) => was_submitted = true,
                 // Only this attempt failed. An earlier one may still be applied.
-                Err(_) if handed_in => {}
-                Err(_) => return Some(Said::Undone),
+                Err(_) if was_submitted => {}
+                Err(_) => return Some(OpResult::Undone),
             }
         }
         None
     }
 
-    async fn look(&self, name: &Name, asked: &Asked, timeout: Duration) -> Option<Said> {
-        let see = |state: &Coordination| seen(name, asked, state);
+    async fn look(
+        &self,
+        name: &Name,
+        operation: &Operation,
+        timeout: Duration,
+    ) -> Option<OpResult> {
+        let see = |state: &Coordination| seen(name, operation, state);
         let leads = self.group.view().role == RaftRole::Leader;
         if self.planted == Some(Planted::StaleLeader) && leads {
-            return Some(self.group.read_local(|agreed| see(agreed.coordination())).0);
+            return Some(
+                self.group.read_local(|cluster_state| see(cluster_state.coordination())).0,
+            );
         }
-        let looked =
-            self.group.read_linearizable(timeout, |agreed| see(agreed.coordination())).await;
-        Some(looked.map_or(Said::Undone, |(said, _)| said))
+        let looked = self
+            .group
+            .read_linearizable(timeout, |cluster_state| see(cluster_state.coordination()))
+            .await;
+        Some(looked.map_or(OpResult::Undone, |(result, _)| result))
     }
 
-    fn learn(&mut self, object: u8, said: &Said) {
-        match said {
-            Said::Lock(LockRet::Held(token)) => drop(self.tokens.insert(object, *token)),
+    fn learn(&mut self, object: u8, result: &OpResult) {
+        match result {
+            OpResult::Lock(LockRet::Held(token)) => drop(self.tokens.insert(object, *token)),
             // Sometimes reuses an expired token, which must always be refused.
-            Said::Lock(LockRet::Freed | LockRet::Fenced) if self.dice.chance(700) => {
+            OpResult::Lock(LockRet::Freed | LockRet::Fenced) if self.rng.chance(700) => {
                 self.tokens.remove(&object);
             }
-            Said::Variable(
+            OpResult::Variable(
                 VariableRet::Wrote(version)
                 | VariableRet::Conflict(version)
                 | VariableRet::Was(Some((_, version))),
             ) => drop(self.versions.insert(object, *version)),
-            Said::Lock(_) | Said::Counter(_) | Said::Variable(_) | Said::Undone => {}
+            OpResult::Lock(_) | OpResult::Counter(_) | OpResult::Variable(_) | OpResult::Undone => {
+            }
         }
     }
 }
 
-fn granted(asked: &Asked, done: &CoordinationResponse) -> Said {
-    match (asked, done) {
-        (Asked::Lock(_), CoordinationResponse::Held { token }) => Said::Lock(LockRet::Held(*token)),
-        (Asked::Lock(_), CoordinationResponse::Free) => Said::Lock(LockRet::Freed),
-        (Asked::Counter(_), CoordinationResponse::Counted { value }) => Said::Counter(*value),
-        (Asked::Variable(_), CoordinationResponse::Wrote { version }) => {
-            Said::Variable(VariableRet::Wrote(*version))
+fn granted(operation: &Operation, done: &CoordinationResponse) -> OpResult {
+    match (operation, done) {
+        (Operation::Lock(_), CoordinationResponse::Held { token }) => {
+            OpResult::Lock(LockRet::Held(*token))
         }
-        (Asked::Variable(_), CoordinationResponse::Erased) => Said::Variable(VariableRet::Erased),
+        (Operation::Lock(_), CoordinationResponse::Free) => OpResult::Lock(LockRet::Freed),
+        (Operation::Counter(_), CoordinationResponse::Counted { value }) => {
+            OpResult::Counter(*value)
+        }
+        (Operation::Variable(_), CoordinationResponse::Wrote { version }) => {
+            OpResult::Variable(VariableRet::Wrote(*version))
+        }
+        (Operation::Variable(_), CoordinationResponse::Erased) => {
+            OpResult::Variable(VariableRet::Erased)
+        }
         other => panic!("an answer to something else: {other:?}"),
     }
 }
 
-fn denied(asked: &Asked, refused: &CoordinationError) -> Said {
-    match (asked, refused) {
-        (Asked::Lock(_), CoordinationError::Held { holder, .. }) => {
-            Said::Lock(LockRet::Taken { by: number(holder.node).try_into().unwrap() })
+fn denied(operation: &Operation, refused: &CoordinationError) -> OpResult {
+    match (operation, refused) {
+        (Operation::Lock(_), CoordinationError::Held { holder, .. }) => {
+            OpResult::Lock(LockRet::Taken { by: number(holder.node).try_into().unwrap() })
         }
-        (Asked::Lock(_), CoordinationError::Fenced { .. }) => Said::Lock(LockRet::Fenced),
-        (Asked::Variable(_), CoordinationError::VersionConflict { version, .. }) => {
-            Said::Variable(VariableRet::Conflict(*version))
+        (Operation::Lock(_), CoordinationError::Fenced { .. }) => OpResult::Lock(LockRet::Fenced),
+        (Operation::Variable(_), CoordinationError::VersionConflict { version, .. }) => {
+            OpResult::Variable(VariableRet::Conflict(*version))
         }
         other => panic!("a refusal of something else: {other:?}"),
     }
 }
 
-fn seen(name: &Name, asked: &Asked, state: &Coordination) -> Said {
-    match asked {
-        Asked::Lock(_) => {
+fn seen(name: &Name, operation: &Operation, state: &Coordination) -> OpResult {
+    match operation {
+        Operation::Lock(_) => {
             let hold = state.lock_state(&lock(name)).and_then(|seats| seats.leases.first());
             let hold = hold.map(|hold| (number(hold.holder.node).try_into().unwrap(), hold.token));
-            Said::Lock(LockRet::Was(hold))
+            OpResult::Lock(LockRet::Was(hold))
         }
-        Asked::Counter(_) => Said::Counter(state.counter(name).value),
-        Asked::Variable(_) => {
+        Operation::Counter(_) => OpResult::Counter(state.counter(name).value),
+        Operation::Variable(_) => {
             let there = state.variable(name).map(|variable| &variable.last);
             let there = there.map(|last| (last.value.parse().unwrap(), last.version));
-            Said::Variable(VariableRet::Was(there))
+            OpResult::Variable(VariableRet::Was(there))
         }
     }
 }

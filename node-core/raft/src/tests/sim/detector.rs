@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_sim::dice::Dice;
+use covey_sim::rng::SimRng;
 
 /// Each machine's view of every other machine.
 #[derive(Debug)]
 pub(super) struct Detector {
-    dice: Dice,
-    sees: BTreeMap<(usize, usize), Sight>,
+    rng: SimRng,
+    views: BTreeMap<(usize, usize), PeerView>,
 }
 
 #[derive(Debug, Default)]
-struct Sight {
+struct PeerView {
     up: bool,
     /// Time at which the view changes.
     turns: Option<u64>,
@@ -34,15 +34,15 @@ impl Detector {
     const REFUSED: (u64, u64) = (200_000, 3_000_000);
     const SILENT: (u64, u64) = (7_000_000, 9_000_000);
 
-    pub(super) fn new(dice: Dice) -> Self {
-        Self { dice, sees: BTreeMap::new() }
+    pub(super) fn new(rng: SimRng) -> Self {
+        Self { rng, views: BTreeMap::new() }
     }
 
     /// Updates one machine's view of another from their actual reachability.
     pub(super) fn look(&mut self, now: u64, pair: (usize, usize), reach: Reach) {
-        let sight = self.sees.entry(pair).or_default();
-        if sight.up == (reach == Reach::Whole) {
-            sight.turns = None;
+        let view = self.views.entry(pair).or_default();
+        if view.up == (reach == Reach::Whole) {
+            view.turns = None;
             return;
         }
         let (least, most) = match reach {
@@ -50,20 +50,20 @@ impl Detector {
             Reach::Refused => Self::REFUSED,
             Reach::Silent => Self::SILENT,
         };
-        let turns = *sight.turns.get_or_insert_with(|| now + self.dice.micros(least, most));
+        let turns = *view.turns.get_or_insert_with(|| now + self.rng.micros(least, most));
         if turns <= now {
-            *sight = Sight { up: !sight.up, turns: None };
+            *view = PeerView { up: !view.up, turns: None };
         }
     }
 
     /// Resets the view of a starting machine, which sees no peers.
     pub(super) fn forget(&mut self, machine: usize) {
-        self.sees.retain(|(one, _), _| *one != machine);
+        self.views.retain(|(one, _), _| *one != machine);
     }
 
     /// Returns the peers that a machine considers alive.
     pub(super) fn alive(&self, machine: usize) -> BTreeSet<usize> {
-        let up = self.sees.iter().filter(|((one, _), sight)| *one == machine && sight.up);
+        let up = self.views.iter().filter(|((one, _), view)| *one == machine && view.up);
         up.map(|((_, other), _)| *other).collect()
     }
 }

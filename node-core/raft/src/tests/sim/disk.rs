@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use covey_sim::dice::Dice;
+use covey_sim::rng::SimRng;
 use covey_types::wire;
 
 use super::{
@@ -23,8 +23,8 @@ use crate::{
 
 /// Durable content and pending writes of a machine's disk. Clones share the disk.
 #[derive(Clone, Debug)]
-pub(super) struct Drive {
-    kept: Arc<Mutex<Kept>>,
+pub(super) struct SimDisk {
+    kept: Arc<Mutex<DiskState>>,
     pub(super) machine: usize,
     pub(super) clock: Clock,
     rules: Shared<Rules>,
@@ -32,38 +32,38 @@ pub(super) struct Drive {
 }
 
 #[derive(Debug)]
-struct Kept {
+struct DiskState {
     entries: BTreeMap<u64, Vec<u8>>,
-    facts: BTreeMap<&'static str, Vec<u8>>,
+    metadata: BTreeMap<&'static str, Vec<u8>>,
     /// Pending writes of each job, in order, with the time at which they become durable.
-    flying: Vec<(u64, Vec<LogWrite>)>,
-    dice: Dice,
+    in_flight: Vec<(u64, Vec<LogWrite>)>,
+    rng: SimRng,
     /// Extra latency of every write.
     slow: Duration,
     /// Rejects all writes.
     refuses: bool,
 }
 
-impl Drive {
+impl SimDisk {
     pub(super) fn new(
         machine: usize,
-        dice: Dice,
+        rng: SimRng,
         clock: Clock,
         rules: Shared<Rules>,
         planted: Option<Planted>,
     ) -> Self {
-        let (entries, facts, flying, slow, refuses) = Default::default();
-        let kept = Kept { entries, facts, flying, dice, slow, refuses };
+        let (entries, metadata, in_flight, slow, refuses) = Default::default();
+        let kept = DiskState { entries, metadata, in_flight, rng, slow, refuses };
         Self { kept: Arc::new(Mutex::new(kept)), machine, clock, rules, planted }
     }
 
     /// Cuts the power. A prefix of the unacknowledged writes survives.
     pub(super) fn cut(&self, now: u64) {
         self.settle(now);
-        let flying = std::mem::take(&mut self.kept().flying);
-        let stays = self.kept().dice.index(flying.len() + 1);
-        for (_, writes) in flying.into_iter().take(stays) {
-            self.land(writes);
+        let in_flight = std::mem::take(&mut self.kept().in_flight);
+        let stays = self.kept().rng.index(in_flight.len() + 1);
+        for (_, writes) in in_flight.into_iter().take(stays) {
+            self.persist(writes);
         }
     }
 
@@ -79,35 +79,36 @@ impl Drive {
     /// Returns the content as a store would load it.
     pub(super) fn load(&self, id: RaftId) -> LoadedLog {
         let kept = self.kept();
-        let fact = |key| kept.facts.get(key).map(Vec::as_slice);
+        let read_metadata = |key| kept.metadata.get(key).map(Vec::as_slice);
         LoadedLog {
             id,
-            vote: fact(LogDisk::VOTE).map(|bytes| wire::from_bytes(bytes).unwrap()),
-            purged: fact(LogDisk::PURGED).map(|bytes| wire::from_bytes(bytes).unwrap()),
+            vote: read_metadata(LogDisk::VOTE).map(|bytes| wire::from_bytes(bytes).unwrap()),
+            purged: read_metadata(LogDisk::PURGED).map(|bytes| wire::from_bytes(bytes).unwrap()),
             entries: kept
                 .entries
                 .iter()
                 .map(|(index, bytes)| (*index, wire::from_bytes(bytes).unwrap()))
                 .collect(),
-            snapshot: fact(LogDisk::SNAPSHOT).map(|bytes| wire::from_bytes(bytes).unwrap()),
+            snapshot: read_metadata(LogDisk::SNAPSHOT)
+                .map(|bytes| wire::from_bytes(bytes).unwrap()),
         }
     }
 
-    fn kept(&self) -> MutexGuard<'_, Kept> {
+    fn kept(&self) -> MutexGuard<'_, DiskState> {
         self.kept.lock().unwrap()
     }
 
     /// Completes the writes that are due.
     fn settle(&self, now: u64) {
-        let (due, flying): (Vec<_>, Vec<_>) =
-            std::mem::take(&mut self.kept().flying).into_iter().partition(|(at, _)| *at <= now);
-        self.kept().flying = flying;
+        let (due, in_flight): (Vec<_>, Vec<_>) =
+            std::mem::take(&mut self.kept().in_flight).into_iter().partition(|(at, _)| *at <= now);
+        self.kept().in_flight = in_flight;
         for (_, writes) in due {
-            self.land(writes);
+            self.persist(writes);
         }
     }
 
-    fn land(&self, writes: Vec<LogWrite>) {
+    fn persist(&self, writes: Vec<LogWrite>) {
         let mut kept = self.kept();
         let mut rules = self.rules.lock();
         for write in writes {
@@ -130,7 +131,7 @@ impl Drive {
     }
 }
 
-impl Medium for Drive {
+impl Medium for SimDisk {
     async fn commit(&mut self, batch: &[LogJob]) -> io::Result<()> {
         let now = self.clock.now();
         self.rules.lock().trace.write_u64(now);
@@ -140,14 +141,14 @@ impl Medium for Drive {
             if kept.refuses {
                 return Err(io::ErrorKind::StorageFull.into());
             }
-            let usual = kept.dice.duration(Duration::from_millis(1), Duration::from_millis(4));
-            let stall = kept.dice.chance(10);
-            let stall = if stall { kept.dice.below(400) } else { 0 };
+            let usual = kept.rng.duration(Duration::from_millis(1), Duration::from_millis(4));
+            let stall = kept.rng.chance(10);
+            let stall = if stall { kept.rng.below(400) } else { 0 };
             let wait = usual + Duration::from_millis(stall) + kept.slow;
             let early = self.planted == Some(Planted::EarlyAcknowledgement);
             let late = if early { 20 * wait } else { wait };
             let due = now + u64::try_from(late.as_micros()).unwrap();
-            kept.flying.extend(batch.iter().map(|job| (due, job.writes.clone())));
+            kept.in_flight.extend(batch.iter().map(|job| (due, job.writes.clone())));
             if early { Duration::ZERO } else { wait }
         };
         if !wait.is_zero() {
@@ -158,13 +159,13 @@ impl Medium for Drive {
     }
 }
 
-impl Kept {
+impl DiskState {
     fn write(&mut self, write: LogWrite) {
         match write {
             LogWrite::Entry(index, bytes) => drop(self.entries.insert(index, bytes)),
             LogWrite::Truncate(from) => drop(self.entries.split_off(&from)),
             LogWrite::Purge(upto) => self.entries = self.entries.split_off(&(upto + 1)),
-            LogWrite::Meta(key, bytes) => drop(self.facts.insert(key, bytes)),
+            LogWrite::Meta(key, bytes) => drop(self.metadata.insert(key, bytes)),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_sim::dice::Dice;
+use covey_sim::rng::SimRng;
 
 /// Fault of one machine, or between machines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,32 +35,32 @@ pub(super) enum Fault {
 
 impl Fault {
     /// Draws the next fault.
-    pub(super) fn draw(dice: &mut Dice, machines: usize) -> Self {
-        let machine = dice.index(machines);
-        let span = dice.duration(Duration::from_millis(100), Duration::from_secs(7));
-        match dice.below(16) {
+    pub(super) fn draw(rng: &mut SimRng, machines: usize) -> Self {
+        let machine = rng.index(machines);
+        let span = rng.duration(Duration::from_millis(100), Duration::from_secs(7));
+        match rng.below(16) {
             0..=2 => Self::PowerCut { machine, off: span / 2 },
             3 => Self::PowerCutOfAll,
             4..=5 => Self::Stop { machine, span },
             6 => Self::Sleep { machine, span },
             7 => Self::Leap { machine, ahead: span / 2 },
             8..=9 => Self::Isolate { machine },
-            10 => Self::OneWay { from: machine, to: dice.index(machines) },
-            11 => Self::Split { at: 1 + dice.index(machines - 1) },
-            12 => Self::Loss { permille: u32::try_from(dice.below(400)).unwrap() },
+            10 => Self::OneWay { from: machine, to: rng.index(machines) },
+            11 => Self::Split { at: 1 + rng.index(machines - 1) },
+            12 => Self::Loss { permille: u32::try_from(rng.below(400)).unwrap() },
             13 => Self::Slow { machine, by: span / 20 },
             _ => Self::Heal,
         }
     }
 
     /// Returns a write failure of a disk, half of the time that of the leader.
-    pub(super) fn of_a_disk(dice: &mut Dice, machines: usize, leader: Option<usize>) -> Self {
-        let machine = leader.filter(|_| dice.chance(500)).unwrap_or(dice.index(machines));
-        Self::Refuse { machine, span: dice.duration(Duration::ZERO, Duration::from_secs(5)) }
+    pub(super) fn of_a_disk(rng: &mut SimRng, machines: usize, leader: Option<usize>) -> Self {
+        let machine = leader.filter(|_| rng.chance(500)).unwrap_or(rng.index(machines));
+        Self::Refuse { machine, span: rng.duration(Duration::ZERO, Duration::from_secs(5)) }
     }
 
     /// Returns `true` if the fault lets machines disagree on the expiry of a lease.
-    pub(super) fn parts_clocks(self) -> bool {
+    pub(super) fn skews_clocks(self) -> bool {
         matches!(self, Self::Sleep { .. } | Self::Leap { .. })
     }
 }

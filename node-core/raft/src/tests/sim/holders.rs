@@ -7,8 +7,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_sim::{
-    dice::Dice,
-    linear::{Asked, History, LockOp, LockRet, Said},
+    linear::{History, LockOp, LockRet, OpResult, Operation},
+    rng::SimRng,
 };
 use covey_state::{
     cluster_state::ApplyError,
@@ -33,11 +33,11 @@ use crate::{Acquire, Freshness, Primitives, ProposeError};
 pub(super) struct Caller {
     pub(super) node: usize,
     /// Unique number of this client and incarnation.
-    pub(super) life: u64,
+    pub(super) incarnation: u64,
     pub(super) primitives: Primitives,
     pub(super) is_agent: bool,
     pub(super) clock: Clock,
-    pub(super) dice: Dice,
+    pub(super) rng: SimRng,
     pub(super) history: Shared<History>,
     /// Last request of any client that was granted under a key, by primitive.
     pub(super) granted: Shared<BTreeMap<usize, Request>>,
@@ -69,13 +69,13 @@ impl Caller {
 
     pub(super) async fn run(mut self) {
         loop {
-            let pause = self.dice.micros(Self::PAUSE.0, Self::PAUSE.1);
+            let pause = self.rng.micros(Self::PAUSE.0, Self::PAUSE.1);
             tokio::time::sleep(Duration::from_millis(pause)).await;
-            let at = self.dice.index(Self::PLACES);
+            let at = self.rng.index(Self::PLACES);
             let held = self.held.get(&at).cloned();
-            match (held, self.dice.below(12)) {
+            match (held, self.rng.below(12)) {
                 (_, 0..=1) => self.look(at).await,
-                (_, 2) => self.meddle(at).await,
+                (_, 2) => self.use_foreign_lease(at).await,
                 (_, 3) => self.take_for_its_own(at).await,
                 (Some((token, request)), 4) => self.repeat(at, token, request).await,
                 (Some((token, _)), 5..=7) => self.renew(at, token).await,
@@ -95,13 +95,13 @@ impl Caller {
         self.sessions += 1;
         let session = if self.is_agent { number_of_agent(self.node) } else { self.session() };
         let key = self
-            .dice
+            .rng
             .chance(500)
             .then(|| IdempotencyKey::new(&format!("k{}", self.session())).unwrap());
-        let wait = if self.dice.chance(500) { self.dice.micros(100, 2_000) } else { 0 };
+        let wait = if self.rng.chance(500) { self.rng.micros(100, 2_000) } else { 0 };
         let request = Request { session, key, wait: Duration::from_millis(wait) };
-        let asked = self.op_of(at, &request);
-        let mut answer = self.begin(at, asked);
+        let operation = self.op_of(at, &request);
+        let mut answer = self.begin(at, operation);
         for _ in 0..=Self::REPEATS {
             let acquired = self.within(self.ask_for(at, &request)).await;
             let unknown = matches!(acquired, Err(ProposeError::Unknown));
@@ -136,8 +136,8 @@ impl Caller {
             return;
         }
         let request = Request { session, ..other };
-        let asked = self.op_of(at, &request);
-        let mut answer = self.begin(at, asked);
+        let operation = self.op_of(at, &request);
+        let mut answer = self.begin(at, operation);
         answer.add(self.within(self.ask_for(at, &request)).await);
         self.end(answer);
     }
@@ -145,7 +145,7 @@ impl Caller {
     async fn renew(&mut self, at: usize, token: u64) {
         let mut answer = self.begin(at, LockOp::Renew { token, lease: lease() });
         answer.add(
-            self.within(self.agree(CoordinationCommand::Renew { lock: place(at), token })).await,
+            self.within(self.commit(CoordinationCommand::Renew { lock: place(at), token })).await,
         );
         self.forget_at(at, answer);
     }
@@ -153,27 +153,27 @@ impl Caller {
     async fn release(&mut self, at: usize, token: u64) {
         let mut answer = self.begin(at, LockOp::Release { token });
         answer.add(
-            self.within(self.agree(CoordinationCommand::Release { lock: place(at), token })).await,
+            self.within(self.commit(CoordinationCommand::Release { lock: place(at), token })).await,
         );
         self.forget_at(at, answer);
     }
 
     /// Tries to renew or release the lease of another holder.
-    async fn meddle(&mut self, at: usize) {
+    async fn use_foreign_lease(&mut self, at: usize) {
         let Some(Lease { holder, token, .. }) = self.seen.get(&at).cloned() else { return };
         // All shells of a node belong to one user, so the token alone identifies the holder.
         if holder.node == id(self.node) && holder.agent == self.is_agent {
             return;
         }
         let lock = place(at);
-        let renews = self.dice.chance(500);
-        let act = if renews {
+        let renews = self.rng.chance(500);
+        let command = if renews {
             CoordinationCommand::Renew { lock, token }
         } else {
             CoordinationCommand::Release { lock, token }
         };
         let mut answer = self.begin(at, LockOp::Meddle { token });
-        answer.add(self.within(self.agree(act)).await);
+        answer.add(self.within(self.commit(command)).await);
         self.end(answer);
     }
 
@@ -201,12 +201,12 @@ impl Caller {
         let session = if all_are_one { Name::new("s9").unwrap() } else { session };
         let lock = place(at);
         let permits = u32::try_from(permits(at)).unwrap();
-        let asked = Acquire { lock, session, permits, lease: Self::LEASE, wait, key };
-        self.primitives.acquire(asked).await.map(LockRet::Held)
+        let operation = Acquire { lock, session, permits, lease: Self::LEASE, wait, key };
+        self.primitives.acquire(operation).await.map(LockRet::Held)
     }
 
-    async fn agree(&self, act: CoordinationCommand) -> Answer {
-        let done = self.primitives.propose(act, None).await?;
+    async fn commit(&self, command: CoordinationCommand) -> Answer {
+        let done = self.primitives.propose(command, None).await?;
         if let CoordinationResponse::Held { token } = done {
             return Ok(LockRet::Held(token));
         }
@@ -217,31 +217,32 @@ impl Caller {
     /// Runs a command with a timeout, as a client may cancel its wait.
     async fn within<T>(
         &self,
-        asked: impl Future<Output = Result<T, ProposeError>>,
+        operation: impl Future<Output = Result<T, ProposeError>>,
     ) -> Result<T, ProposeError> {
-        let patience =
-            Duration::from_millis(Dice::new(self.life, self.clock.now()).micros(200, 9_000));
-        timeout(patience, asked).await.unwrap_or(Err(ProposeError::Unknown))
+        let patience = Duration::from_millis(
+            SimRng::new(self.incarnation, self.clock.now()).micros(200, 9_000),
+        );
+        timeout(patience, operation).await.unwrap_or(Err(ProposeError::Unknown))
     }
 
     fn begin(&self, at: usize, op: LockOp) -> Pending {
-        let asked = Asked::Lock(op);
-        let place = self.history.lock().begin(self.clock.now(), &place(at).to_string(), &asked);
-        Pending { asked, place, said: None, open: false }
+        let operation = Operation::Lock(op);
+        let place = self.history.lock().begin(self.clock.now(), &place(at).to_string(), &operation);
+        Pending { operation, place, result: None, open: false }
     }
 
     /// Records the outcome; `None` if it is unknown.
     fn end(&self, pending: Pending) -> Option<LockRet> {
-        let Pending { asked, place, said, .. } = pending;
-        let said = said?;
-        self.history.lock().end(self.clock.now(), &place, &asked, said.clone());
-        if let Said::Lock(ret) = said { Some(ret) } else { None }
+        let Pending { operation, place, result, .. } = pending;
+        let result = result?;
+        self.history.lock().end(self.clock.now(), &place, &operation, result.clone());
+        if let OpResult::Lock(ret) = result { Some(ret) } else { None }
     }
 
     fn forget_at(&mut self, at: usize, pending: Pending) {
         let over = matches!(self.end(pending), Some(LockRet::Freed | LockRet::Fenced));
         // Sometimes reuses an expired token, which must always be refused.
-        if over && self.dice.chance(700) {
+        if over && self.rng.chance(700) {
             self.held.remove(&at);
         }
     }
@@ -253,15 +254,15 @@ impl Caller {
 
     /// Returns a unique session.
     fn session(&self) -> u64 {
-        self.life * 100_000 + self.sessions
+        self.incarnation * 100_000 + self.sessions
     }
 }
 
 /// A call that is not answered yet.
 struct Pending {
-    asked: Asked,
-    place: covey_sim::linear::Place,
-    said: Option<Said>,
+    operation: Operation,
+    place: covey_sim::linear::CallHandle,
+    result: Option<OpResult>,
     /// Set while an earlier attempt may still be applied.
     open: bool,
 }
@@ -269,21 +270,23 @@ struct Pending {
 impl Pending {
     /// Records the result of one attempt.
     fn add(&mut self, answer: Answer) {
-        let acquires = matches!(self.asked, Asked::Lock(LockOp::Acquire { .. }));
-        self.said = match answer {
-            Ok(ret) => Some(Said::Lock(ret)),
+        let acquires = matches!(self.operation, Operation::Lock(LockOp::Acquire { .. }));
+        self.result = match answer {
+            Ok(ret) => Some(OpResult::Lock(ret)),
             Err(_) if self.open => None,
             Err(ProposeError::Refused(ApplyError::Coordination(refused))) => {
                 match (refused, acquires) {
                     (CoordinationError::Held { holder, .. }, _) => {
-                        Some(Said::Lock(LockRet::Taken { by: number_of(&holder) }))
+                        Some(OpResult::Lock(LockRet::Taken { by: number_of(&holder) }))
                     }
                     (CoordinationError::NotHolder { .. }, _) => {
-                        Some(Said::Lock(LockRet::NotHolder))
+                        Some(OpResult::Lock(LockRet::NotHolder))
                     }
                     // The lease was granted and has expired, so the client never held it.
                     (CoordinationError::Fenced { .. }, true) => None,
-                    (CoordinationError::Fenced { .. }, false) => Some(Said::Lock(LockRet::Fenced)),
+                    (CoordinationError::Fenced { .. }, false) => {
+                        Some(OpResult::Lock(LockRet::Fenced))
+                    }
                     other => panic!("a refusal of something else: {other:?}"),
                 }
             }
@@ -291,7 +294,7 @@ impl Pending {
                 self.open = true;
                 None
             }
-            Err(_) => Some(Said::Undone),
+            Err(_) => Some(OpResult::Undone),
         };
     }
 }

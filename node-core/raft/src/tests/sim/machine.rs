@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_sim::{dice::Dice, linear::History};
+use covey_sim::{linear::History, rng::SimRng};
 use covey_state::coordination::CoordinationCommand;
 use covey_types::{Name, wire};
 use openraft::{Config, SnapshotPolicy};
@@ -15,7 +15,7 @@ use tokio::{
 use super::{
     client::Client,
     clock::Clock,
-    disk::Drive,
+    disk::SimDisk,
     holders::{Caller, Request},
     network::{Message, Network, Port},
     planted::Planted,
@@ -43,10 +43,10 @@ pub(super) struct Site {
 pub(super) struct Machine {
     number: usize,
     raft_id: RaftId,
-    pub(super) drive: Drive,
+    pub(super) disk: SimDisk,
     clock: Clock,
     site: Site,
-    lives: u64,
+    boots: u64,
     pub(super) running: Option<Running>,
     pub(super) frozen: Option<Frozen>,
     pub(super) waking_until: u64,
@@ -73,13 +73,13 @@ pub(super) struct Frozen {
 impl Machine {
     pub(super) fn new(number: usize, site: Site) -> Self {
         let stream = u64::try_from(number).unwrap() * 1_000 + 100;
-        let raft_id = Dice::new(site.seed, stream).bits();
+        let raft_id = SimRng::new(site.seed, stream).bits();
         let clock = Clock::default();
         let rules = site.rules.clone();
-        let disk = Dice::new(site.seed, stream + 1);
-        let drive = Drive::new(number, disk, clock.clone(), rules, site.planted);
-        let (lives, running, frozen, waking_until) = Default::default();
-        Self { number, raft_id, drive, clock, site, lives, running, frozen, waking_until }
+        let disk = SimRng::new(site.seed, stream + 1);
+        let drive = SimDisk::new(number, disk, clock.clone(), rules, site.planted);
+        let (boots, running, frozen, waking_until) = Default::default();
+        Self { number, raft_id, disk: drive, clock, site, boots, running, frozen, waking_until }
     }
 
     /// Switches the machine's clients to locks, elections and semaphores only.
@@ -89,11 +89,11 @@ impl Machine {
 
     /// Power comes.
     pub(super) fn start(&mut self, now: u64) {
-        self.lives += 1;
+        self.boots += 1;
         let mut runtime = Builder::new_current_thread();
         let runtime = runtime.enable_time().start_paused(true).build().unwrap();
         let (around, membership) = watch::channel(MembershipSnapshot::default());
-        let mut loaded = self.drive.load(self.raft_id);
+        let mut loaded = self.disk.load(self.raft_id);
         let port: Arc<dyn RaftTransport> = Arc::new(Port {
             machine: self.number,
             clock: self.clock.clone(),
@@ -104,7 +104,7 @@ impl Machine {
         let config = self.config();
         let group = runtime.block_on(async {
             self.clock.set(now);
-            let (disk, serve) = LogDisk::serve(self.drive.clone(), &loaded);
+            let (disk, serve) = LogDisk::serve(self.disk.clone(), &loaded);
             drop(tokio::spawn(serve));
             let state = StateMachine::new(disk.clone(), &mut loaded).unwrap();
             let log = RaftLog::new(disk, &mut loaded);
@@ -140,16 +140,16 @@ impl Machine {
     pub(super) fn client(&mut self, stream: u64) -> Option<Client> {
         let running = self.running.as_ref()?;
         let number = u64::try_from(self.number).unwrap();
-        let life = stream * 1_000 + number * 100 + self.lives;
+        let incarnation = stream * 1_000 + number * 100 + self.boots;
         Some(Client {
             node: self.number,
-            life,
+            incarnation,
             group: Arc::clone(&running.group),
             clock: self.clock.clone(),
-            dice: Dice::new(self.site.seed, 10_000_000 + life),
+            rng: SimRng::new(self.site.seed, 10_000_000 + incarnation),
             history: self.site.history.clone(),
             planted: self.site.planted,
-            wishes: 0,
+            requests: 0,
             tokens: BTreeMap::new(),
             versions: BTreeMap::new(),
         })
@@ -164,16 +164,16 @@ impl Machine {
         let primitives = Primitives::new(id(self.number), consensus);
         let caller = |number: u64| {
             let node = u64::try_from(self.number).unwrap();
-            let life = (stream * 100 + self.lives) * 100 + node * 10 + number;
+            let incarnation = (stream * 100 + self.boots) * 100 + node * 10 + number;
             let is_agent = number == 2;
             let agent = || primitives.for_agent(Name::new("planner").unwrap());
             Caller {
                 node: self.number,
-                life,
+                incarnation,
                 primitives: if is_agent { agent() } else { primitives.clone() },
                 is_agent,
                 clock: self.clock.clone(),
-                dice: Dice::new(self.site.seed, 20_000_000 + life),
+                rng: SimRng::new(self.site.seed, 20_000_000 + incarnation),
                 history: self.site.history.clone(),
                 granted: granted.clone(),
                 planted: self.site.planted,
@@ -235,7 +235,7 @@ impl Machine {
         self.running = None;
         self.frozen = None;
         self.site.rules.lock().logs.remove(&self.number);
-        self.drive.cut(now);
+        self.disk.cut(now);
     }
 
     /// Runs the machine's tasks for `span`, starting at `now`.
@@ -263,13 +263,13 @@ impl Machine {
     /// Resumes a frozen machine.
     pub(super) fn thaw(&mut self, now: u64) {
         let Some(frozen) = self.frozen.take() else { return };
-        let stood = Duration::from_micros(now - frozen.since);
+        let paused = Duration::from_micros(now - frozen.since);
         // Same threshold as in the node's `membership`.
-        if stood >= Duration::from_millis(5_500) {
+        if paused >= Duration::from_millis(5_500) {
             self.waking_until = now + 7_000_000;
         }
         if frozen.clock_runs {
-            self.leap(now, stood);
+            self.leap(now, paused);
         }
     }
 
@@ -287,12 +287,12 @@ impl Machine {
     pub(super) fn judge(&mut self) {
         let number = self.number;
         let Some(running) = &mut self.running else { return };
-        let (agreed, index) = running.group.state.copy();
+        let (state, index) = running.group.state.copy();
         if index > running.seen {
             let indices = running.seen + 1..=index;
             running.seen = index;
-            let bytes = || wire::to_bytes(&agreed).unwrap();
-            self.site.rules.lock().took_in(number, indices, bytes);
+            let bytes = || wire::to_bytes(&state).unwrap();
+            self.site.rules.lock().on_apply(number, indices, bytes);
         }
     }
 }

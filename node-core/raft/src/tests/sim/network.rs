@@ -7,7 +7,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_sim::dice::Dice;
+use covey_sim::rng::SimRng;
 use covey_types::NodeId;
 use openraft::raft::AppendEntriesResponse;
 
@@ -25,9 +25,9 @@ use crate::{
 /// The network of all machines.
 #[derive(Debug)]
 pub(super) struct Network {
-    dice: Dice,
+    rng: SimRng,
     /// Messages by arrival time and send order.
-    flying: BTreeMap<(u64, u64), Message>,
+    in_flight: BTreeMap<(u64, u64), Message>,
     sent: u64,
     /// From whom nothing reaches whom.
     cut: BTreeSet<(usize, usize)>,
@@ -53,9 +53,9 @@ impl Network {
     const LATE: u32 = 30;
     const TWICE: u32 = 20;
 
-    pub(super) fn new(dice: Dice) -> Self {
-        let (flying, sent, cut, off) = Default::default();
-        Self { dice, flying, sent, cut, off, loss: 0, delay: 0 }
+    pub(super) fn new(rng: SimRng) -> Self {
+        let (in_flight, sent, cut, off) = Default::default();
+        Self { rng, in_flight, sent, cut, off, loss: 0, delay: 0 }
     }
 
     /// Sends a message. Returns `true` if the receiver is connected.
@@ -64,32 +64,32 @@ impl Network {
             return false;
         }
         // A cut cable drops the message without an error.
-        if self.cut.contains(&(from, to)) || self.dice.chance(self.loss) {
+        if self.cut.contains(&(from, to)) || self.rng.chance(self.loss) {
             return true;
         }
-        for _ in 0..=u32::from(self.dice.chance(Self::TWICE)) {
+        for _ in 0..=u32::from(self.rng.chance(Self::TWICE)) {
             self.deliver(now, from, to, bytes);
         }
         true
     }
 
     fn deliver(&mut self, now: u64, from: usize, to: usize, bytes: &Bytes) {
-        let most = if self.dice.chance(Self::LATE) { 40 * STEP } else { 2 * STEP };
+        let most = if self.rng.chance(Self::LATE) { 40 * STEP } else { 2 * STEP };
         // The message arrives no earlier than the receiver's next step.
-        let due = now + self.delay + self.dice.micros(STEP, most);
+        let due = now + self.delay + self.rng.micros(STEP, most);
         self.sent += 1;
-        self.flying.insert((due, self.sent), Message { from, to, bytes: bytes.clone() });
+        self.in_flight.insert((due, self.sent), Message { from, to, bytes: bytes.clone() });
     }
 
     /// Returns the messages that arrive at a machine before `end`, in order.
     pub(super) fn arrivals(&mut self, machine: usize, end: u64) -> Vec<(u64, Message)> {
         let due: Vec<_> = self
-            .flying
+            .in_flight
             .range(..(end, 0))
             .filter(|(_, message)| message.to == machine)
             .map(|(key, _)| *key)
             .collect();
-        due.into_iter().map(|key| (key.0, self.flying.remove(&key).unwrap())).collect()
+        due.into_iter().map(|key| (key.0, self.in_flight.remove(&key).unwrap())).collect()
     }
 
     pub(super) fn power(&mut self, machine: usize, on: bool) {
@@ -97,14 +97,14 @@ impl Network {
             self.off.remove(&machine);
         } else {
             self.off.insert(machine);
-            self.flying.retain(|_, message| message.to != machine);
+            self.in_flight.retain(|_, message| message.to != machine);
         }
     }
 
     /// Drops all messages from `from` to `to`, including those in flight.
     pub(super) fn cut(&mut self, from: usize, to: usize) {
         self.cut.insert((from, to));
-        self.flying.retain(|_, message| (message.from, message.to) != (from, to));
+        self.in_flight.retain(|_, message| (message.from, message.to) != (from, to));
     }
 
     pub(super) fn heal(&mut self) {

@@ -52,7 +52,7 @@ pub(super) struct Rules {
     /// Entries that leaders wrote, by leader and index.
     written: BTreeMap<(Leader, u64), u64>,
     /// Entries applied on any machine, by index, each with the committing leader or a later one.
-    taken_in: BTreeMap<u64, (u64, Leader)>,
+    applied: BTreeMap<u64, (u64, Leader)>,
     /// Resulting states, by index.
     states: BTreeMap<u64, u64>,
     /// The last vote of each machine.
@@ -61,16 +61,16 @@ pub(super) struct Rules {
     pub(super) logs: BTreeMap<usize, RaftLog>,
     pub(super) broken: Option<String>,
     /// Prints a trace.
-    told: bool,
+    verbose: bool,
 }
 
 impl Rules {
-    pub(super) fn new(told: bool) -> Self {
-        Self { told, ..Self::default() }
+    pub(super) fn new(verbose: bool) -> Self {
+        Self { verbose, ..Self::default() }
     }
 
-    fn tell(&self, what: impl FnOnce() -> String) {
-        if self.told {
+    fn trace(&self, what: impl FnOnce() -> String) {
+        if self.verbose {
             println!("           {}", what());
         }
     }
@@ -83,7 +83,7 @@ impl Rules {
 
     /// Log matching: an entry of one leader and index is equal on all machines.
     pub(super) fn wrote(&mut self, machine: usize, id: LogId, bytes: &[u8]) {
-        self.tell(|| format!("n{machine} has {id}"));
+        self.trace(|| format!("n{machine} has {id}"));
         let leader = (id.leader_id.term, id.leader_id.node_id);
         let hash = hash(bytes);
         let first = *self.written.entry((leader, id.index)).or_insert(hash);
@@ -97,14 +97,14 @@ impl Rules {
         entries: impl Iterator<Item = (&'a u64, &'a Vec<u8>)>,
     ) {
         for (index, bytes) in entries {
-            let good = self.taken_in.get(index).is_none_or(|(kept, _)| *kept != hash(bytes));
+            let good = self.applied.get(index).is_none_or(|(kept, _)| *kept != hash(bytes));
             self.demand(good, || format!("durability: n{machine} takes {index} back"));
         }
     }
 
     /// A vote is durable, and never decreases.
     pub(super) fn voted(&mut self, machine: usize, vote: Vote) {
-        self.tell(|| format!("n{machine} votes {vote}"));
+        self.trace(|| format!("n{machine} votes {vote}"));
         let last = self.votes.insert(machine, vote);
         let grows = last.is_none_or(|last| vote >= last);
         self.demand(grows, || format!("n{machine} voted {vote} after {last:?}"));
@@ -116,7 +116,7 @@ impl Rules {
         if !self.leaders.insert(leader) {
             return;
         }
-        self.tell(|| format!("n{machine} leads as {vote}"));
+        self.trace(|| format!("n{machine} leads as {vote}"));
         let Some(log) = self.logs.get(&machine).cloned() else { return };
         let has: BTreeMap<u64, u64> = read(&log, 0..=u64::MAX)
             .iter()
@@ -124,7 +124,7 @@ impl Rules {
             .collect();
         // Entries before its first one are in its snapshot.
         let first = has.first_key_value().map_or(u64::MAX, |(index, _)| *index);
-        let lacks = self.taken_in.range(first..).find(|(index, (hash, by))| {
+        let lacks = self.applied.range(first..).find(|(index, (hash, by))| {
             *by < leader && has.get(index).is_none_or(|has| has != hash)
         });
         let lacks = lacks.map(|(index, _)| *index);
@@ -134,21 +134,21 @@ impl Rules {
     }
 
     /// State machine safety: all machines apply the same entries, and reach the same state.
-    pub(super) fn took_in(
+    pub(super) fn on_apply(
         &mut self,
         machine: usize,
         indices: RangeInclusive<u64>,
         state: impl FnOnce() -> Vec<u8>,
     ) {
         let Some(log) = self.logs.get(&machine).cloned() else { return };
-        self.tell(|| format!("n{machine} took in {indices:?}"));
+        self.trace(|| format!("n{machine} took in {indices:?}"));
         let last = *indices.end();
         let entries = read(&log, indices);
         let Some(by) = entries.last().map(|entry| entry.log_id.leader_id) else { return };
         for entry in &entries {
             let index = entry.log_id.index;
             let hash = hashed(entry);
-            let (first, _) = *self.taken_in.entry(index).or_insert((hash, (by.term, by.node_id)));
+            let (first, _) = *self.applied.entry(index).or_insert((hash, (by.term, by.node_id)));
             self.demand(first == hash, || format!("n{machine} took in another entry {index}"));
         }
         let hash = hash(&state());

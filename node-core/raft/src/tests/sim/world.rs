@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, hash::Hasher as _, time::Duration};
 
-use covey_sim::{dice::Dice, linear::History};
+use covey_sim::{linear::History, rng::SimRng};
 use covey_types::{ClusterId, NodeId, certificate::Role};
 
 use super::{
@@ -27,7 +27,7 @@ pub(in crate::tests) struct World {
     machines: Vec<Machine>,
     site: Site,
     detector: Detector,
-    faults: Dice,
+    faults: SimRng,
     /// Time at which each machine gets power again.
     power: BTreeMap<usize, u64>,
     /// End of the write failure of each affected disk.
@@ -35,7 +35,7 @@ pub(in crate::tests) struct World {
     disks: Disks,
     /// Set if the monotonic clocks ran at different rates.
     early: bool,
-    told: bool,
+    verbose: bool,
     /// Timeout of a wait for a condition.
     patience: u64,
 }
@@ -61,7 +61,7 @@ pub(in crate::tests) struct Report {
 
 impl World {
     /// Duration of the fault phase.
-    const TROUBLE: u64 = 20_000_000;
+    const FAULT_PHASE: u64 = 20_000_000;
     /// Timeout of the recovery after the faults. It covers the longest detector delay, a resuming
     /// node, and a few elections.
     const PATIENCE: u64 = 40_000_000;
@@ -147,24 +147,24 @@ impl World {
 
     fn live(mut self) -> Result<Report, String> {
         self.form()?;
-        self.trouble()?;
+        self.run_faults()?;
         self.recover()
     }
 
     fn new(seed: u64, planted: Option<Planted>) -> Self {
-        let told = std::env::var_os("COVEY_TRACE").is_some();
-        let mut faults = Dice::new(seed, 1);
+        let verbose = std::env::var_os("COVEY_TRACE").is_some();
+        let mut faults = SimRng::new(seed, 1);
         let count = [3, 3, 4, 5][faults.index(4)];
         let site = Site {
             seed,
-            network: Shared::new(Network::new(Dice::new(seed, 2))),
-            rules: Shared::new(Rules::new(told)),
+            network: Shared::new(Network::new(SimRng::new(seed, 2))),
+            rules: Shared::new(Rules::new(verbose)),
             history: Shared::new(History::default()),
             planted,
             holders: None,
         };
         let machines = (0..count).map(|number| Machine::new(number, site.clone())).collect();
-        let detector = Detector::new(Dice::new(seed, 3));
+        let detector = Detector::new(SimRng::new(seed, 3));
         let (now, power, refusing, disks, early) = Default::default();
         let patience = Self::PATIENCE;
         Self {
@@ -177,7 +177,7 @@ impl World {
             refusing,
             disks,
             early,
-            told,
+            verbose,
             patience,
         }
     }
@@ -194,14 +194,14 @@ impl World {
     }
 
     /// Injects faults while clients send requests.
-    fn trouble(&mut self) -> Result<(), String> {
+    fn run_faults(&mut self) -> Result<(), String> {
         for machine in &mut self.machines {
             machine.run_client(1);
         }
         self.site.network.lock().loss = Network::LOSS;
         // Contention is high, so half the duration finds as many faults.
         let share = if self.site.holders.is_some() { 2 } else { 1 };
-        let end = self.now + Self::TROUBLE / share;
+        let end = self.now + Self::FAULT_PHASE / share;
         let mut next = self.now;
         while self.now < end {
             if next <= self.now {
@@ -228,7 +228,7 @@ impl World {
         self.power.values_mut().for_each(|at| *at = now);
         self.refusing.values_mut().for_each(|at| *at = now);
         for machine in 0..self.machines.len() {
-            self.machines[machine].drive.slow_by(Duration::ZERO);
+            self.machines[machine].disk.slow_by(Duration::ZERO);
             if let Some(frozen) = &mut self.machines[machine].frozen {
                 frozen.until = now;
             }
@@ -283,7 +283,7 @@ impl World {
             self.start(machine);
             self.machines[machine].run_client(1);
         }
-        self.mend_disks();
+        self.repair_disks();
         if now.is_multiple_of(20 * STEP) {
             self.update_membership();
         }
@@ -304,10 +304,10 @@ impl World {
     }
 
     /// Ends the write failures, and reopens stopped members as the node would.
-    fn mend_disks(&mut self) {
+    fn repair_disks(&mut self) {
         let now = self.now;
         for (number, _) in self.refusing.extract_if(.., |_, at| *at <= now) {
-            self.machines[number].drive.refuse(false);
+            self.machines[number].disk.refuse(false);
         }
         for number in 0..self.machines.len() {
             let machine = &mut self.machines[number];
@@ -333,12 +333,12 @@ impl World {
     }
 
     fn strike(&mut self, fault: Fault) {
-        if self.told {
+        if self.verbose {
             println!("{:>7} ms {fault:?}", self.now / 1_000);
         }
         let now = self.now;
         let count = self.machines.len();
-        self.early |= fault.parts_clocks();
+        self.early |= fault.skews_clocks();
         let on = |machine: &Machine| machine.running.is_some() && machine.frozen.is_none();
         let freeze = |span: Duration, clock_runs| {
             let until = now + u64::try_from(span.as_micros()).unwrap();
@@ -368,9 +368,9 @@ impl World {
             Fault::OneWay { from, to } => self.part(|one, other| (one, other) == (from, to)),
             Fault::Split { at } => self.part(|from, to| (from < at) != (to < at)),
             Fault::Loss { permille } => self.site.network.lock().loss = permille,
-            Fault::Slow { machine, by } => self.machines[machine].drive.slow_by(by),
+            Fault::Slow { machine, by } => self.machines[machine].disk.slow_by(by),
             Fault::Refuse { machine, span } => {
-                self.machines[machine].drive.refuse(true);
+                self.machines[machine].disk.refuse(true);
                 self.refusing.insert(machine, now + u64::try_from(span.as_micros()).unwrap());
             }
             Fault::Heal => self.site.network.lock().heal(),

@@ -40,11 +40,11 @@ fn nobody_is_paid_more_than_the_task_pays() {
 fn ask_above_the_payment_does_not_win() {
     let mut pool = pool(&[(1, 1_000, 3), (2, 1_000, 9)]);
 
-    let dear = NoCandidate::TooDear { least: credits(3), most: credits(2) };
-    assert_eq!(pool.award(credits(2)), Err(dear));
+    let too_expensive = NoCandidate::TooDear { least: credits(3), most: credits(2) };
+    assert_eq!(pool.award(credits(2)), Err(too_expensive));
     pool.award(credits(3)).unwrap();
-    let dear = NoCandidate::TooDear { least: credits(6), most: credits(3) };
-    assert_eq!(pool.award(credits(3)), Err(dear), "each task in flight makes it dearer");
+    let too_expensive = NoCandidate::TooDear { least: credits(6), most: credits(3) };
+    assert_eq!(pool.award(credits(3)), Err(too_expensive), "each task in flight makes it dearer");
 }
 
 #[test]
@@ -100,8 +100,8 @@ fn underpaid_task_waits_and_blocks_no_other() {
 
     let choice = |task, price| TaskAssignment { task, attempt: 1, agent: agent(1), price };
     assert_eq!(round.choices, [choice(ids[1], Some(price(2))), choice(ids[2], None)]);
-    let dear = NoCandidate::TooDear { least: credits(2), most: credits(1) };
-    assert_eq!(round.stuck.get(&queue("a")), Some(&dear));
+    let too_expensive = NoCandidate::TooDear { least: credits(2), most: credits(1) };
+    assert_eq!(round.stuck.get(&queue("a")), Some(&too_expensive));
 }
 
 #[test]

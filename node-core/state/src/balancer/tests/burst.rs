@@ -27,8 +27,8 @@ const BURST: usize = 100;
 fn burst_completes_once_except_for_tasks_that_crash_agents_for_every_seed() {
     for seed in 1..=40 {
         let mut world = World::new(seed);
-        let urgent_at = (1 + world.chance.draw() % 20_000) * MS;
-        let lost_at = (1 + world.chance.draw() % 30_000) * MS;
+        let urgent_at = (1 + world.random.draw() % 20_000) * MS;
+        let lost_at = (1 + world.random.draw() % 30_000) * MS;
         let mut urgent = None;
 
         while world.tasks.open_count() > 0 || urgent.is_none() {
@@ -60,7 +60,7 @@ struct Program {
 }
 
 struct World {
-    chance: RandomSource,
+    random: RandomSource,
     clock: u64,
     tasks: Tasks,
     dispatcher: Dispatcher,
@@ -71,16 +71,16 @@ struct World {
     bad: BTreeSet<u64>,
     /// Every beginning of a task, and the agent.
     begun: Vec<(u64, usize)>,
-    looks_at: Option<u64>,
+    next_poll: Option<u64>,
 }
 
 impl World {
     fn new(seed: u64) -> Self {
-        let mut chance = RandomSource::new(seed);
+        let mut random = RandomSource::new(seed);
         let mut tasks = Tasks::default();
         let new = NewTask { timeout_ms: 10_000, ..new_task("a") };
         let ids = accept(&mut tasks, vec![new; BURST]);
-        let lengths = ids.iter().map(|id| (*id, (100 + chance.draw() % 7_900) * MS)).collect();
+        let lengths = ids.iter().map(|id| (*id, (100 + random.draw() % 7_900) * MS)).collect();
         let program = || Program {
             queue: MessageQueue::new(1),
             handles: None,
@@ -95,8 +95,8 @@ impl World {
             lengths,
             bad: ids.into_iter().filter(|id| id % 10 == 3).collect(),
             begun: Vec::new(),
-            looks_at: None,
-            chance,
+            next_poll: None,
+            random,
         }
     }
 
@@ -110,7 +110,7 @@ impl World {
             Some((_, ends)) => ends,
             None => program.runs_from,
         });
-        let next = ends.chain(self.looks_at).chain([at]).filter(|next| *next > self.clock).min();
+        let next = ends.chain(self.next_poll).chain([at]).filter(|next| *next > self.clock).min();
         self.clock = next.unwrap_or(self.clock + 100 * MS);
         for number in 0..AGENTS {
             self.end(number);
@@ -137,7 +137,7 @@ impl World {
             let able = [(queue("a"), able)].into();
             let round =
                 self.dispatcher.round(&self.tasks, self.clock, &able, LoadLimits::default());
-            self.looks_at = round.again;
+            self.next_poll = round.again;
             for task_call in round.calls {
                 let number = (0..AGENTS).find(|number| agent(*number) == task_call.agent).unwrap();
                 let program = self.agents[number].as_mut().unwrap();

@@ -167,8 +167,8 @@ fn queue_that_pays_keeps_its_strategy_until_its_tasks_are_over() {
     ];
 
     let refused = || TaskError::PaysByAuction { queue: queue("a"), tasks: 1 };
-    for act in away.clone() {
-        assert_eq!(log.apply(act.into()), Err(refused().into()));
+    for command in away.clone() {
+        assert_eq!(log.apply(command.into()), Err(refused().into()));
     }
     log.ok(choose(Some("a"), Some(StrategyKind::Auction)));
     log.ok(choose(None, Some(StrategyKind::RoundRobin)));
@@ -176,7 +176,7 @@ fn queue_that_pays_keeps_its_strategy_until_its_tasks_are_over() {
     assert_eq!(log.apply(unset.into()), Err(refused().into()));
 
     log.ok(TaskCommand::Cancel(vec![task]));
-    away.into_iter().for_each(|act| log.ok(act));
+    away.into_iter().for_each(|command| log.ok(command));
 }
 
 #[test]
@@ -185,16 +185,16 @@ fn hold_of_a_task_cannot_be_captured_manually() {
     let task = log.submit(paying(10));
     let (hold, _) = log.value.economics().ledger().holds().next().unwrap();
     let by = economics::Party::Owner;
-    let acts = [
+    let commands = [
         ledger::LedgerCommand::Capture { hold, by: by.clone(), amount: None },
         ledger::LedgerCommand::Release { hold, by },
         ledger::LedgerCommand::Expire { hold },
     ];
 
-    for act in acts {
+    for command in commands {
         let refused =
             economics::EconomicsError::Ledger(ledger::LedgerError::TaskHold { hold, task });
-        assert_eq!(log.apply(Proposal::Economics(act.into())), Err(refused.into()));
+        assert_eq!(log.apply(Proposal::Economics(command.into())), Err(refused.into()));
     }
     assert_eq!(log.value.economics().due(u64::MAX), economics::DueProposals::default());
 }
@@ -251,13 +251,13 @@ impl Log {
 
     fn apply(&mut self, proposal: Proposal) -> ApplyResult {
         let entry = ProposalEntry::new(NODE, mark(0).at, proposal);
-        let done = self.value.apply_its_parts(ProposalEntry { clock: self.clock, ..entry });
+        let done = self.value.apply_checked(ProposalEntry { clock: self.clock, ..entry });
         assert_eq!(self.value.audit().faults, []);
         done
     }
 
-    fn ok(&mut self, act: TaskCommand) {
-        self.apply(act.into()).unwrap();
+    fn ok(&mut self, command: TaskCommand) {
+        self.apply(command.into()).unwrap();
     }
 
     fn submit(&mut self, new: NewTask) -> u64 {

@@ -17,59 +17,59 @@ use crate::{
 #[test]
 fn task_invariants_hold_after_random_commands_for_every_seed() {
     for seed in 1..=300 {
-        let mut chance = RandomSource::new(seed);
-        let mut agreed = ClusterState::default();
+        let mut random = RandomSource::new(seed);
+        let mut state = ClusterState::default();
         for account in [Account::Owner(NODE), Account::Agent(agent(9))] {
             let issue = ledger::LedgerCommand::Issue { to: account, amount: credits(60) };
-            agreed.apply(entry(0, Proposal::Economics(issue.into()))).unwrap();
+            state.apply(entry(0, Proposal::Economics(issue.into()))).unwrap();
         }
         let mut clock = 0;
         let mut refused = 0;
         let mut ended = BTreeMap::<u64, TaskState>::new();
         for _ in 0..400 {
-            clock += chance.draw() % 200_000_000;
-            let act = act(&mut chance, agreed.tasks());
+            clock += random.draw() % 200_000_000;
+            let command = random_command(&mut random, state.tasks());
             let before: BTreeMap<u64, Task> =
-                agreed.tasks().iter().map(|(id, task)| (id, task.clone())).collect();
-            refused += u32::from(agreed.apply(entry(clock, act.into())).is_err());
-            check_steps(&before, agreed.tasks(), seed);
-            check(agreed.tasks(), &mut ended, seed);
-            check_books(&agreed, seed);
+                state.tasks().iter().map(|(id, task)| (id, task.clone())).collect();
+            refused += u32::from(state.apply(entry(clock, command.into())).is_err());
+            check_steps(&before, state.tasks(), seed);
+            check(state.tasks(), &mut ended, seed);
+            check_ledger(&state, seed);
         }
-        assert_eq!(agreed.audit().faults, [], "seed {seed}");
+        assert_eq!(state.audit().faults, [], "seed {seed}");
         assert!(refused > 0, "seed {seed}");
     }
 }
 
 /// Returns a random command for current, past or nonexistent tasks and attempts.
-fn act(chance: &mut RandomSource, tasks: &Tasks) -> TaskCommand {
-    let id = |chance: &mut RandomSource| 1 + chance.draw() % (tasks.last + 2);
-    let attempt = |chance: &mut RandomSource, id: u64| {
+fn random_command(random: &mut RandomSource, tasks: &Tasks) -> TaskCommand {
+    let id = |random: &mut RandomSource| 1 + random.draw() % (tasks.last + 2);
+    let attempt = |random: &mut RandomSource, id: u64| {
         let last = tasks.get(id).map_or(0, |task| task.attempt);
-        last.saturating_sub(1) + u32::try_from(chance.below(3)).unwrap()
+        last.saturating_sub(1) + u32::try_from(random.below(3)).unwrap()
     };
-    match chance.below(11) {
+    match random.below(11) {
         0 | 1 => TaskCommand::Submit(
-            (0..1 + chance.below(4))
+            (0..1 + random.below(4))
                 .map(|_| NewTask {
-                    attempts: 1 + u32::try_from(chance.below(3)).unwrap(),
-                    ttl_ms: (chance.below(3) == 0).then(|| 1 + chance.draw() % 3_000),
-                    pay: pay(chance),
-                    ..new_task(["a", "b"][chance.below(2)])
+                    attempts: 1 + u32::try_from(random.below(3)).unwrap(),
+                    ttl_ms: (random.below(3) == 0).then(|| 1 + random.draw() % 3_000),
+                    pay: pay(random),
+                    ..new_task(["a", "b"][random.below(2)])
                 })
                 .collect(),
         ),
         2..=4 => TaskCommand::Assign {
             choices: (0..4)
                 .map(|_| {
-                    let task = id(chance);
-                    let attempt = attempt(chance, task);
+                    let task = id(random);
+                    let attempt = attempt(random, task);
                     // Sometimes uses an invalid price.
                     let paid = tasks.get(task).is_some_and(|task| task.wanted.pay.is_some());
-                    let amount = credits(chance.draw() % 9);
+                    let amount = credits(random.draw() % 9);
                     let price =
-                        (paid == (chance.below(9) > 0)).then_some(Price { to: NODE, amount });
-                    TaskAssignment { task, attempt, agent: agent(chance.below(4)), price }
+                        (paid == (random.below(9) > 0)).then_some(Price { to: NODE, amount });
+                    TaskAssignment { task, attempt, agent: agent(random.below(4)), price }
                 })
                 .collect(),
             most: 3,
@@ -77,10 +77,10 @@ fn act(chance: &mut RandomSource, tasks: &Tasks) -> TaskCommand {
         5..=7 => TaskCommand::Settle(
             (0..3)
                 .map(|_| {
-                    let task = id(chance);
-                    let attempt = attempt(chance, task);
+                    let task = id(random);
+                    let attempt = attempt(random, task);
                     let reason = "r".to_owned();
-                    let end = match chance.below(6) {
+                    let end = match random.below(6) {
                         0 => AttemptEnd::Done {
                             value: TaskValue::Response("1".to_owned()),
                             took_us: 10,
@@ -91,23 +91,23 @@ fn act(chance: &mut RandomSource, tasks: &Tasks) -> TaskCommand {
                         4 => AttemptEnd::Misfit { reason },
                         _ => AttemptEnd::Untaken { reason },
                     };
-                    Settlement { task, attempt, agent: agent(chance.below(4)), end }
+                    Settlement { task, attempt, agent: agent(random.below(4)), end }
                 })
                 .collect(),
         ),
         8 => TaskCommand::Choose {
-            queue: [None, Some(queue("a"))][chance.below(2)].clone(),
+            queue: [None, Some(queue("a"))][random.below(2)].clone(),
             strategy: [None, Some(StrategyKind::Auction), Some(StrategyKind::Auction)]
-                [chance.below(3)],
+                [random.below(3)],
         },
-        9 => TaskCommand::Cancel(vec![id(chance)]),
-        _ => TaskCommand::Expire(vec![id(chance), id(chance)]),
+        9 => TaskCommand::Cancel(vec![id(random)]),
+        _ => TaskCommand::Expire(vec![id(random), id(random)]),
     }
 }
 
-fn pay(chance: &mut RandomSource) -> Option<Pay> {
-    let by = (chance.below(2) == 0).then(|| (agent(9), Epoch(1)));
-    (chance.below(2) == 0).then(|| Pay { max: credits(chance.draw() % 8), by })
+fn pay(random: &mut RandomSource) -> Option<Pay> {
+    let by = (random.below(2) == 0).then(|| (agent(9), Epoch(1)));
+    (random.below(2) == 0).then(|| Pay { max: credits(random.draw() % 8), by })
 }
 
 fn credits(amount: u64) -> Credits {
@@ -120,22 +120,22 @@ fn entry(clock: u64, proposal: Proposal) -> ProposalEntry {
 }
 
 /// Checks W6, and that credits are conserved.
-fn check_books(agreed: &ClusterState, seed: u64) {
-    let ledger = agreed.economics().ledger();
+fn check_ledger(state: &ClusterState, seed: u64) {
+    let ledger = state.economics().ledger();
     assert_eq!(ledger.audit().faults, [], "seed {seed}");
-    assert_eq!(ledger.audit_tasks(agreed.tasks().held_credits()), [], "seed {seed}");
-    for (_, task) in agreed.tasks().iter() {
+    assert_eq!(ledger.audit_tasks(state.tasks().held_credits()), [], "seed {seed}");
+    for (_, task) in state.tasks().iter() {
         let paid = matches!(task.phase(), TaskPhase::Done) && task.wanted.pay.is_some();
         let most = task.wanted.pay.as_ref().map_or(Credits::ZERO, |pay| pay.max);
         assert!(task.price().is_none_or(|price| price <= most), "seed {seed}");
         assert!(!task.is_over() || paid || task.price().is_none(), "seed {seed}");
     }
     for queue in ["a", "b"].map(queue) {
-        let by_auction = agreed.tasks().strategy(&queue) == StrategyKind::Auction;
+        let by_auction = state.tasks().strategy(&queue) == StrategyKind::Auction;
         let pays = |(_, task): (u64, &Task)| {
             !task.is_over() && task.wanted.queue == queue && task.wanted.pay.is_some()
         };
-        assert!(by_auction || !agreed.tasks().iter().any(pays), "seed {seed}");
+        assert!(by_auction || !state.tasks().iter().any(pays), "seed {seed}");
     }
 }
 

@@ -34,7 +34,7 @@ fn every_task_ends_once_despite_crashes_for_every_seed() {
     for seed in 1..=500 {
         let mut world = World::new(seed);
 
-        world.trouble();
+        world.inject_fault();
         world.calm();
 
         let kept = world.check(seed);
@@ -49,7 +49,7 @@ fn every_task_ends_once_despite_crashes_for_every_seed() {
 struct Steward {
     dispatcher: Dispatcher,
     /// Applied state, and the number of its entries.
-    agreed: ClusterState,
+    state: ClusterState,
     known: usize,
     believes: bool,
     /// Calls whose responses the steward awaits.
@@ -65,11 +65,11 @@ enum Call {
 }
 
 struct World {
-    chance: RandomSource,
+    random: RandomSource,
     clock: u64,
     log: Vec<ProposalEntry>,
     /// State after the whole log.
-    truth: ClusterState,
+    committed: ClusterState,
     stewards: Vec<Steward>,
     calls: BTreeMap<(Name, String), Call>,
     effects: BTreeMap<String, String>,
@@ -81,10 +81,10 @@ struct World {
 impl World {
     fn new(seed: u64) -> Self {
         let mut world = Self {
-            chance: RandomSource::new(seed),
+            random: RandomSource::new(seed),
             clock: 0,
             log: Vec::new(),
-            truth: ClusterState::default(),
+            committed: ClusterState::default(),
             stewards: Vec::new(),
             calls: BTreeMap::new(),
             effects: BTreeMap::new(),
@@ -100,16 +100,16 @@ impl World {
         world
     }
 
-    fn trouble(&mut self) {
+    fn inject_fault(&mut self) {
         for _ in 0..120 {
-            if self.chance.below(4) == 0 && self.accepted.len() < 40 {
+            if self.random.below(4) == 0 && self.accepted.len() < 40 {
                 self.submit();
             }
-            let one = self.chance.below(3);
-            match self.chance.below(12) {
+            let one = self.random.below(3);
+            match self.random.below(12) {
                 // The steward is lost with its pending calls. Its successor knows only the log.
                 0 => {
-                    let seed = self.chance.draw();
+                    let seed = self.random.draw();
                     self.stewards[one] = Steward::new(seed);
                 }
                 1 => self.stewards[one].believes ^= true,
@@ -117,7 +117,7 @@ impl World {
                 _ => {}
             }
             for number in 0..3 {
-                let slow = self.chance.below(3) == 0;
+                let slow = self.random.below(3) == 0;
                 self.go(number, !slow);
             }
             self.step();
@@ -131,7 +131,7 @@ impl World {
                 self.go(number, true);
             }
             self.step();
-            if self.truth.tasks().open_count() == 0 {
+            if self.committed.tasks().open_count() == 0 {
                 return;
             }
         }
@@ -139,9 +139,9 @@ impl World {
 
     fn submit(&mut self) {
         let pay =
-            (self.chance.below(3) > 0).then(|| Pay { max: Credits::new(MOST).unwrap(), by: None });
+            (self.random.below(3) > 0).then(|| Pay { max: Credits::new(MOST).unwrap(), by: None });
         let new = NewTask { attempts: 100, pay, ..new_task("a") };
-        let count = 1 + self.chance.below(4);
+        let count = 1 + self.random.below(4);
         let done = self.propose(TaskCommand::Submit(vec![new; count]).into());
         let ApplyResponse::Tasks(done) = done else { panic!("{done:?}") };
         self.accepted.extend(done.ids());
@@ -151,18 +151,18 @@ impl World {
     fn propose(&mut self, proposal: Proposal) -> ApplyResponse {
         let at = Wall(self.log.len() as u64);
         let entry = ProposalEntry { clock: self.clock, ..ProposalEntry::new(NODE, at, proposal) };
-        let done = self.truth.apply(entry.clone()).unwrap();
-        assert_eq!(self.truth.audit().faults, []);
+        let done = self.committed.apply(entry.clone()).unwrap();
+        assert_eq!(self.committed.audit().faults, []);
         self.log.push(entry);
         done
     }
 
     /// Lets a steward apply new entries, and act on them.
-    fn go(&mut self, number: usize, hears: bool) {
-        if hears {
+    fn go(&mut self, number: usize, catches_up: bool) {
+        if catches_up {
             let known = self.stewards[number].known;
             for entry in &self.log[known..] {
-                self.stewards[number].agreed.apply(entry.clone()).unwrap();
+                self.stewards[number].state.apply(entry.clone()).unwrap();
             }
             self.stewards[number].known = self.log.len();
         }
@@ -179,23 +179,23 @@ impl World {
         let steward = &mut self.stewards[number];
         let mine = steward.believes.then(|| (queue("a"), able)).into_iter().collect();
         let limits = LoadLimits { in_flight: 3, ..LoadLimits::default() };
-        let round = steward.dispatcher.round(steward.agreed.tasks(), self.clock, &mine, limits);
+        let round = steward.dispatcher.round(steward.state.tasks(), self.clock, &mine, limits);
         steward.waits.retain(|task_call| !round.dropped.contains(&task_call.task));
         for task_call in round.calls {
             self.call(&task_call);
             self.stewards[number].waits.push(task_call);
         }
         // A proposal may be lost, and is then repeated.
-        if self.chance.below(5) > 0 && !round.choices.is_empty() {
+        if self.random.below(5) > 0 && !round.choices.is_empty() {
             self.propose(TaskCommand::Assign { choices: round.choices, most: 3 }.into());
         }
-        if self.chance.below(3) > 0 {
+        if self.random.below(3) > 0 {
             let ends = self.stewards[number].ends.clone();
             if !ends.is_empty() {
                 self.propose(TaskCommand::Settle(ends).into());
             }
             // Results are sometimes reported twice.
-            if self.chance.below(3) > 0 {
+            if self.random.below(3) > 0 {
                 self.stewards[number].ends.clear();
             }
         }
@@ -206,7 +206,7 @@ impl World {
         let id = (task_call.agent.clone(), task_call.key.clone());
         if !self.calls.contains_key(&id) {
             *self.begun.entry(task_call.key.clone()).or_default() += 1;
-            let ends = self.clock + STEP * (1 + self.chance.draw() % 6);
+            let ends = self.clock + STEP * (1 + self.random.draw() % 6);
             self.calls.insert(id, Call::Runs { ends });
         }
     }
@@ -232,14 +232,14 @@ impl World {
 
     /// Kills and restarts an agent. Some of its tasks have had their effect.
     fn kill_agent(&mut self) {
-        let name = agent(self.chance.below(AGENTS));
+        let name = agent(self.random.below(AGENTS));
         let running = |((at, _), call): (&(Name, String), &Call)| {
             *at == name && matches!(call, Call::Runs { .. })
         };
         let lost: Vec<_> =
             self.calls.iter().filter(|entry| running(*entry)).map(|(id, _)| id.clone()).collect();
         for id in lost {
-            if self.chance.below(2) == 0 {
+            if self.random.below(2) == 0 {
                 self.effect(&id);
             }
             self.calls.remove(&id);
@@ -265,7 +265,7 @@ impl World {
 
     /// Checks that every task is done with its stored effect, and returns their number.
     fn check(&self, seed: u64) -> usize {
-        let tasks = self.truth.tasks();
+        let tasks = self.committed.tasks();
         assert_eq!(tasks.open_count(), 0, "seed {seed}: {:?}", tasks.lines().next());
         for id in &self.accepted {
             let task = tasks.get(*id).unwrap_or_else(|| panic!("seed {seed}: {id} is lost"));
@@ -282,7 +282,7 @@ impl World {
 
     /// Checks that every paid task was paid exactly its price, once, and that no hold remains.
     fn check_pay(&self, seed: u64) {
-        let ledger = self.truth.economics().ledger();
+        let ledger = self.committed.economics().ledger();
         let mut paid: BTreeMap<u64, (u32, Credits)> = BTreeMap::new();
         let mut spent = 0;
         for posting in
@@ -294,7 +294,7 @@ impl World {
             spent += if pays { posting.amount.signed() } else { 0 };
         }
         for id in &self.accepted {
-            let task = self.truth.tasks().get(*id).unwrap();
+            let task = self.committed.tasks().get(*id).unwrap();
             let price = task.price().filter(|price| !price.is_zero());
             assert_eq!(paid.remove(id), price.map(|price| (1, price)), "seed {seed}: {id}");
             assert!(price.is_none() == task.wanted.pay.is_none(), "seed {seed}: {task:?}");
@@ -310,7 +310,7 @@ impl Steward {
     fn new(seed: u64) -> Self {
         Self {
             dispatcher: Dispatcher::new(seed),
-            agreed: ClusterState::default(),
+            state: ClusterState::default(),
             known: 0,
             believes: seed.is_multiple_of(3),
             waits: Vec::new(),

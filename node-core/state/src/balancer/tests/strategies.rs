@@ -30,16 +30,16 @@ fn equal_tasks_are_spread_within_a_tenth_for_every_seed() {
 #[test]
 fn round_robin_is_even_under_churn() {
     for seed in 1..=40 {
-        let mut chance = RandomSource::new(seed);
+        let mut random = RandomSource::new(seed);
         let mut pool = Pool::new(StrategyKind::RoundRobin, OPEN);
         let staying: Vec<Name> = (0..20).map(|number| named("stays", number)).collect();
         let mut passing: Vec<Name> = Vec::new();
         let mut counts = BTreeMap::new();
         for step in 0..2_000 {
-            match chance.below(3) {
+            match random.below(3) {
                 0 => passing.push(named("passes", step)),
                 1 if !passing.is_empty() => {
-                    drop(passing.swap_remove(chance.below(passing.len())));
+                    drop(passing.swap_remove(random.below(passing.len())));
                 }
                 _ => {}
             }
@@ -48,7 +48,7 @@ fn round_robin_is_even_under_churn() {
             for name in staying.iter().chain(&passing) {
                 pool.set(name, bidder());
             }
-            *counts.entry(pool.choose(&mut chance).unwrap()).or_insert(0) += 1;
+            *counts.entry(pool.choose(&mut random).unwrap()).or_insert(0) += 1;
         }
 
         let of = |name: &Name| counts.get(name).copied().unwrap_or(0);
@@ -61,10 +61,10 @@ fn round_robin_is_even_under_churn() {
 #[test]
 fn assigned_tasks_count_as_in_flight_before_they_start() {
     let mut pool = pool(StrategyKind::LeastLoaded, 4, bidder());
-    let mut chance = RandomSource::new(1);
+    let mut random = RandomSource::new(1);
 
     for _ in 0..8 {
-        pool.choose(&mut chance).unwrap();
+        pool.choose(&mut random).unwrap();
     }
 
     assert!(pool.workers().all(|(_, worker)| worker.in_flight == 2));
@@ -76,9 +76,9 @@ fn busy_node_gets_less_than_an_idle_one() {
     let node_load = |cpu_percent| Some(NodeLoad { cpu_percent, memory_percent: 0 });
     pool.set(&named("busy", 0), AgentWorker { node_load: node_load(75), ..bidder() });
     pool.set(&named("idle", 0), AgentWorker { node_load: node_load(0), ..bidder() });
-    let mut chance = RandomSource::new(1);
+    let mut random = RandomSource::new(1);
 
-    let first: Vec<Name> = (0..4).map(|_| pool.choose(&mut chance).unwrap()).collect();
+    let first: Vec<Name> = (0..4).map(|_| pool.choose(&mut random).unwrap()).collect();
 
     assert_eq!(first[..3], [named("idle", 0), named("idle", 0), named("idle", 0)]);
     assert_eq!(first[3], named("busy", 0));
@@ -90,9 +90,9 @@ fn most_specialised_is_preferred_until_it_is_full() {
     let mut pool = Pool::new(StrategyKind::Capability, limits);
     pool.set(&named("able", 0), AgentWorker { extra: 5, ..bidder() });
     pool.set(&named("expert", 0), AgentWorker { extra: 0, ..bidder() });
-    let mut chance = RandomSource::new(1);
+    let mut random = RandomSource::new(1);
 
-    let first: Vec<Name> = (0..3).map(|_| pool.choose(&mut chance).unwrap()).collect();
+    let first: Vec<Name> = (0..3).map(|_| pool.choose(&mut random).unwrap()).collect();
 
     assert_eq!(first, [named("expert", 0), named("expert", 0), named("able", 0)]);
 }
@@ -116,10 +116,10 @@ fn newcomer_is_tried_once_and_not_taken_for_the_fastest() {
         let known = AgentWorker { latency_us: speed, pace_us: speed, ..bidder() };
         let mut pool = pool(kind, 9, known);
         pool.set(&named("newcomer", 0), bidder());
-        let mut chance = RandomSource::new(7);
+        let mut random = RandomSource::new(7);
 
         for _ in 0..500 {
-            pool.choose(&mut chance).unwrap();
+            pool.choose(&mut random).unwrap();
         }
 
         let newcomer = pool.workers().find(|(name, _)| **name == named("newcomer", 0));
@@ -134,11 +134,11 @@ fn power_of_two_choices_avoids_a_slow_agent() {
             pool(StrategyKind::PowerOfTwo, 9, AgentWorker { latency_us: Some(10_000), ..bidder() });
         let slow = named("slow", 0);
         pool.set(&slow, AgentWorker { latency_us: Some(100_000), ..bidder() });
-        let mut chance = RandomSource::new(seed);
+        let mut random = RandomSource::new(seed);
         let mut had = 0;
 
         for _ in 0..1_000 {
-            let name = pool.choose(&mut chance).unwrap();
+            let name = pool.choose(&mut random).unwrap();
             had += usize::from(name == slow);
             pool.on_task_end(&name);
         }
@@ -152,20 +152,20 @@ fn overloaded_is_distinguished_from_incapable() {
     for kind in StrategyKind::ALL {
         let limits = LoadLimits { in_flight: 1, cpu_percent: 90, memory_percent: 95 };
         let mut pool = Pool::new(*kind, limits);
-        let mut chance = RandomSource::new(1);
-        assert_eq!(pool.choose(&mut chance), Err(NoCandidate::NoSuitableAgent));
+        let mut random = RandomSource::new(1);
+        assert_eq!(pool.choose(&mut random), Err(NoCandidate::NoSuitableAgent));
         let hot = NodeLoad { cpu_percent: 91, memory_percent: 0 };
         pool.set(&named("hot", 0), AgentWorker { node_load: Some(hot), ..bidder() });
         let full = NodeLoad { cpu_percent: 0, memory_percent: 96 };
         pool.set(&named("full", 0), AgentWorker { node_load: Some(full), ..bidder() });
         pool.set(&named("one", 0), bidder());
 
-        assert_eq!(pool.choose(&mut chance), Ok(named("one", 0)), "{kind}");
+        assert_eq!(pool.choose(&mut random), Ok(named("one", 0)), "{kind}");
 
         let overloaded = NoCandidate::AllOverloaded { agents: 3 };
-        assert_eq!(pool.choose(&mut chance), Err(overloaded), "{kind}");
+        assert_eq!(pool.choose(&mut random), Err(overloaded), "{kind}");
         pool.on_task_end(&named("one", 0));
-        assert_eq!(pool.choose(&mut chance), Ok(named("one", 0)), "{kind}");
+        assert_eq!(pool.choose(&mut random), Ok(named("one", 0)), "{kind}");
     }
 }
 
@@ -174,14 +174,14 @@ fn no_strategy_chooses_a_departed_agent() {
     for kind in StrategyKind::ALL {
         for seed in 1..=20 {
             let mut pool = pool(*kind, 20, bidder());
-            let mut chance = RandomSource::new(seed);
-            let gone = named("agent", chance.below(20));
-            choose(&mut pool, chance.below(100));
+            let mut random = RandomSource::new(seed);
+            let gone = named("agent", random.below(20));
+            choose(&mut pool, random.below(100));
 
             pool.retain(|name| *name != gone);
 
             for _ in 0..200 {
-                assert_ne!(pool.choose(&mut chance).unwrap(), gone, "{kind}, seed {seed}");
+                assert_ne!(pool.choose(&mut random).unwrap(), gone, "{kind}, seed {seed}");
             }
         }
     }
@@ -206,25 +206,25 @@ fn spread(kind: StrategyKind, seed: u64, at_once: usize, latency_us: Option<u64>
     let tasks = 1_000;
     let worker = AgentWorker { latency_us, pace_us: latency_us, ..bidder() };
     let mut pool = pool(kind, agents, worker);
-    let mut chance = RandomSource::new(seed);
+    let mut random = RandomSource::new(seed);
     let mut counts = BTreeMap::<Name, u32>::new();
-    let mut going = VecDeque::new();
+    let mut in_flight = VecDeque::new();
     for _ in 0..tasks {
-        if going.len() == at_once {
-            pool.on_task_end(&going.pop_front().unwrap());
+        if in_flight.len() == at_once {
+            pool.on_task_end(&in_flight.pop_front().unwrap());
         }
-        let name = pool.choose(&mut chance).unwrap();
+        let name = pool.choose(&mut random).unwrap();
         *counts.entry(name.clone()).or_default() += 1;
-        going.push_back(name);
+        in_flight.push_back(name);
     }
     f64::from(*counts.values().max().unwrap()) / (f64::from(tasks) / 50.0)
 }
 
 fn choose(pool: &mut Pool, times: usize) -> Vec<u32> {
-    let mut chance = RandomSource::new(5);
+    let mut random = RandomSource::new(5);
     let mut counts = BTreeMap::<Name, u32>::new();
     for _ in 0..times {
-        *counts.entry(pool.choose(&mut chance).unwrap()).or_default() += 1;
+        *counts.entry(pool.choose(&mut random).unwrap()).or_default() += 1;
     }
     counts.into_values().collect()
 }

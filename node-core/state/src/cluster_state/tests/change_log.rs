@@ -26,19 +26,19 @@ const SECOND: u64 = 1_000_000_000;
 fn lock_events_report_acquisition_and_each_kind_of_release() {
     let mut log = Log::default();
     for who in ["a", "b", "c"] {
-        log.act(acquire(who)).unwrap();
+        log.execute(acquire(who)).unwrap();
     }
-    log.act(CoordinationCommand::Release { lock: lock(), token: 1 }).unwrap();
-    log.act(CoordinationCommand::Renew { lock: lock(), token: 4 }).unwrap();
-    log.act(CoordinationCommand::Expire { lock: lock(), token: 4, renewed: 4 }).unwrap();
-    log.act(CoordinationCommand::Expire { lock: lock(), token: 4, renewed: 5 }).unwrap();
+    log.execute(CoordinationCommand::Release { lock: lock(), token: 1 }).unwrap();
+    log.execute(CoordinationCommand::Renew { lock: lock(), token: 4 }).unwrap();
+    log.execute(CoordinationCommand::Expire { lock: lock(), token: 4, renewed: 4 }).unwrap();
+    log.execute(CoordinationCommand::Expire { lock: lock(), token: 4, renewed: 5 }).unwrap();
     log.by(OTHER, CoordinationCommand::Revoke { lock: lock(), token: 7 }).unwrap();
-    log.act(CoordinationCommand::Revoke { lock: lock(), token: 7 }).unwrap_err();
+    log.execute(CoordinationCommand::Revoke { lock: lock(), token: 7 }).unwrap_err();
 
     let taken = |who, token| EventKind::LeaseGranted { lock: lock(), holder: holder(who), token };
     let left =
         |who, token, how| EventKind::LeaseEnded { lock: lock(), holder: holder(who), token, how };
-    let told = [
+    let expected = [
         taken("a", 1),
         left("a", 1, ReleaseReason::Released),
         taken("b", 4),
@@ -46,8 +46,8 @@ fn lock_events_report_acquisition_and_each_kind_of_release() {
         taken("c", 7),
         left("c", 7, ReleaseReason::Revoked),
     ];
-    assert_eq!(log.facts(), told);
-    let last = log.told().pop().unwrap();
+    assert_eq!(log.event_kinds(), expected);
+    let last = log.change_events().pop().unwrap();
     assert_eq!((last.actor, last.correlation().as_deref()), (Some(OTHER), Some("lock")));
 }
 
@@ -59,22 +59,22 @@ fn variable_events_report_bounded_old_and_new_values() {
         CoordinationCommand::Write { variable, value: value.to_owned(), expected }
     };
     let long = "ä".repeat(4_000);
-    log.act(write("fast", None)).unwrap();
-    log.act(write("slow", Some(9))).unwrap_err();
-    let act = Box::new(write(&long, Some(1)));
-    log.act(acquire("a")).unwrap();
-    log.act(CoordinationCommand::Fenced { lock: lock(), token: 3, command: act }).unwrap();
-    log.act(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
+    log.execute(write("fast", None)).unwrap();
+    log.execute(write("slow", Some(9))).unwrap_err();
+    let command = Box::new(write(&long, Some(1)));
+    log.execute(acquire("a")).unwrap();
+    log.execute(CoordinationCommand::Fenced { lock: lock(), token: 3, command }).unwrap();
+    log.execute(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
 
     let changed = |old: Option<&str>, new: Option<&str>, old_version, version| {
         let old = old.map(Excerpt::of);
         let new = new.map(Excerpt::of);
         EventKind::VariableChanged { variable: name("mode"), old, new, old_version, version }
     };
-    let facts = log.facts();
-    assert_eq!(facts[0], changed(None, Some("fast"), 0, 1));
-    assert_eq!(facts[2], changed(Some("fast"), Some(&long), 1, 4));
-    assert_eq!(facts[3], changed(Some(&long), None, 4, 5));
+    let events = log.event_kinds();
+    assert_eq!(events[0], changed(None, Some("fast"), 0, 1));
+    assert_eq!(events[2], changed(Some("fast"), Some(&long), 1, 4));
+    assert_eq!(events[3], changed(Some(&long), None, 4, 5));
     let cut = Excerpt::of(&long);
     assert!(cut.as_str().len() <= Excerpt::MAX_LEN && cut.as_str().ends_with('…'));
 }
@@ -83,32 +83,32 @@ fn variable_events_report_bounded_old_and_new_values() {
 fn counters_questions_and_barriers_report_their_start_and_end() {
     let mut log = Log::default();
     let add = || CoordinationCommand::Add { counter: name("hits"), by: 2 };
-    log.act(add()).unwrap();
-    log.act(add()).unwrap();
-    log.act(CoordinationCommand::Discard { counter: name("hits") }).unwrap();
+    log.execute(add()).unwrap();
+    log.execute(add()).unwrap();
+    log.execute(CoordinationCommand::Discard { counter: name("hits") }).unwrap();
     let decide = |value: &str| CoordinationCommand::Decide {
         question: name("who"),
         value: value.to_owned(),
     };
-    log.act(decide("me")).unwrap();
-    log.act(decide("you")).unwrap();
-    log.act(CoordinationCommand::Reopen { question: name("who") }).unwrap();
+    log.execute(decide("me")).unwrap();
+    log.execute(decide("you")).unwrap();
+    log.execute(CoordinationCommand::Reopen { question: name("who") }).unwrap();
     let arrive = |who, parties| CoordinationCommand::Arrive {
         barrier: name("gate"),
         party: holder(who),
         parties,
     };
-    log.act(arrive("a", 2)).unwrap();
-    log.act(arrive("b", 2)).unwrap();
-    log.act(arrive("a", 2)).unwrap();
-    log.act(CoordinationCommand::Depart { node: ONE, before: 9 }).unwrap();
+    log.execute(arrive("a", 2)).unwrap();
+    log.execute(arrive("b", 2)).unwrap();
+    log.execute(arrive("a", 2)).unwrap();
+    log.execute(CoordinationCommand::Depart { node: ONE, before: 9 }).unwrap();
 
     let ended = |generation, outcome| {
         let barrier = name("gate");
         EventKind::BarrierEnded { barrier, generation, parties: 2, outcome }
     };
     let lost = BarrierOutcome::Broken { by: holder("a"), cause: BarrierBreak::NodeLost };
-    let told = [
+    let expected = [
         EventKind::CounterCreated { counter: name("hits") },
         EventKind::CounterRemoved { counter: name("hits"), value: "4".to_owned() },
         EventKind::QuestionSettled { question: name("who"), answer: Excerpt::of("me") },
@@ -116,7 +116,7 @@ fn counters_questions_and_barriers_report_their_start_and_end() {
         ended(7, BarrierOutcome::Opened),
         ended(9, lost),
     ];
-    assert_eq!(log.facts(), told);
+    assert_eq!(log.event_kinds(), expected);
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn repeated_proposal_publishes_one_event() {
     let answers = [log.keyed("key", act()), log.keyed("key", act())];
 
     assert_eq!(answers[0], answers[1]);
-    assert_eq!(log.facts().len(), 1);
+    assert_eq!(log.event_kinds().len(), 1);
 }
 
 #[test]
@@ -142,19 +142,22 @@ fn flood_of_one_name_is_cut_and_counted_and_hides_no_other() {
         log.write("busy", number);
     }
     log.write("calm", 1);
-    let told = log.facts();
-    assert_eq!(told.len() as u64, most + 2);
-    assert_eq!(told[told.len() - 2], omitted(Some("busy"), None));
+    let expected = log.event_kinds();
+    assert_eq!(expected.len() as u64, most + 2);
+    assert_eq!(expected[expected.len() - 2], omitted(Some("busy"), None));
     assert!(
-        matches!(&told[told.len() - 1], EventKind::VariableChanged { variable, .. } if *variable == name("calm"))
+        matches!(&expected[expected.len() - 1], EventKind::VariableChanged { variable, .. } if *variable == name("calm"))
     );
 
     log.clock += 60 * SECOND;
     log.write("busy", 1_000);
 
-    let told = log.facts();
-    assert_eq!(told[told.len() - 2], omitted(Some("busy"), Some(40)));
-    assert!(matches!(told[told.len() - 1], EventKind::VariableChanged { .. }), "a minute later");
+    let expected = log.event_kinds();
+    assert_eq!(expected[expected.len() - 2], omitted(Some("busy"), Some(40)));
+    assert!(
+        matches!(expected[expected.len() - 1], EventKind::VariableChanged { .. }),
+        "a minute later"
+    );
 }
 
 #[test]
@@ -165,12 +168,12 @@ fn flood_of_many_names_is_cut_and_counted() {
         log.write(&format!("v{number}"), number);
     }
     log.clock += 60 * SECOND;
-    log.act(CoordinationCommand::Renew { lock: lock(), token: 1 }).unwrap_err();
+    log.execute(CoordinationCommand::Renew { lock: lock(), token: 1 }).unwrap_err();
 
-    let told = log.facts();
-    assert_eq!(told.len(), ChangeLog::MAX_CHANGES, "the oldest are forgotten");
-    assert_eq!(told[told.len() - 2..], [omitted(None, None), omitted(None, Some(7))]);
-    assert_eq!(log.told().pop().unwrap().seq, most + 2);
+    let expected = log.event_kinds();
+    assert_eq!(expected.len(), ChangeLog::MAX_CHANGES, "the oldest are forgotten");
+    assert_eq!(expected[expected.len() - 2..], [omitted(None, None), omitted(None, Some(7))]);
+    assert_eq!(log.change_events().pop().unwrap().seq, most + 2);
 }
 
 #[test]
@@ -180,7 +183,7 @@ fn changes_resume_at_the_reader_position_with_rising_stamps() {
         log.write("mode", number);
         log.at = if number == 2 { 1 } else { log.at + 3 };
     }
-    let all = log.told();
+    let all = log.change_events();
 
     let later = log.value.change_log().after(3, ONE);
 
@@ -201,7 +204,7 @@ fn changes_survive_encoding_and_each_generation_has_its_own() {
     log.value.begin_generation();
     log.write("mode", 2);
 
-    assert_eq!(log.told().iter().map(|event| event.seq).collect::<Vec<_>>(), [1]);
+    assert_eq!(log.change_events().iter().map(|event| event.seq).collect::<Vec<_>>(), [1]);
     let origins = [(1, 0), (1, 1), (2, 0)]
         .map(|(cluster, generation)| ChangeLog::origin(ClusterId([cluster; 32]), generation));
     assert!(origins[0] != origins[1] && origins[0] != origins[2]);
@@ -221,34 +224,34 @@ impl Default for Log {
 }
 
 impl Log {
-    fn act(&mut self, act: CoordinationCommand) -> ApplyResult {
-        self.by(ONE, act)
+    fn execute(&mut self, command: CoordinationCommand) -> ApplyResult {
+        self.by(ONE, command)
     }
 
-    fn by(&mut self, actor: NodeId, act: CoordinationCommand) -> ApplyResult {
-        let entry = ProposalEntry::new(actor, Wall(self.at), act);
-        self.value.apply_its_parts(ProposalEntry { clock: self.clock, ..entry })
+    fn by(&mut self, actor: NodeId, command: CoordinationCommand) -> ApplyResult {
+        let entry = ProposalEntry::new(actor, Wall(self.at), command);
+        self.value.apply_checked(ProposalEntry { clock: self.clock, ..entry })
     }
 
-    fn keyed(&mut self, key: &str, act: CoordinationCommand) -> ApplyResult {
-        let entry = ProposalEntry::new(ONE, Wall(self.at), act);
+    fn keyed(&mut self, key: &str, command: CoordinationCommand) -> ApplyResult {
+        let entry = ProposalEntry::new(ONE, Wall(self.at), command);
         let key =
             IdempotencyKey::new(key).map(|key| RequestKey::new(key, ONE, None, &entry.proposal));
-        self.value.apply_its_parts(ProposalEntry { clock: self.clock, key, ..entry })
+        self.value.apply_checked(ProposalEntry { clock: self.clock, key, ..entry })
     }
 
     fn write(&mut self, variable: &str, value: u64) {
         let variable = name(variable);
         let value = value.to_string();
-        self.act(CoordinationCommand::Write { variable, value, expected: None }).unwrap();
+        self.execute(CoordinationCommand::Write { variable, value, expected: None }).unwrap();
     }
 
-    fn told(&self) -> Vec<EventRecord> {
+    fn change_events(&self) -> Vec<EventRecord> {
         self.value.change_log().after(0, ONE)
     }
 
-    fn facts(&self) -> Vec<EventKind> {
-        self.told().into_iter().map(|event| event.fact).collect()
+    fn event_kinds(&self) -> Vec<EventKind> {
+        self.change_events().into_iter().map(|event| event.fact).collect()
     }
 }
 

@@ -254,7 +254,7 @@ impl Side for ClusterState {
     }
 
     fn apply_entry(&mut self, entry: ProposalEntry) -> ApplyResult {
-        self.apply_its_parts(entry)
+        self.apply_checked(entry)
     }
 }
 

@@ -83,8 +83,9 @@ impl Log {
         self.tasks(TaskCommand::Submit(tasks))
     }
 
-    fn tasks(&mut self, act: TaskCommand) -> Result<Vec<u64>, ApplyError> {
-        let entry = ProposalEntry { clock: self.clock, ..ProposalEntry::new(ONE, Wall(7), act) };
+    fn tasks(&mut self, command: TaskCommand) -> Result<Vec<u64>, ApplyError> {
+        let entry =
+            ProposalEntry { clock: self.clock, ..ProposalEntry::new(ONE, Wall(7), command) };
         let granted = self.value.apply(entry)?;
         let ApplyResponse::Tasks(done) = granted else { panic!("{granted:?}") };
         Ok(done.ids())

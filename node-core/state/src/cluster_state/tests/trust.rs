@@ -78,8 +78,8 @@ fn only_the_node_of_a_job_reports_its_end_besides_the_steward() {
     let job = NewTask::job(&JobSpec { command, ..JobSpec::default() }, TWO).unwrap();
     let choice = TaskAssignment { task: 1, attempt: 1, agent: node.clone(), price: None };
     let assign = balancer::TaskCommand::Assign { choices: vec![choice], most: 0 };
-    for act in [balancer::TaskCommand::Submit(vec![job]), assign] {
-        state.apply(ProposalEntry::new(TWO, Wall(7), act)).unwrap();
+    for action in [balancer::TaskCommand::Submit(vec![job]), assign] {
+        state.apply(ProposalEntry::new(TWO, Wall(7), action)).unwrap();
     }
     let end = balancer::AttemptEnd::Lost { reason: "killed".to_owned() };
     let end = balancer::Settlement { task: 1, attempt: 1, agent: node, end };
@@ -100,8 +100,8 @@ fn closed_account_rests_on_the_specification() {
     assert_eq!(Proposal::Economics(close).assertion(), Some(owned));
 }
 
-fn economics(act: impl Into<economics::EconomicsCommand>) -> Proposal {
-    Proposal::Economics(act.into())
+fn economics(command: impl Into<economics::EconomicsCommand>) -> Proposal {
+    Proposal::Economics(command.into())
 }
 
 fn credits(amount: u64) -> Credits {

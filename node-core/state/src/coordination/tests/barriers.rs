@@ -11,19 +11,19 @@ fn barrier_opens_when_all_parties_arrive_and_is_reusable() {
     let first = log.generation(arrive("a", 3));
     assert_eq!(log.generation(arrive("a", 3)), first, "who comes twice is there once");
     assert_eq!(
-        log.act(arrive("b", 3)),
+        log.execute(arrive("b", 3)),
         Ok(CoordinationResponse::Arrived { generation: first, missing: 1 })
     );
     let other = CoordinationError::Parties { barrier: name("gate"), parties: 3 };
-    assert_eq!(log.act(arrive("c", 2)), Err(other));
-    assert_eq!(log.fate(first), None);
+    assert_eq!(log.execute(arrive("c", 2)), Err(other));
+    assert_eq!(log.barrier_outcome(first), None);
 
     assert_eq!(
-        log.act(arrive("c", 3)),
+        log.execute(arrive("c", 3)),
         Ok(CoordinationResponse::Arrived { generation: first, missing: 0 })
     );
 
-    assert_eq!(log.fate(first), Some(&BarrierOutcome::Opened));
+    assert_eq!(log.barrier_outcome(first), Some(&BarrierOutcome::Opened));
     assert!(log.generation(arrive("a", 2)) > first, "another number may meet the next time");
 }
 
@@ -31,26 +31,26 @@ fn barrier_opens_when_all_parties_arrive_and_is_reusable() {
 fn barrier_breaks_for_all_and_names_the_party_that_left() {
     let mut log = Log::default();
     let generation = log.generation(arrive("a", 3));
-    log.act(arrive("b", 3)).unwrap();
+    log.execute(arrive("b", 3)).unwrap();
     let leave = |generation, who, cause| CoordinationCommand::Leave {
         barrier: name("gate"),
         generation,
         party: holder(who),
         cause,
     };
-    log.act(leave(generation, "stranger", BarrierBreak::Left)).unwrap();
-    assert_eq!(log.fate(generation), None, "who was not there cannot go");
+    log.execute(leave(generation, "stranger", BarrierBreak::Left)).unwrap();
+    assert_eq!(log.barrier_outcome(generation), None, "who was not there cannot go");
 
-    log.act(leave(generation, "b", BarrierBreak::TimedOut)).unwrap();
+    log.execute(leave(generation, "b", BarrierBreak::TimedOut)).unwrap();
 
     let broken = BarrierOutcome::Broken { by: holder("b"), cause: BarrierBreak::TimedOut };
-    assert_eq!(log.fate(generation), Some(&broken));
+    assert_eq!(log.barrier_outcome(generation), Some(&broken));
     let next = log.generation(arrive("a", 3));
-    log.act(leave(generation, "a", BarrierBreak::Left)).unwrap();
-    assert_eq!(log.fate(next), None, "the generation before is over");
-    log.act(CoordinationCommand::Depart { node: NODE, before: log.index }).unwrap();
+    log.execute(leave(generation, "a", BarrierBreak::Left)).unwrap();
+    assert_eq!(log.barrier_outcome(next), None, "the generation before is over");
+    log.execute(CoordinationCommand::Depart { node: NODE, before: log.index }).unwrap();
     let lost = BarrierOutcome::Broken { by: holder("a"), cause: BarrierBreak::NodeLost };
-    assert_eq!(log.fate(next), Some(&lost));
+    assert_eq!(log.barrier_outcome(next), Some(&lost));
 }
 
 #[test]
@@ -59,8 +59,12 @@ fn outcomes_of_recent_generations_are_remembered() {
     let generations: Vec<_> =
         (0..=Barrier::MAX_PAST_GENERATIONS).map(|_| log.generation(arrive("a", 1))).collect();
 
-    assert_eq!(log.fate(generations[0]), None);
-    assert!(generations[1..].iter().all(|ended| log.fate(*ended) == Some(&BarrierOutcome::Opened)));
+    assert_eq!(log.barrier_outcome(generations[0]), None);
+    assert!(
+        generations[1..]
+            .iter()
+            .all(|ended| log.barrier_outcome(*ended) == Some(&BarrierOutcome::Opened))
+    );
 }
 
 #[test]
@@ -73,15 +77,15 @@ fn operator_breaks_the_generation_that_was_seen_and_no_later_one() {
         by: holder("operator"),
     };
 
-    assert_eq!(log.act(stop(generation)), Ok(CoordinationResponse::Free));
+    assert_eq!(log.execute(stop(generation)), Ok(CoordinationResponse::Free));
 
     let broken =
         BarrierOutcome::Broken { by: holder("operator"), cause: BarrierBreak::Interrupted };
-    assert_eq!(log.fate(generation), Some(&broken));
+    assert_eq!(log.barrier_outcome(generation), Some(&broken));
     let over = CoordinationError::GenerationEnded { barrier: name("gate"), generation };
-    assert_eq!(log.act(stop(generation)), Err(over));
+    assert_eq!(log.execute(stop(generation)), Err(over));
     let next = log.generation(arrive("a", 3));
-    assert!(log.act(stop(generation)).is_err());
-    assert_eq!(log.fate(next), None);
-    assert!(log.act(stop(0)).is_err(), "no party waits in generation zero");
+    assert!(log.execute(stop(generation)).is_err());
+    assert_eq!(log.barrier_outcome(next), None);
+    assert!(log.execute(stop(0)).is_err(), "no party waits in generation zero");
 }

@@ -16,13 +16,13 @@ use crate::coordination::{
 fn lock_is_granted_in_fifo_order_with_growing_tokens() {
     let mut log = Log::default();
     let first = log.token(acquire("a", true));
-    let lines = ["b", "c", "d"].map(|who| log.act(acquire(who, true)));
+    let lines = ["b", "c", "d"].map(|who| log.execute(acquire(who, true)));
 
     let mut tokens = vec![first];
     for _ in 0..3 {
         let token = *tokens.last().unwrap();
         assert_eq!(
-            log.act(CoordinationCommand::Release { lock: lock(), token }),
+            log.execute(CoordinationCommand::Release { lock: lock(), token }),
             Ok(CoordinationResponse::Free)
         );
         tokens.push(log.hold().token);
@@ -35,7 +35,7 @@ fn lock_is_granted_in_fifo_order_with_growing_tokens() {
     assert_eq!(log.hold().holder, holder("d"));
     let token = *tokens.last().unwrap();
     assert_eq!(
-        log.act(CoordinationCommand::Release { lock: lock(), token }),
+        log.execute(CoordinationCommand::Release { lock: lock(), token }),
         Ok(CoordinationResponse::Free)
     );
     assert!(log.state.lock_state(&lock()).is_none());
@@ -45,13 +45,13 @@ fn lock_is_granted_in_fifo_order_with_growing_tokens() {
 fn token_of_an_expired_lease_is_refused() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
-    log.act(acquire("b", true)).unwrap();
+    log.execute(acquire("b", true)).unwrap();
     let renewed = log.hold().renewed;
-    log.act(CoordinationCommand::Expire { lock: lock(), token, renewed }).unwrap();
+    log.execute(CoordinationCommand::Expire { lock: lock(), token, renewed }).unwrap();
 
     let fenced = Err(CoordinationError::Fenced { lock: lock(), token });
-    assert_eq!(log.act(CoordinationCommand::Renew { lock: lock(), token }), fenced);
-    assert_eq!(log.act(CoordinationCommand::Release { lock: lock(), token }), fenced);
+    assert_eq!(log.execute(CoordinationCommand::Renew { lock: lock(), token }), fenced);
+    assert_eq!(log.execute(CoordinationCommand::Release { lock: lock(), token }), fenced);
     assert_eq!(log.hold().holder, holder("b"));
 }
 
@@ -59,7 +59,7 @@ fn token_of_an_expired_lease_is_refused() {
 fn revoked_holder_is_fenced_and_the_next_waiter_is_granted() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
-    log.act(acquire("b", true)).unwrap();
+    log.execute(acquire("b", true)).unwrap();
 
     assert_eq!(
         log.as_node(NodeId([2; 32]), CoordinationCommand::Revoke { lock: lock(), token }),
@@ -67,10 +67,10 @@ fn revoked_holder_is_fenced_and_the_next_waiter_is_granted() {
     );
 
     let fenced = Err(CoordinationError::Fenced { lock: lock(), token });
-    let act = Box::new(write("late", None));
-    assert_eq!(log.act(CoordinationCommand::Fenced { lock: lock(), token, command: act }), fenced);
+    let command = Box::new(write("late", None));
+    assert_eq!(log.execute(CoordinationCommand::Fenced { lock: lock(), token, command }), fenced);
     assert_eq!(
-        log.act(CoordinationCommand::Revoke { lock: lock(), token }),
+        log.execute(CoordinationCommand::Revoke { lock: lock(), token }),
         fenced,
         "b keeps what it came to hold"
     );
@@ -97,9 +97,9 @@ fn renewal_before_the_expiry_keeps_the_lease() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
     let renewed = log.hold().renewed;
-    log.act(CoordinationCommand::Renew { lock: lock(), token }).unwrap();
+    log.execute(CoordinationCommand::Renew { lock: lock(), token }).unwrap();
 
-    log.act(CoordinationCommand::Expire { lock: lock(), token, renewed }).unwrap();
+    log.execute(CoordinationCommand::Expire { lock: lock(), token, renewed }).unwrap();
 
     assert_eq!(log.hold().token, token);
 }
@@ -108,12 +108,15 @@ fn renewal_before_the_expiry_keeps_the_lease() {
 fn repeated_acquire_neither_queues_twice_nor_loses_the_token() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
-    log.act(acquire("b", true)).unwrap();
+    log.execute(acquire("b", true)).unwrap();
 
-    assert_eq!(log.act(acquire("a", false)), Ok(CoordinationResponse::Held { token }));
-    assert_eq!(log.act(acquire("b", true)), Ok(CoordinationResponse::Waits { ahead: 0, asked: 4 }));
+    assert_eq!(log.execute(acquire("a", false)), Ok(CoordinationResponse::Held { token }));
+    assert_eq!(
+        log.execute(acquire("b", true)),
+        Ok(CoordinationResponse::Waits { ahead: 0, asked: 4 })
+    );
     let refused = CoordinationError::Held { lock: lock(), holder: holder("a") };
-    assert_eq!(log.act(acquire("c", false)), Err(refused));
+    assert_eq!(log.execute(acquire("c", false)), Err(refused));
     assert_eq!(log.state.lock_state(&lock()).unwrap().queue.len(), 1);
 }
 
@@ -121,13 +124,18 @@ fn repeated_acquire_neither_queues_twice_nor_loses_the_token() {
 fn cancelled_waiter_is_skipped() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
-    log.act(acquire("b", true)).unwrap();
+    log.execute(acquire("b", true)).unwrap();
     let asked = log.index;
-    log.act(acquire("c", true)).unwrap();
+    log.execute(acquire("c", true)).unwrap();
 
-    log.act(CoordinationCommand::Withdraw { lock: lock(), holder: holder("b"), asked, gone: true })
-        .unwrap();
-    log.act(CoordinationCommand::Release { lock: lock(), token }).unwrap();
+    log.execute(CoordinationCommand::Withdraw {
+        lock: lock(),
+        holder: holder("b"),
+        asked,
+        gone: true,
+    })
+    .unwrap();
+    log.execute(CoordinationCommand::Release { lock: lock(), token }).unwrap();
 
     assert_eq!(log.hold().holder, holder("c"));
 }
@@ -136,8 +144,8 @@ fn cancelled_waiter_is_skipped() {
 fn cancelling_one_of_two_waits_keeps_the_other() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
-    log.act(acquire("b", true)).unwrap();
-    log.act(acquire("b", true)).unwrap();
+    log.execute(acquire("b", true)).unwrap();
+    log.execute(acquire("b", true)).unwrap();
     let second = log.index;
     let holder = holder("b");
 
@@ -147,8 +155,8 @@ fn cancelling_one_of_two_waits_keeps_the_other() {
         asked: second,
         gone: true,
     };
-    log.act(withdraw_request).unwrap();
-    log.act(CoordinationCommand::Release { lock: lock(), token }).unwrap();
+    log.execute(withdraw_request).unwrap();
+    log.execute(CoordinationCommand::Release { lock: lock(), token }).unwrap();
 
     assert_eq!(log.hold().holder, holder);
 }
@@ -158,19 +166,19 @@ fn cancelling_one_of_two_waits_keeps_the_other() {
 fn cancelled_wait_releases_its_unobserved_grant() {
     let waits = |log: &mut Log| {
         let token = log.token(acquire("a", true));
-        log.act(acquire("b", true)).unwrap();
+        log.execute(acquire("b", true)).unwrap();
         let asked = log.index;
-        log.act(CoordinationCommand::Release { lock: lock(), token }).unwrap();
+        log.execute(CoordinationCommand::Release { lock: lock(), token }).unwrap();
         CoordinationCommand::Withdraw { lock: lock(), holder: holder("b"), asked, gone: true }
     };
     let mut log = Log::default();
     let withdraw_request = waits(&mut log);
-    assert_eq!(log.act(withdraw_request), Ok(CoordinationResponse::Free));
+    assert_eq!(log.execute(withdraw_request), Ok(CoordinationResponse::Free));
     assert!(log.state.lock_state(&lock()).is_none());
 
     let withdraw_request = waits(&mut log);
-    log.act(CoordinationCommand::Renew { lock: lock(), token: log.hold().token }).unwrap();
-    log.act(withdraw_request).unwrap();
+    log.execute(CoordinationCommand::Renew { lock: lock(), token: log.hold().token }).unwrap();
+    log.execute(withdraw_request).unwrap();
     assert_eq!(log.hold().holder, holder("b"));
 }
 
@@ -184,13 +192,13 @@ fn only_the_holder_renews_or_releases_a_lease() {
     let release = || CoordinationCommand::Release { lock: lock(), token };
     let refused = Err(CoordinationError::NotHolder { lock: lock(), holder: holder("a") });
 
-    for act in [renew(), release()] {
-        assert_eq!(log.as_node(NodeId([2; 32]), act.clone()), refused);
-        assert_eq!(log.as_agent("a", act), refused, "an agent is not the session of its name");
+    for command in [renew(), release()] {
+        assert_eq!(log.as_node(NodeId([2; 32]), command.clone()), refused);
+        assert_eq!(log.as_agent("a", command), refused, "an agent is not the session of its name");
     }
 
-    assert_eq!(log.act(renew()), Ok(CoordinationResponse::Held { token }));
-    assert_eq!(log.act(release()), Ok(CoordinationResponse::Free));
+    assert_eq!(log.execute(renew()), Ok(CoordinationResponse::Held { token }));
+    assert_eq!(log.execute(release()), Ok(CoordinationResponse::Free));
 }
 
 #[test]
@@ -209,12 +217,12 @@ fn agent_and_session_of_one_name_are_two_holders() {
 
     let holder = LeaseHolder::agent(NODE, name("a"));
     assert_eq!(
-        log.act(acquire("a", false)),
+        log.execute(acquire("a", false)),
         Err(CoordinationError::Held { lock: lock(), holder: holder.clone() })
     );
     let release = CoordinationCommand::Release { lock: lock(), token };
     let refused = Err(CoordinationError::NotHolder { lock: lock(), holder });
-    assert_eq!(log.act(release.clone()), refused);
+    assert_eq!(log.execute(release.clone()), refused);
     assert_eq!(log.as_agent("a", release), Ok(CoordinationResponse::Free));
 }
 
@@ -225,21 +233,21 @@ fn no_member_waits_or_holds_in_the_name_of_another() {
     let withdraw_request =
         CoordinationCommand::Withdraw { lock: lock(), holder: holder("a"), asked: 1, gone: true };
 
-    for act in [acquire("a", true), withdraw_request, arrive("a", 2)] {
-        assert!(act.is_allowed_for(own) && !act.is_allowed_for(other), "{act:?}");
+    for command in [acquire("a", true), withdraw_request, arrive("a", 2)] {
+        assert!(command.is_allowed_for(own) && !command.is_allowed_for(other), "{command:?}");
     }
 }
 
 #[test]
 fn queue_and_lease_are_bounded() {
     let mut log = Log::default();
-    log.act(acquire("a", true)).unwrap();
+    log.execute(acquire("a", true)).unwrap();
     for who in 0..LockState::QUEUE_CAPACITY {
-        log.act(acquire(&format!("w{who}"), true)).unwrap();
+        log.execute(acquire(&format!("w{who}"), true)).unwrap();
     }
 
     let full = CoordinationError::QueueFull { lock: lock(), capacity: LockState::QUEUE_CAPACITY };
-    assert_eq!(log.act(acquire("late", true)), Err(full));
+    assert_eq!(log.execute(acquire("late", true)), Err(full));
     let short = CoordinationCommand::Acquire {
         lock: LockKey::lock(name("other")),
         holder: holder("a"),
@@ -247,7 +255,10 @@ fn queue_and_lease_are_bounded() {
         lease: Duration::from_millis(999),
         wait: false,
     };
-    assert!(matches!(log.act(short), Err(CoordinationError::LeaseDuration { min_ms: 1_000, .. })));
+    assert!(matches!(
+        log.execute(short),
+        Err(CoordinationError::LeaseDuration { min_ms: 1_000, .. })
+    ));
 }
 
 #[test]
@@ -256,26 +267,29 @@ fn semaphore_has_as_many_holders_as_permits() {
     let pool = || LockKey::semaphore(name("pool"));
     let [first, second] = ["a", "b"].map(|who| log.token(take(pool(), who, 2, true)));
     assert_eq!(
-        log.act(take(pool(), "c", 2, true)),
+        log.execute(take(pool(), "c", 2, true)),
         Ok(CoordinationResponse::Waits { ahead: 0, asked: 3 })
     );
     assert_eq!(
-        log.act(take(pool(), "d", 2, true)),
+        log.execute(take(pool(), "d", 2, true)),
         Ok(CoordinationResponse::Waits { ahead: 1, asked: 4 })
     );
     let other = CoordinationError::Permits { lock: pool(), permits: 2 };
-    assert_eq!(log.act(take(pool(), "e", 3, true)), Err(other));
+    assert_eq!(log.execute(take(pool(), "e", 3, true)), Err(other));
 
-    log.act(CoordinationCommand::Release { lock: pool(), token: first }).unwrap();
+    log.execute(CoordinationCommand::Release { lock: pool(), token: first }).unwrap();
 
     let seats = log.state.lock_state(&pool()).unwrap();
     let holders: Vec<_> = seats.leases.iter().map(|hold| hold.holder.clone()).collect();
     assert_eq!(holders, [holder("b"), holder("c")]);
     assert!(seats.leases[1].token > second);
     let much =
-        log.act(take(LockKey::semaphore(name("huge")), "a", LockState::MAX_PERMITS + 1, true));
+        log.execute(take(LockKey::semaphore(name("huge")), "a", LockState::MAX_PERMITS + 1, true));
     assert!(matches!(much, Err(CoordinationError::Permits { .. })));
-    assert!(matches!(log.act(take(lock(), "a", 2, true)), Err(CoordinationError::Permits { .. })));
+    assert!(matches!(
+        log.execute(take(lock(), "a", 2, true)),
+        Err(CoordinationError::Permits { .. })
+    ));
 }
 
 #[test]
@@ -283,10 +297,10 @@ fn resigned_leader_is_succeeded_under_a_later_term() {
     let mut log = Log::default();
     let election = || LockKey::election(name("lead"));
     let term = log.token(take(election(), "a", 1, true));
-    log.act(take(election(), "b", 1, true)).unwrap();
+    log.execute(take(election(), "b", 1, true)).unwrap();
     assert!(log.state.lock_state(&LockKey::lock(name("lead"))).is_none(), "names are of a kind");
 
-    log.act(CoordinationCommand::Release { lock: election(), token: term }).unwrap();
+    log.execute(CoordinationCommand::Release { lock: election(), token: term }).unwrap();
 
     let next = &log.state.lock_state(&election()).unwrap().leases[0];
     assert!(next.holder == holder("b") && next.token > term);
@@ -295,12 +309,12 @@ fn resigned_leader_is_succeeded_under_a_later_term() {
 #[test]
 fn waiters_of_a_lost_node_are_removed() {
     let mut log = Log::default();
-    log.act(acquire("a", true)).unwrap();
-    log.act(acquire("b", true)).unwrap();
+    log.execute(acquire("a", true)).unwrap();
+    log.execute(acquire("b", true)).unwrap();
     let before = log.index;
-    log.act(acquire("c", true)).unwrap();
+    log.execute(acquire("c", true)).unwrap();
 
-    log.act(CoordinationCommand::Depart { node: NODE, before }).unwrap();
+    log.execute(CoordinationCommand::Depart { node: NODE, before }).unwrap();
 
     let line = &log.state.lock_state(&lock()).unwrap().queue;
     assert_eq!(line.iter().map(|waiter| &waiter.holder).collect::<Vec<_>>(), [&holder("c")]);
@@ -311,13 +325,20 @@ fn waiters_of_a_lost_node_are_removed() {
 fn fenced_command_applies_only_during_the_lease() {
     let mut log = Log::default();
     let token = log.token(acquire("a", true));
-    let fenced = |act| CoordinationCommand::Fenced { lock: lock(), token, command: Box::new(act) };
-    assert!(matches!(log.act(fenced(write("mine", None))), Ok(CoordinationResponse::Wrote { .. })));
-    assert_eq!(log.act(fenced(fenced(write("mine", None)))), Err(CoordinationError::NestedFence));
+    let fenced =
+        |command| CoordinationCommand::Fenced { lock: lock(), token, command: Box::new(command) };
+    assert!(matches!(
+        log.execute(fenced(write("mine", None))),
+        Ok(CoordinationResponse::Wrote { .. })
+    ));
+    assert_eq!(
+        log.execute(fenced(fenced(write("mine", None)))),
+        Err(CoordinationError::NestedFence)
+    );
     let renewed = log.hold().renewed;
-    log.act(CoordinationCommand::Expire { lock: lock(), token, renewed }).unwrap();
+    log.execute(CoordinationCommand::Expire { lock: lock(), token, renewed }).unwrap();
 
-    let late = log.act(fenced(write("still mine", None)));
+    let late = log.execute(fenced(write("still mine", None)));
 
     assert_eq!(late, Err(CoordinationError::Fenced { lock: lock(), token }));
     assert_eq!(log.state.variable(&name("mode")).unwrap().last.value, "mine");

@@ -13,23 +13,23 @@ fn variable_keeps_its_rule_and_its_writers() {
     let mut log = Log::default();
     let unfit = Err(CoordinationError::InvalidValue { variable: name("mode") });
     let rule = || ValueRule::Integer { min: 1, max: 9 };
-    assert_eq!(log.act(register("10", rule(), &[])), unfit);
+    assert_eq!(log.execute(register("10", rule(), &[])), unfit);
     assert_eq!(
-        log.act(register("5", ValueRule::Integer { min: 2, max: 1 }, &[])),
+        log.execute(register("5", ValueRule::Integer { min: 2, max: 1 }, &[])),
         Err(CoordinationError::InvalidTerms)
     );
-    log.act(register("5", rule(), &[NODE])).unwrap();
+    log.execute(register("5", rule(), &[NODE])).unwrap();
 
     assert!(matches!(
-        log.act(register("6", rule(), &[])),
+        log.execute(register("6", rule(), &[])),
         Err(CoordinationError::VersionConflict { .. })
     ));
-    assert_eq!(log.act(write("ten", None)), unfit);
+    assert_eq!(log.execute(write("ten", None)), unfit);
     let stranger = Err(CoordinationError::NotWriter { variable: name("mode") });
     assert_eq!(log.as_node(other, write("6", None)), stranger);
     let erase = CoordinationCommand::Erase { variable: name("mode"), expected: None };
     assert_eq!(log.as_node(other, erase), stranger);
-    assert!(matches!(log.act(write("9", None)), Ok(CoordinationResponse::Wrote { .. })));
+    assert!(matches!(log.execute(write("9", None)), Ok(CoordinationResponse::Wrote { .. })));
 }
 
 #[test]
@@ -57,11 +57,11 @@ fn watcher_gets_every_write_or_a_gap() {
 
     assert_eq!(since(&log, made), (Variable::HISTORY, true));
     assert_eq!(since(&log, *versions.last().unwrap()), (0, true));
-    log.act(write("late", None)).unwrap();
+    log.execute(write("late", None)).unwrap();
     assert_eq!(since(&log, made), (Variable::HISTORY + 1, true));
-    log.act(write("later", None)).unwrap();
+    log.execute(write("later", None)).unwrap();
     assert_eq!(since(&log, made), (Variable::HISTORY + 1, false), "the first after it is gone");
-    log.act(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
+    log.execute(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
     let second = log.version(write("second", None));
     assert_eq!(since(&log, versions[0]), (1, false), "it was away meanwhile");
     assert_eq!(since(&log, second), (0, true));
@@ -74,14 +74,21 @@ fn question_is_settled_by_the_first_proposal() {
         question: name("leader"),
         value: value.to_owned(),
     };
-    let Ok(CoordinationResponse::Decided { version, first: true }) = log.act(decide("a")) else {
+    let Ok(CoordinationResponse::Decided { version, first: true }) = log.execute(decide("a"))
+    else {
         panic!()
     };
 
-    assert_eq!(log.act(decide("b")), Ok(CoordinationResponse::Decided { version, first: false }));
+    assert_eq!(
+        log.execute(decide("b")),
+        Ok(CoordinationResponse::Decided { version, first: false })
+    );
     assert_eq!(log.state.decision(&name("leader")).unwrap().value, "a");
-    log.act(CoordinationCommand::Reopen { question: name("leader") }).unwrap();
-    assert!(matches!(log.act(decide("b")), Ok(CoordinationResponse::Decided { first: true, .. })));
+    log.execute(CoordinationCommand::Reopen { question: name("leader") }).unwrap();
+    assert!(matches!(
+        log.execute(decide("b")),
+        Ok(CoordinationResponse::Decided { first: true, .. })
+    ));
 }
 
 #[test]
@@ -95,36 +102,36 @@ fn values_of_all_variables_share_one_bound() {
     };
     let most = Coordination::MAX_BYTES / Variable::MAX_LEN;
     for number in 0..most {
-        log.act(set(number)).unwrap();
+        log.execute(set(number)).unwrap();
     }
 
     let full = CoordinationError::OutOfSpace { capacity: Coordination::MAX_BYTES };
-    assert_eq!(log.act(set(most)), Err(full));
-    log.act(CoordinationCommand::Erase { variable: name("v0"), expected: None }).unwrap();
-    assert!(matches!(log.act(set(most)), Ok(CoordinationResponse::Wrote { .. })));
+    assert_eq!(log.execute(set(most)), Err(full));
+    log.execute(CoordinationCommand::Erase { variable: name("v0"), expected: None }).unwrap();
+    assert!(matches!(log.execute(set(most)), Ok(CoordinationResponse::Wrote { .. })));
 }
 
 #[test]
 fn removed_counter_restarts_at_zero() {
     let mut log = Log::default();
-    log.act(CoordinationCommand::Add { counter: name("hits"), by: 5 }).unwrap();
+    log.execute(CoordinationCommand::Add { counter: name("hits"), by: 5 }).unwrap();
 
     assert_eq!(
-        log.act(CoordinationCommand::Discard { counter: name("hits") }),
+        log.execute(CoordinationCommand::Discard { counter: name("hits") }),
         Ok(CoordinationResponse::Erased)
     );
 
     assert_eq!(log.state.counters().count(), 0);
-    let again = log.act(CoordinationCommand::Add { counter: name("hits"), by: 1 });
+    let again = log.execute(CoordinationCommand::Add { counter: name("hits"), by: 1 });
     assert_eq!(again, Ok(CoordinationResponse::Counted { value: 1 }));
 }
 
 #[test]
 fn counter_stops_at_its_bounds() {
     let mut log = Log::default();
-    log.act(CoordinationCommand::Add { counter: name("hits"), by: i64::MAX }).unwrap();
+    log.execute(CoordinationCommand::Add { counter: name("hits"), by: i64::MAX }).unwrap();
 
-    let over = log.act(CoordinationCommand::Add { counter: name("hits"), by: 1 });
+    let over = log.execute(CoordinationCommand::Add { counter: name("hits"), by: 1 });
 
     assert_eq!(over, Err(CoordinationError::Overflow { counter: name("hits") }));
     assert_eq!(log.state.counter(&name("hits")).value, i64::MAX);
@@ -135,18 +142,18 @@ fn variable_is_written_only_at_the_version_expected() {
     let mut log = Log::default();
     let made = log.version(write("one", Some(0)));
     assert!(matches!(
-        log.act(write("two", Some(0))),
+        log.execute(write("two", Some(0))),
         Err(CoordinationError::VersionConflict { version, .. }) if version == made
     ));
     let next = log.version(write("two", Some(made)));
     let old = CoordinationCommand::Erase { variable: name("mode"), expected: Some(made) };
 
     assert!(matches!(
-        log.act(old),
+        log.execute(old),
         Err(CoordinationError::VersionConflict { version, .. }) if version == next
     ));
     let gone = CoordinationCommand::Erase { variable: name("mode"), expected: Some(next) };
-    assert_eq!(log.act(gone), Ok(CoordinationResponse::Erased));
+    assert_eq!(log.execute(gone), Ok(CoordinationResponse::Erased));
     assert!(log.version(write("three", Some(0))) > next, "a version never comes again");
 }
 
@@ -154,24 +161,24 @@ fn variable_is_written_only_at_the_version_expected() {
 fn variable_keeps_its_history() {
     let mut log = Log::default();
     for number in 0..=Variable::HISTORY + 1 {
-        log.act(write(&number.to_string(), None)).unwrap();
+        log.execute(write(&number.to_string(), None)).unwrap();
     }
 
     let variable = log.state.variable(&name("mode")).unwrap();
     let before: Vec<_> = variable.before.iter().map(|written| written.value.clone()).collect();
     let expected: Vec<_> = (1..=Variable::HISTORY).map(|number| number.to_string()).collect();
     assert_eq!((before, variable.last.value.as_str()), (expected, "11"));
-    let long = log.act(write(&"x".repeat(Variable::MAX_LEN + 1), None));
+    let long = log.execute(write(&"x".repeat(Variable::MAX_LEN + 1), None));
     assert!(matches!(long, Err(CoordinationError::TooLarge { .. })));
 }
 
 #[test]
 fn state_round_trips() {
     let mut log = Log::default();
-    log.act(acquire("a", true)).unwrap();
-    log.act(acquire("b", true)).unwrap();
-    log.act(CoordinationCommand::Add { counter: name("hits"), by: -1 }).unwrap();
-    log.act(write("one", None)).unwrap();
+    log.execute(acquire("a", true)).unwrap();
+    log.execute(acquire("b", true)).unwrap();
+    log.execute(CoordinationCommand::Add { counter: name("hits"), by: -1 }).unwrap();
+    log.execute(write("one", None)).unwrap();
 
     let bytes = wire::to_bytes(&log.state).unwrap();
     assert_eq!(wire::from_bytes::<Coordination>(&bytes).unwrap(), log.state);

@@ -218,7 +218,7 @@ impl Ledger {
         }
         debug_assert!(!self.holds.contains_key(&self.held), "a hold number is used twice");
         debug_assert!(
-            self.schedule.len() <= self.holds.len() + 1,
+            self.schedule.len() <= self.holds.len().saturating_add(1),
             "$2: an ended hold is scheduled"
         );
         self.holds.insert(self.held, hold);

@@ -57,8 +57,8 @@ fn auction_is_settled_once_after_its_time() {
     assert_eq!(early, Err(AuctionError::TooEarly { auction: it, retry_ms: 10_000 }));
     assert_eq!(again, Err(AuctionError::WrongPhase { auction: it, phase: AuctionPhase::Sold }));
     assert_eq!(log.owner(ADA), 1_005);
-    let closed = |fact: &&EventKind| matches!(fact, EventKind::AuctionClosed { .. });
-    assert_eq!(log.facts.iter().filter(closed).count(), 1);
+    let closed = |kind: &&EventKind| matches!(kind, EventKind::AuctionClosed { .. });
+    assert_eq!(log.events.iter().filter(closed).count(), 1);
 }
 
 #[test]

@@ -97,9 +97,9 @@ fn statement_explains_the_balance_line_by_line() {
     let whole = log.value.ledger().statement(&Account::Owner(ADA), 100, 0);
     let newest = log.value.ledger().statement(&Account::Owner(ADA), 2, 0);
 
-    let told: Vec<_> = whole.lines.iter().map(|it| (it.reason, it.change, it.balance)).collect();
+    let lines: Vec<_> = whole.lines.iter().map(|it| (it.reason, it.change, it.balance)).collect();
     assert_eq!(
-        told,
+        lines,
         [
             (PostingReason::Issued, 1_000, 1_000),
             (PostingReason::Held(hold), -100, 900),
@@ -120,8 +120,8 @@ fn costs_name_the_payer_of_a_hold_and_omit_released_credits() {
 
     let costs = |since| {
         let costs = log.value.ledger().costs(Wall(since)).into_iter();
-        let told = costs.map(|it| (it.account, it.purpose, it.paid.get(), it.received.get()));
-        told.collect::<Vec<_>>()
+        let lines = costs.map(|it| (it.account, it.purpose, it.paid.get(), it.received.get()));
+        lines.collect::<Vec<_>>()
     };
 
     let ada = Account::Owner(ADA);
@@ -137,9 +137,9 @@ fn old_postings_are_carried_forward_and_the_ledger_balances() {
     let mut from = ADA;
     let mut to = BEN;
     for _ in 0..Ledger::POSTINGS + 11 {
-        let wished = log.wished(from);
-        let act = transfer(Account::Owner(to), 7);
-        log.value.apply(&wished, act.into(), &mut log.facts).unwrap();
+        let origin = log.apply_command(from);
+        let command = transfer(Account::Owner(to), 7);
+        log.value.apply(&origin, command.into(), &mut log.events).unwrap();
         (from, to) = (to, from);
     }
     let ledger = log.value.ledger();
@@ -179,8 +179,8 @@ impl Log {
     fn hold(&mut self, amount: u64) -> u64 {
         let from = Party::Owner;
         let to = Account::Owner(BEN);
-        let act = LedgerCommand::Hold { from, to, amount: credits(amount), span: MINUTE };
-        let LedgerResponse::Held { hold, .. } = self.books(ADA, act).unwrap() else {
+        let command = LedgerCommand::Hold { from, to, amount: credits(amount), span: MINUTE };
+        let LedgerResponse::Held { hold, .. } = self.books(ADA, command).unwrap() else {
             panic!("it holds")
         };
         hold

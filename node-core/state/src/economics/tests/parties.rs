@@ -92,8 +92,8 @@ fn agent_that_is_removed_leaves_everything_to_its_owner() {
     let bought = log.open("english", &[]);
     log.offer_as(CAL, agent("one", 5), bought, AuctionOffer::Bid(credits(50))).unwrap();
     let terms = terms("english", &[]);
-    let act = auction::AuctionCommand::Create { seller: agent("one", 5), terms };
-    let Ok(auction::AuctionResponse::Opened { auction: sold }) = log.auction(CAL, act) else {
+    let command = auction::AuctionCommand::Create { seller: agent("one", 5), terms };
+    let Ok(auction::AuctionResponse::Opened { auction: sold }) = log.auction(CAL, command) else {
         panic!("it sells");
     };
     log.bid(ADA, sold, 30).unwrap();

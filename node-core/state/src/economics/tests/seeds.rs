@@ -27,18 +27,18 @@ fn credits_are_conserved_and_every_hold_ends_for_every_seed() {
     let mut sold = 0;
     let mut refused = 0;
     for seed in 0..SEEDS {
-        let mut play = Play::new(seed);
+        let mut run = RandomRun::new(seed);
 
         for _ in 0..ACTS {
-            play.step();
+            run.step();
         }
-        play.finish();
+        run.finish();
 
-        let ledger = play.log.value.ledger();
+        let ledger = run.log.value.ledger();
         assert_eq!(ledger.holds().count(), 0, "seed {seed}: every hold ends");
         assert_eq!(ledger.balance(&Account::Escrow), 0, "seed {seed}");
         assert_eq!(ledger.audit().faults, [], "seed {seed}");
-        (sold, refused) = (sold + play.sold, refused + play.refused);
+        (sold, refused) = (sold + run.sold, refused + run.refused);
     }
     assert!(sold > SEEDS && refused > SEEDS, "something happens: {sold} sold, {refused} refused");
 }
@@ -47,9 +47,9 @@ fn credits_are_conserved_and_every_hold_ends_for_every_seed() {
 #[test]
 fn outcome_of_sealed_bids_is_independent_of_the_reveal_order() {
     for seed in 0..SEEDS {
-        let mut dice = ChaCha8Rng::seed_from_u64(seed);
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let kind = if seed % 2 == 0 { "vickrey" } else { "first_price" };
-        let amounts: Vec<u64> = (0..6).map(|_| 1 + u64::from(dice.next_u32()) % 20).collect();
+        let amounts: Vec<u64> = (0..6).map(|_| 1 + u64::from(rng.next_u32()) % 20).collect();
         let mut outcomes = Vec::new();
         for turn in 0..3 {
             let mut order: Vec<usize> = (0..amounts.len()).collect();
@@ -104,9 +104,9 @@ fn party(place: usize) -> Party {
 }
 
 /// Nodes that send random commands.
-struct Play {
+struct RandomRun {
     log: Log,
-    dice: ChaCha8Rng,
+    rng: ChaCha8Rng,
     /// Committed bids that await their reveal, by auction and bidder.
     sealed: BTreeMap<(u64, NodeId), (Credits, [u8; 32])>,
     sold: u64,
@@ -114,14 +114,14 @@ struct Play {
     seed: u64,
 }
 
-impl Play {
+impl RandomRun {
     fn new(seed: u64) -> Self {
-        let dice = ChaCha8Rng::seed_from_u64(seed);
-        Self { log: Log::funded(), dice, sealed: BTreeMap::new(), sold: 0, refused: 0, seed }
+        let rng = ChaCha8Rng::seed_from_u64(seed);
+        Self { log: Log::funded(), rng, sealed: BTreeMap::new(), sold: 0, refused: 0, seed }
     }
 
     fn below(&mut self, end: u64) -> u64 {
-        self.dice.next_u64() % end
+        self.rng.next_u64() % end
     }
 
     fn amount(&mut self) -> Credits {
@@ -201,12 +201,12 @@ impl Play {
         };
         let hold = holds.get(place).copied().unwrap_or(999_999);
         let by_party = Party::Owner;
-        let act = match self.below(3) {
+        let command = match self.below(3) {
             0 => books::LedgerCommand::Expire { hold },
             1 => books::LedgerCommand::Release { hold, by: by_party },
             _ => books::LedgerCommand::Capture { hold, by: by_party, amount: Some(amount) },
         };
-        self.log.apply(by, act).is_ok()
+        self.log.apply(by, command).is_ok()
     }
 
     fn proceed(&mut self) -> bool {

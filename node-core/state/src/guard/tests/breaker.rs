@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_types::{ids::NodeId, time::Instant};
 
-use super::{Dice, at};
+use super::{SimRng, at};
 use crate::guard::{
     Breaker, BreakerChange, BreakerRule, BreakerState, CallPass, CallResult, OpenPeriod,
     RemoteBreakerChange,
@@ -130,14 +130,22 @@ fn queued_calls_do_not_pass_an_open_breaker() {
 #[test]
 fn remotely_opened_breaker_waits_for_the_remote_probe() {
     let mut breaker = Breaker::new(ME);
-    let told = |turn| RemoteBreakerChange { from: OTHER, turn };
+    let remote_change = |turn| RemoteBreakerChange { from: OTHER, turn };
 
-    breaker.apply_remote_change(at(0), &RULE, told(BreakerChange::Opened { lasts_ms: 5_000 }));
+    breaker.apply_remote_change(
+        at(0),
+        &RULE,
+        remote_change(BreakerChange::Opened { lasts_ms: 5_000 }),
+    );
     let opened = OpenPeriod { by: OTHER, since: at(0), until: at(7_500) };
     assert_eq!(breaker.admit(at(7_499), &RULE), Err(opened));
-    breaker.apply_remote_change(at(7_000), &RULE, told(BreakerChange::Probing { lasts_ms: 5_000 }));
+    breaker.apply_remote_change(
+        at(7_000),
+        &RULE,
+        remote_change(BreakerChange::Probing { lasts_ms: 5_000 }),
+    );
     assert!(breaker.admit(at(14_499), &RULE).is_err(), "it tries");
-    breaker.apply_remote_change(at(8_000), &RULE, told(BreakerChange::Closed));
+    breaker.apply_remote_change(at(8_000), &RULE, remote_change(BreakerChange::Closed));
 
     assert!(matches!(breaker.admit(at(8_000), &RULE), Ok((CallPass::Plain, None))));
 }
@@ -180,28 +188,30 @@ fn disabled_breaker_admits_every_call() {
 #[test]
 fn open_breaker_admits_no_call_early_for_every_seed() {
     for seed in 1..=200 {
-        let mut dice = Dice(seed);
+        let mut rng = SimRng(seed);
         let mut breaker = Breaker::new(ME);
         let mut now = 0;
-        let mut going = Vec::new();
+        let mut in_flight = Vec::new();
         for _ in 0..500 {
-            now += dice.below(1_500);
-            match dice.below(5) {
+            now += rng.below(1_500);
+            match rng.below(5) {
                 0 | 1 => match (breaker.phase(at(now)), breaker.admit(at(now), &RULE)) {
                     (BreakerState::Open(opened), admitted) => {
                         assert_eq!(admitted, Err(opened), "seed {seed}");
                     }
                     (BreakerState::Closed, admitted) => {
                         assert_eq!(admitted, Ok((CallPass::Plain, None)), "seed {seed}");
-                        going.push(CallPass::Plain);
+                        in_flight.push(CallPass::Plain);
                     }
-                    (BreakerState::HalfOpen(_), admitted) => going.extend(admitted.map(|it| it.0)),
+                    (BreakerState::HalfOpen(_), admitted) => {
+                        in_flight.extend(admitted.map(|it| it.0));
+                    }
                 },
-                2 | 3 if !going.is_empty() => {
-                    let ended = usize::try_from(dice.below(going.len() as u64)).unwrap();
+                2 | 3 if !in_flight.is_empty() => {
+                    let ended = usize::try_from(rng.below(in_flight.len() as u64)).unwrap();
                     let results = [CallResult::Succeeded, CallResult::Failed, CallResult::Nothing];
-                    let result = results[usize::try_from(dice.below(3)).unwrap()];
-                    let pass = going.swap_remove(ended);
+                    let result = results[usize::try_from(rng.below(3)).unwrap()];
+                    let pass = in_flight.swap_remove(ended);
                     let turn = breaker.record_result(at(now), &RULE, (pass, result));
                     if let Some(BreakerChange::Opened { .. }) = turn {
                         assert_eq!(result, CallResult::Failed, "seed {seed}");
@@ -210,7 +220,7 @@ fn open_breaker_admits_no_call_early_for_every_seed() {
                 }
                 _ => {
                     let turn = [BreakerChange::Closed, BreakerChange::Opened { lasts_ms: 2_000 }];
-                    let turn = turn[usize::try_from(dice.below(2)).unwrap()];
+                    let turn = turn[usize::try_from(rng.below(2)).unwrap()];
                     breaker.apply_remote_change(
                         at(now),
                         &RULE,
@@ -218,7 +228,7 @@ fn open_breaker_admits_no_call_early_for_every_seed() {
                     );
                 }
             }
-            let newest = going.iter().filter_map(|pass| match pass {
+            let newest = in_flight.iter().filter_map(|pass| match pass {
                 CallPass::Probe { trial } => Some(*trial),
                 CallPass::Plain => None,
             });

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Dice;
+use super::SimRng;
 use crate::guard::{Bulkhead, BulkheadEntry, BulkheadFull, BulkheadRule};
 
 const RULE: BulkheadRule = BulkheadRule { concurrency: 2, queue: 2, wait: Duration::from_secs(1) };
@@ -62,13 +62,13 @@ fn wider_bulkhead_admits_queued_calls_first() {
 #[test]
 fn bulkhead_never_exceeds_its_limit_for_every_seed() {
     for seed in 1..=200 {
-        let mut dice = Dice(seed);
+        let mut rng = SimRng(seed);
         let mut bulkhead = Bulkhead::default();
         let mut running = 0_u32;
         let mut line = Vec::new();
         let mut number = 0_u32;
         for _ in 0..400 {
-            match dice.below(3) {
+            match rng.below(3) {
                 0 => {
                     number += 1;
                     match bulkhead.enter(&RULE, || number) {
@@ -86,7 +86,7 @@ fn bulkhead_never_exceeds_its_limit_for_every_seed() {
                     }
                 }
                 _ if !line.is_empty() => {
-                    let place = usize::try_from(dice.below(line.len() as u64)).unwrap();
+                    let place = usize::try_from(rng.below(line.len() as u64)).unwrap();
                     assert!(bulkhead.cancel(line.remove(place).0), "seed {seed}");
                 }
                 _ => {}

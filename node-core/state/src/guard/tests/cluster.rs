@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use covey_types::time::Instant;
 
-use super::{Dice, quota};
+use super::{SimRng, quota};
 use crate::guard::{
     Limiter, NoMajorityPolicy, Quota, QuotaRequest, Quotas, RateRule, RateScope, RateSharing,
     TokenDecision, TokenGrant,
@@ -70,7 +70,7 @@ fn assert_bound(passed: &[u64], count: u64, burst: u64, seed: u64) {
 
 /// Nodes with separate limiters, and a log with latency.
 struct Cluster {
-    dice: Dice,
+    rng: SimRng,
     rule: RateRule,
     nodes: Vec<Limiter>,
     log: Quotas,
@@ -88,9 +88,9 @@ struct Cluster {
 
 impl Cluster {
     fn new(seed: u64, without: NoMajorityPolicy) -> Self {
-        let mut dice = Dice(seed);
-        let count = u32::try_from(5 + dice.below(2_000)).unwrap();
-        let burst = u32::try_from(1 + dice.below(u64::from(count))).unwrap();
+        let mut rng = SimRng(seed);
+        let count = u32::try_from(5 + rng.below(2_000)).unwrap();
+        let burst = u32::try_from(1 + rng.below(u64::from(count))).unwrap();
         let rule = RateRule {
             operation: "variable.set".into(),
             quota: quota(count, burst.max(count / 10)),
@@ -98,7 +98,7 @@ impl Cluster {
             share: RateSharing::Together,
         };
         Self {
-            dice,
+            rng,
             rule,
             nodes: vec![Limiter::default(); usize::try_from(NODES).unwrap()],
             log: Quotas::default(),
@@ -117,15 +117,15 @@ impl Cluster {
 
     fn run(&mut self) {
         for now in (0..SPAN).step_by(usize::try_from(STEP).unwrap()) {
-            if self.dice.below(6_000) == 0 {
+            if self.rng.below(6_000) == 0 {
                 // A new leader continues the clock from its last applied entry.
                 self.led = (self.log.clock(), now);
             }
-            self.take_in(now);
-            self.tell(now);
+            self.apply_entries(now);
+            self.deliver(now);
             for node in 0..self.nodes.len() {
                 // One node calls almost constantly, the others less. The last is down at first.
-                let asks = self.dice.below(1 + node as u64) == 0;
+                let asks = self.rng.below(1 + node as u64) == 0;
                 let down = node == 4 && now < SPAN / 2;
                 if asks && !down {
                     self.ask(now, node);
@@ -148,26 +148,26 @@ impl Cluster {
             }
             TokenDecision::Draw(draw) => {
                 // Sometimes the request takes longer than a grant is valid.
-                let slow = if self.dice.below(50) == 0 { 1_500_000 } else { 4_000 };
-                let at = now + 500 + self.dice.below(slow);
+                let slow = if self.rng.below(50) == 0 { 1_500_000 } else { 4_000 };
+                let at = now + 500 + self.rng.below(slow);
                 self.asked.push((at, node, now, draw.want));
             }
         }
     }
 
-    fn take_in(&mut self, now: u64) {
+    fn apply_entries(&mut self, now: u64) {
         for (_, node, since, want) in self.asked.extract_if(.., |asked| asked.0 <= now) {
             let (from, began) = self.led;
             let clock = from + (now - began) * 1_000;
             let key = "variable.set".to_owned();
             let quota = self.rule.quota;
             let drawn = self.log.grant(&QuotaRequest { key, quota, want, clock }).unwrap();
-            let at = now + 200 + self.dice.below(4_000);
+            let at = now + 200 + self.rng.below(4_000);
             self.answered.push((at, node, since, Some(drawn)));
         }
     }
 
-    fn tell(&mut self, now: u64) {
+    fn deliver(&mut self, now: u64) {
         for (_, node, since, drawn) in self.answered.extract_if(.., |answer| answer.0 <= now) {
             self.nodes[node].on_grant(Instant(now), Instant(since), &self.rule, None, drawn);
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_types::ids::Name;
 
-use super::{Dice, at, quota};
+use super::{SimRng, at, quota};
 use crate::guard::{
     Bucket, Limiter, NoMajorityPolicy, Quota, RateLimited, RateRule, RateRules, RateScope,
     RateSharing, Shortage, TokenDecision, TokenGrant,
@@ -133,14 +133,14 @@ fn idle_callers_are_evicted_above_the_limit() {
 #[test]
 fn no_interval_exceeds_burst_plus_rate_for_every_seed() {
     for seed in 1..=100 {
-        let mut dice = Dice(seed);
-        let count = u32::try_from(1 + dice.below(2_000)).unwrap();
-        let quota = quota(count, u32::try_from(1 + dice.below(50)).unwrap());
+        let mut rng = SimRng(seed);
+        let count = u32::try_from(1 + rng.below(2_000)).unwrap();
+        let quota = quota(count, u32::try_from(1 + rng.below(50)).unwrap());
         let mut bucket = Bucket::default();
         let mut now = 0;
         let mut passed = Vec::new();
         for _ in 0..2_000 {
-            now += dice.below(3_000_000);
+            now += rng.below(3_000_000);
             if bucket.take(now, &quota, 1) == 1 {
                 passed.push(now);
             }

@@ -55,7 +55,7 @@ fn reset_refills_the_rate_of_the_cluster_in_the_log_and_on_the_node() {
     assert_eq!((standing.left, standing.full_in), (0, Duration::from_secs(1)));
 
     assert_eq!(log.reset(reset(None)), Ok(1));
-    log.resets_after(0).for_each(|wish| limiter.reset(wish));
+    log.resets_after(0).for_each(|request| limiter.reset(request));
 
     assert!(matches!(limiter.take(at(500), &rule, None, 1), TokenDecision::Draw(_)));
     assert_eq!(draw(&mut log).count, 1);

@@ -16,13 +16,13 @@ const SEEDS: u64 = 1_000;
 #[test]
 fn shares_are_whole_and_max_min_fair_for_every_seed() {
     for seed in 0..SEEDS {
-        let mut dice = ChaCha8Rng::seed_from_u64(seed);
-        let mut throw = |end: u64| dice.next_u64() % end;
-        let count = usize::try_from(1 + throw(8)).unwrap();
-        let there = 1 + throw(60);
-        let wanted: Vec<u64> = (0..count).map(|_| throw(30)).collect();
-        let equal = throw(2) == 0;
-        let weights: Vec<u64> = (0..count).map(|_| if equal { 1 } else { 1 + throw(9) }).collect();
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let mut draw = |end: u64| rng.next_u64() % end;
+        let count = usize::try_from(1 + draw(8)).unwrap();
+        let there = 1 + draw(60);
+        let wanted: Vec<u64> = (0..count).map(|_| draw(30)).collect();
+        let equal = draw(2) == 0;
+        let weights: Vec<u64> = (0..count).map(|_| if equal { 1 } else { 1 + draw(9) }).collect();
 
         let given = shares(there, &wanted, &weights);
 
@@ -62,7 +62,7 @@ fn negative_and_unknown_demands_are_refused() {
     let session = log.start(plan("allocation", 2, &[("resources", "cpu=4")]));
 
     for demands in [json!({ "cpu": -1 }), json!({ "disk": 1 }), json!({ "cpu": 1.5 })] {
-        let refused = log.say(super::OTHER, session, "a", &json!({ "demands": demands }));
+        let refused = log.respond(super::OTHER, session, "a", &json!({ "demands": demands }));
         assert!(
             matches!(refused, Err(super::SessionError::Malformed { .. })),
             "{demands}: {refused:?}"
@@ -77,9 +77,9 @@ fn shares(there: u64, wanted: &[u64], weights: &[u64]) -> Vec<u64> {
     let by_name = pairs.collect::<Vec<_>>().join(",");
     let options = [("resources", resources.as_str()), ("weights", by_name.as_str())];
     let session = log.start(plan("allocation", wanted.len(), &options));
-    let word = |wanted: &u64| json!({ "demands": { "r": wanted } });
-    let words: Vec<_> = NAMES.into_iter().zip(wanted.iter().map(word)).collect();
-    log.hear(session, &words).unwrap();
+    let response = |wanted: &u64| json!({ "demands": { "r": wanted } });
+    let responses: Vec<_> = NAMES.into_iter().zip(wanted.iter().map(response)).collect();
+    log.submit_responses(session, &responses).unwrap();
     let (_, result) = log.result(session);
     let of = |agent: &&str| result["shares"][agent]["r"].as_u64().unwrap();
     NAMES.iter().take(wanted.len()).map(of).collect()

@@ -8,8 +8,8 @@ use super::{Log, plan};
 fn cheapest_bid_wins_and_ties_go_to_the_first_listed() {
     let mut log = Log::default();
     let deal = log.start(plan("contract_net", 3, &[]));
-    log.hear(deal, &[("c", bid(7)), ("b", bid(7)), ("a", bid(9))]).unwrap();
-    log.hear(deal, &[("b", json!({ "accept": true }))]).unwrap();
+    log.submit_responses(deal, &[("c", bid(7)), ("b", bid(7)), ("a", bid(9))]).unwrap();
+    log.submit_responses(deal, &[("b", json!({ "accept": true }))]).unwrap();
 
     let (settled, result) = log.result(deal);
     assert!(settled && result["winner"] == "b" && result["price"] == 7, "{result}");
@@ -19,11 +19,11 @@ fn cheapest_bid_wins_and_ties_go_to_the_first_listed() {
 fn next_best_is_asked_after_a_refusal_and_after_silence() {
     let mut log = Log::default();
     let deal = log.start(plan("contract_net", 3, &[("award", "highest_price")]));
-    log.hear(deal, &[("a", bid(9)), ("b", bid(7)), ("c", bid(5))]).unwrap();
-    log.hear(deal, &[("a", json!({ "accept": false, "reason": "busy" }))]).unwrap();
+    log.submit_responses(deal, &[("a", bid(9)), ("b", bid(7)), ("c", bid(5))]).unwrap();
+    log.submit_responses(deal, &[("a", json!({ "accept": false, "reason": "busy" }))]).unwrap();
     log.clock = log.session(deal).round_deadline;
     log.time(deal).unwrap();
-    log.hear(deal, &[("c", json!({ "accept": true }))]).unwrap();
+    log.submit_responses(deal, &[("c", json!({ "accept": true }))]).unwrap();
 
     let (settled, result) = log.result(deal);
     assert!(settled && result["winner"] == "c", "{result}");
@@ -35,14 +35,15 @@ fn failed_negotiation_reports_its_reason() {
     let decline = || json!({ "decline": "no time" });
     let mut log = Log::default();
     let nobody = log.start(plan("contract_net", 2, &[]));
-    log.hear(nobody, &[("a", decline()), ("b", decline())]).unwrap();
-    let dear = log.start(plan("contract_net", 2, &[("limit", "5")]));
-    log.hear(dear, &[("a", bid(6)), ("b", decline())]).unwrap();
+    log.submit_responses(nobody, &[("a", decline()), ("b", decline())]).unwrap();
+    let expensive = log.start(plan("contract_net", 2, &[("limit", "5")]));
+    log.submit_responses(expensive, &[("a", bid(6)), ("b", decline())]).unwrap();
     let refused = log.start(plan("contract_net", 1, &[]));
-    log.hear(refused, &[("a", bid(6))]).unwrap();
-    log.hear(refused, &[("a", json!({ "accept": false }))]).unwrap();
+    log.submit_responses(refused, &[("a", bid(6))]).unwrap();
+    log.submit_responses(refused, &[("a", json!({ "accept": false }))]).unwrap();
 
-    let reasons = [nobody, dear, refused].map(|session| log.result(session).1["reason"].clone());
+    let reasons =
+        [nobody, expensive, refused].map(|session| log.result(session).1["reason"].clone());
     assert_eq!(reasons, ["no_bids", "none_within_limit", "all_refused"]);
 }
 

@@ -24,9 +24,9 @@ fn lost_participant_is_skipped_or_replaced_or_ends_the_session() {
     for session in [on, replaced, aborted] {
         log.fail(session, "a", ParticipantFailure::Gone).unwrap();
     }
-    let words = ["b", "c"].map(|agent| (agent, ballot("approve")));
-    log.hear(on, &words).unwrap();
-    log.hear(replaced, &[("x", ballot("approve")), ("b", ballot("approve"))]).unwrap();
+    let responses = ["b", "c"].map(|agent| (agent, ballot("approve")));
+    log.submit_responses(on, &responses).unwrap();
+    log.submit_responses(replaced, &[("x", ballot("approve")), ("b", ballot("approve"))]).unwrap();
 
     assert!(log.result(on).0 && log.result(replaced).0);
     let end = SessionEnd::Aborted { agent: name("a"), failure: ParticipantFailure::Gone };
@@ -60,7 +60,7 @@ fn replacement_has_as_long_to_answer_as_the_one_that_failed() {
 fn too_few_answers_are_no_result() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 4, &[]));
-    log.hear(vote, &[("a", ballot("approve"))]).unwrap();
+    log.submit_responses(vote, &[("a", ballot("approve"))]).unwrap();
     log.clock = log.session(vote).round_deadline;
 
     log.time(vote).unwrap();
@@ -72,7 +72,7 @@ fn too_few_answers_are_no_result() {
 fn message_budget_is_a_hard_stop_with_its_own_outcome() {
     let mut log = Log::default();
     let vote = log.start(SessionPlan { messages: Some(4), ..plan("vote", 3, &[("early", "no")]) });
-    log.hear(vote, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
+    log.submit_responses(vote, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
     let none = log.start(SessionPlan { messages: Some(2), ..plan("vote", 3, &[]) });
 
     assert_eq!(log.session(vote).end, Some(SessionEnd::OverBudget { messages: 4 }));
@@ -83,7 +83,7 @@ fn message_budget_is_a_hard_stop_with_its_own_outcome() {
 fn session_expires_instead_of_asking_past_its_deadline() {
     let mut log = Log::default();
     let deal = log.start(SessionPlan { timeout_ms: 10_000, ..plan("contract_net", 2, &[]) });
-    log.hear(deal, &[("a", json!({ "price": 1 }))]).unwrap();
+    log.submit_responses(deal, &[("a", json!({ "price": 1 }))]).unwrap();
     log.clock = log.session(deal).deadline;
 
     log.time(deal).unwrap();
@@ -103,9 +103,9 @@ fn start_and_end_are_published_once() {
     let [
         EventKind::SessionStarted { session, .. },
         EventKind::SessionEnded { outcome, summary, .. },
-    ] = log.facts.as_slice()
+    ] = log.events.as_slice()
     else {
-        panic!("two facts: {:?}", log.facts);
+        panic!("two facts: {:?}", log.events);
     };
     assert_eq!((*session, *outcome), (vote, SessionOutcome::Cancelled));
     assert_eq!(summary.as_str(), "enough");
@@ -115,10 +115,10 @@ fn start_and_end_are_published_once() {
 fn latest_finished_sessions_are_retained() {
     let mut log = Log::default();
     let first = log.start(plan("vote", 1, &[]));
-    log.hear(first, &[("a", ballot("approve"))]).unwrap();
+    log.submit_responses(first, &[("a", ballot("approve"))]).unwrap();
     for _ in 0..Sessions::MAX_ENDED {
         let vote = log.start(plan("vote", 1, &[]));
-        log.hear(vote, &[("a", ballot("approve"))]).unwrap();
+        log.submit_responses(vote, &[("a", ballot("approve"))]).unwrap();
     }
 
     assert_eq!(log.value.get(first), None);
@@ -135,7 +135,7 @@ fn sessions_round_trip() {
         log.start(plan(described.name, 3, options));
     }
     let over = log.start(plan("vote", 1, &[]));
-    log.hear(over, &[("a", ballot("approve"))]).unwrap();
+    log.submit_responses(over, &[("a", ballot("approve"))]).unwrap();
 
     let bytes = wire::to_bytes(&log.value).unwrap();
     assert_eq!(wire::from_bytes::<Sessions>(&bytes).unwrap(), log.value);

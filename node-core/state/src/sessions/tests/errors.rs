@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::{
     AgentInstance, Epoch, Log, OTHER, STEWARD, Session, SessionCommand, SessionError, SessionPlan,
-    SessionResponse, ballot, heard, name, plan,
+    SessionResponse, ballot, name, plan, response_of,
 };
 use crate::sessions::{
     FailurePolicy, InvalidOption, ParticipantFailure, SessionFeedback, SessionPriority,
@@ -14,10 +14,10 @@ use crate::sessions::{
 fn second_ballot_is_refused_and_the_first_counts() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 3, &[("early", "no")]));
-    log.say(OTHER, vote, "a", &ballot("approve")).unwrap();
+    log.respond(OTHER, vote, "a", &ballot("approve")).unwrap();
 
-    let again = log.say(OTHER, vote, "a", &ballot("reject"));
-    let relayed = log.hear(vote, &[("a", ballot("reject"))]);
+    let again = log.respond(OTHER, vote, "a", &ballot("reject"));
+    let relayed = log.submit_responses(vote, &[("a", ballot("reject"))]);
 
     assert_eq!(again, Err(SessionError::AlreadyAnswered { agent: name("a") }));
     assert_eq!(relayed, Ok(SessionResponse::Heard { taken: 0 }));
@@ -29,7 +29,7 @@ fn non_participant_is_refused() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 3, &[]));
 
-    let refused = log.say(OTHER, vote, "z", &ballot("approve"));
+    let refused = log.respond(OTHER, vote, "z", &ballot("approve"));
 
     assert_eq!(refused, Err(SessionError::NotParticipant { agent: name("z"), session: vote }));
 }
@@ -41,10 +41,10 @@ fn ballot_for_an_agent_of_another_node_is_refused() {
     plan.participants[0].1 = Some(AgentInstance { node: OTHER, epoch: Epoch(1) });
     let vote = log.start(plan);
 
-    let refused = log.say(STEWARD, vote, "a", &ballot("approve"));
+    let refused = log.respond(STEWARD, vote, "a", &ballot("approve"));
 
     assert_eq!(refused, Err(SessionError::WrongNode { agent: name("a"), node: OTHER }));
-    log.say(OTHER, vote, "a", &ballot("approve")).unwrap();
+    log.respond(OTHER, vote, "a", &ballot("approve")).unwrap();
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn ballot_of_an_older_instance_is_refused() {
     plan.participants[0].1 = Some(AgentInstance { node: STEWARD, epoch: Epoch(2) });
     let vote = log.start(plan);
 
-    let refused = log.say(OTHER, vote, "a", &ballot("approve"));
+    let refused = log.respond(OTHER, vote, "a", &ballot("approve"));
 
     assert_eq!(refused, Err(SessionError::StaleInstance { agent: name("a") }));
 }
@@ -63,13 +63,13 @@ fn ballot_of_an_older_instance_is_refused() {
 fn late_ballot_is_refused_before_and_after_the_steward_closes_the_round() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 3, &[("early", "no")]));
-    log.hear(vote, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
+    log.submit_responses(vote, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
     assert_eq!(log.time(vote), Err(SessionError::TooEarly));
 
     log.clock = log.session(vote).round_deadline;
-    let late = log.say(OTHER, vote, "c", &ballot("approve"));
+    let late = log.respond(OTHER, vote, "c", &ballot("approve"));
     log.time(vote).unwrap();
-    let over = log.say(OTHER, vote, "c", &ballot("approve"));
+    let over = log.respond(OTHER, vote, "c", &ballot("approve"));
 
     assert_eq!(late, Err(SessionError::TooLate { agent: name("c") }));
     assert_eq!(over, Err(SessionError::Ended { session: vote }));
@@ -80,11 +80,13 @@ fn late_ballot_is_refused_before_and_after_the_steward_closes_the_round() {
 fn response_for_another_round_or_from_an_unasked_agent_is_refused() {
     let mut log = Log::default();
     let deal = log.start(plan("contract_net", 2, &[]));
-    log.hear(deal, &[("a", json!({ "price": 1 })), ("b", json!({ "price": 2 }))]).unwrap();
+    log.submit_responses(deal, &[("a", json!({ "price": 1 })), ("b", json!({ "price": 2 }))])
+        .unwrap();
 
-    let heard = vec![heard("a", &json!({ "price": 3 }))];
-    let old = log.apply(STEWARD, SessionCommand::Hear { session: deal, round: 1, heard });
-    let idle = log.say(OTHER, deal, "b", &json!({ "accept": true }));
+    let responses = vec![response_of("a", &json!({ "price": 3 }))];
+    let old =
+        log.apply(STEWARD, SessionCommand::Hear { session: deal, round: 1, heard: responses });
+    let idle = log.respond(OTHER, deal, "b", &json!({ "accept": true }));
 
     assert_eq!(old, Err(SessionError::WrongRound { round: 1, current: 2 }));
     assert_eq!(idle, Err(SessionError::NotAsked { agent: name("b") }));
@@ -96,7 +98,7 @@ fn unknown_session_and_protocol_and_options_are_refused() {
     let start = |plan| SessionCommand::Start(Box::new(plan));
 
     assert_eq!(
-        log.say(OTHER, 99, "a", &ballot("x")),
+        log.respond(OTHER, 99, "a", &ballot("x")),
         Err(SessionError::UnknownSession { session: 99 })
     );
     let unknown = log.apply(OTHER, start(plan("pbft", 3, &[])));
@@ -154,10 +156,10 @@ fn invalid_response_is_refused_or_counts_as_a_failure() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 2, &[]));
 
-    let refused = log.say(OTHER, vote, "a", &ballot("maybe"));
-    log.hear(vote, &[("b", ballot("maybe"))]).unwrap();
-    let given_up = log.say(OTHER, vote, "b", &ballot("approve"));
-    let long = log.say(OTHER, vote, "a", &json!({ "option": "x".repeat(2_000) }));
+    let refused = log.respond(OTHER, vote, "a", &ballot("maybe"));
+    log.submit_responses(vote, &[("b", ballot("maybe"))]).unwrap();
+    let given_up = log.respond(OTHER, vote, "b", &ballot("approve"));
+    let long = log.respond(OTHER, vote, "a", &json!({ "option": "x".repeat(2_000) }));
 
     let choices = || vec!["approve".to_owned(), "reject".to_owned()];
     let problem = InvalidOption::InvalidChoice { choices: choices() };
@@ -176,7 +178,7 @@ fn only_participants_of_a_finished_session_are_assessed_and_once() {
         SessionCommand::Assess { session: vote, agent: name(agent), feedback }
     };
     let early = log.apply(OTHER, assess("a", 50));
-    log.hear(vote, &[("a", ballot("approve"))]).unwrap();
+    log.submit_responses(vote, &[("a", ballot("approve"))]).unwrap();
 
     assert_eq!(early, Err(SessionError::StillRunning { session: vote }));
     let stranger = SessionError::NotParticipant { agent: name("z"), session: vote };
@@ -192,7 +194,7 @@ fn failure_of_a_participant_that_is_not_awaited_changes_nothing() {
     let mut log = Log::default();
     let abort = SessionPlan { on_failure: FailurePolicy::Abort, ..plan("vote", 3, &[]) };
     let vote = log.start(abort);
-    log.hear(vote, &[("a", ballot("approve"))]).unwrap();
+    log.submit_responses(vote, &[("a", ballot("approve"))]).unwrap();
 
     assert_eq!(
         log.fail(vote, "a", ParticipantFailure::Gone),

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::{
     Log, NAMES, ParticipantAnswer, ParticipantFailure, ParticipantResponse, STEWARD,
-    SessionCommand, heard, name, plan,
+    SessionCommand, name, plan, response_of,
 };
 use crate::sessions::{FailurePolicy, JournalEvent, SessionPlan};
 
@@ -21,11 +21,11 @@ const SEEDS: u64 = 1_000;
 fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
     let mut settled = 0;
     for seed in 0..SEEDS {
-        let mut dice = ChaCha8Rng::seed_from_u64(seed);
-        let mut throw = |end: usize| usize::try_from(dice.next_u64() % end as u64).unwrap();
-        let (protocol, options) = PLAYED[throw(PLAYED.len())];
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let mut draw = |end: usize| usize::try_from(rng.next_u64() % end as u64).unwrap();
+        let (protocol, options) = PLAYED[draw(PLAYED.len())];
         let on_failure =
-            [FailurePolicy::Continue, FailurePolicy::Replace, FailurePolicy::Abort][throw(3)];
+            [FailurePolicy::Continue, FailurePolicy::Replace, FailurePolicy::Abort][draw(3)];
         let spares =
             if on_failure == FailurePolicy::Replace { vec![name("h")] } else { Vec::new() };
         let mut log = Log::default();
@@ -35,18 +35,18 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
             if log.session(session).end.is_some() {
                 break;
             }
-            let agent = NAMES[throw(8)];
-            let said = match throw(12) {
+            let agent = NAMES[draw(8)];
+            let answer = match draw(12) {
                 0 => ParticipantAnswer::Nothing(ParticipantFailure::Gone),
-                choice => heard(agent, &word(&log, session, choice)).answer,
+                choice => response_of(agent, &response_for(&log, session, choice)).answer,
             };
-            let round = log.session(session).round.saturating_sub(u32::from(throw(6) == 0));
-            let heard = vec![ParticipantResponse { agent: name(agent), answer: said }];
-            let hear = SessionCommand::Hear { session, round, heard };
+            let round = log.session(session).round.saturating_sub(u32::from(draw(6) == 0));
+            let responses = vec![ParticipantResponse { agent: name(agent), answer }];
+            let hear = SessionCommand::Hear { session, round, heard: responses };
             // Two stewards submit the same responses.
             drop(log.apply(STEWARD, hear.clone()));
             drop(log.apply(STEWARD, hear));
-            if throw(15) == 0 {
+            if draw(15) == 0 {
                 log.clock = log.session(session).round_deadline;
                 drop(log.time(session));
             }
@@ -54,7 +54,7 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
 
         let ended = log.session(session).clone();
         assert!(ended.end.is_some(), "seed {seed}: it ends");
-        let mut said: Vec<_> = ended
+        let mut answer: Vec<_> = ended
             .journal
             .iter()
             .filter_map(|note| {
@@ -62,13 +62,13 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
                 Some((note.round, agent.clone()))
             })
             .collect();
-        let all = said.len();
-        said.sort();
-        said.dedup();
-        assert_eq!(said.len(), all, "seed {seed}: {:?}", ended.journal);
+        let all = answer.len();
+        answer.sort();
+        answer.dedup();
+        assert_eq!(answer.len(), all, "seed {seed}: {:?}", ended.journal);
         log.apply(STEWARD, SessionCommand::Cancel { session, reason: String::new() }).unwrap_err();
         assert_eq!(log.session(session), &ended, "seed {seed}: the end stays");
-        assert_eq!(log.facts.len(), 2, "seed {seed}");
+        assert_eq!(log.events.len(), 2, "seed {seed}");
         settled +=
             u64::from(matches!(ended.end, Some(super::SessionEnd::Finished { settled: true, .. })));
     }
@@ -86,19 +86,19 @@ fn outcome_is_independent_of_the_response_order_for_every_seed() {
         ("panel", &[]),
     ];
     for seed in 0..SEEDS {
-        let mut dice = ChaCha8Rng::seed_from_u64(seed);
-        let mut throw = |end: usize| usize::try_from(dice.next_u64() % end as u64).unwrap();
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let mut draw = |end: usize| usize::try_from(rng.next_u64() % end as u64).unwrap();
         for (protocol, options) in plans {
             let mut ends = Vec::new();
-            let choices: Vec<usize> = (0..5).map(|_| 1 + throw(11)).collect();
-            for turn in [0, throw(5), throw(5)] {
+            let choices: Vec<usize> = (0..5).map(|_| 1 + draw(11)).collect();
+            for turn in [0, draw(5), draw(5)] {
                 let mut log = Log::default();
                 let session = log.start(plan(protocol, 5, options));
                 let mut order: Vec<usize> = (0..5).collect();
                 order.rotate_left(turn);
                 for place in order {
-                    let said = word(&log, session, choices[place]);
-                    log.hear(session, &[(NAMES[place], said)]).unwrap();
+                    let answer = response_for(&log, session, choices[place]);
+                    log.submit_responses(session, &[(NAMES[place], answer)]).unwrap();
                 }
                 ends.push((
                     log.session(session).end.clone(),
@@ -123,7 +123,7 @@ const PLAYED: [(&str, &[(&str, &str)]); 8] = [
 ];
 
 /// Returns a response to the current request of the session.
-fn word(log: &Log, session: u64, choice: usize) -> Value {
+fn response_for(log: &Log, session: u64, choice: usize) -> Value {
     let (method, params) = log.session(session).question();
     match method {
         "session.vote" if choice == 11 => json!({ "abstain": true }),

@@ -11,14 +11,14 @@ use crate::sessions::FailurePolicy;
 fn proposer_revises_until_all_reviewers_accept() {
     let mut log = Log::default();
     let review = log.start(plan("review", 3, &[]));
-    log.hear(review, &[("a", json!({ "proposal": "draft", "tokens": 7 }))]).unwrap();
-    log.hear(review, &[("b", accepts()), ("c", objects("too long"))]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "draft", "tokens": 7 }))]).unwrap();
+    log.submit_responses(review, &[("b", accepts()), ("c", objects("too long"))]).unwrap();
 
     let (method, question) = log.session(review).question();
     assert_eq!((method, &question["phase"]), ("session.propose", &json!("revising")));
     assert_eq!(question["body"]["critiques"], json!({ "c": "too long" }));
-    log.hear(review, &[("a", json!({ "proposal": "final", "tokens": 5 }))]).unwrap();
-    log.hear(review, &[("b", accepts()), ("c", accepts())]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "final", "tokens": 5 }))]).unwrap();
+    log.submit_responses(review, &[("b", accepts()), ("c", accepts())]).unwrap();
 
     let result = json!({ "text": "final", "author": "a", "dissent": {}, "tokens": 12 });
     assert_eq!(log.result(review), (true, result));
@@ -29,11 +29,11 @@ fn proposer_revises_until_all_reviewers_accept() {
 fn review_without_agreement_keeps_its_dissent() {
     let mut log = Log::default();
     let review = log.start(plan("review", 3, &[("rounds", "2")]));
-    log.hear(review, &[("a", json!({ "proposal": "one" }))]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "one" }))]).unwrap();
     log.fail(review, "c", ParticipantFailure::Gone).unwrap();
-    log.hear(review, &[("b", objects("one"))]).unwrap();
-    log.hear(review, &[("a", json!({ "proposal": "two" }))]).unwrap();
-    log.hear(review, &[("b", objects("two"))]).unwrap();
+    log.submit_responses(review, &[("b", objects("one"))]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "two" }))]).unwrap();
+    log.submit_responses(review, &[("b", objects("two"))]).unwrap();
 
     let dissent = json!({ "b": "two" });
     let result = json!({ "text": "two", "author": "a", "dissent": dissent, "tokens": null });
@@ -46,9 +46,9 @@ fn best_peer_rated_answer_wins_and_dissenting_judges_are_named() {
     let mut log = Log::default();
     let panel = log.start(plan("panel", 3, &[]));
     let answers = ["a", "b", "c"].map(|agent| (agent, json!({ "answer": agent })));
-    log.hear(panel, &answers).unwrap();
+    log.submit_responses(panel, &answers).unwrap();
     let scores = |scores: Value| json!({ "scores": scores, "reason": "shorter" });
-    log.hear(
+    log.submit_responses(
         panel,
         &[
             // The score of the own answer does not count.
@@ -70,7 +70,7 @@ fn separate_judges_see_all_answers_without_their_authors() {
     let panel = log.start(plan("panel", 4, &[("judges", "d")]));
     let answers = ["x", "y"].map(|text| json!({ "answer": text }));
     let [x, y] = answers;
-    log.hear(panel, &[("b", y), ("a", x)]).unwrap();
+    log.submit_responses(panel, &[("b", y), ("a", x)]).unwrap();
     log.fail(panel, "c", ParticipantFailure::Silent).unwrap();
 
     let (method, question) = log.session(panel).question();
@@ -78,7 +78,7 @@ fn separate_judges_see_all_answers_without_their_authors() {
         (method, &question["body"]["answers"]),
         ("session.judge", &json!({ "1": "x", "2": "y" }))
     );
-    log.hear(panel, &[("d", json!({ "scores": { "1": 10, "2": 90 } }))]).unwrap();
+    log.submit_responses(panel, &[("d", json!({ "scores": { "1": 10, "2": 90 } }))]).unwrap();
 
     assert_eq!(log.result(panel).1["author"], "b");
     let alone =
@@ -92,10 +92,14 @@ fn no_round_starts_once_the_tokens_are_used_up() {
     let mut log = Log::default();
     let review = log.start(plan("review", 2, &[("tokens", "100")]));
     assert_eq!(log.session(review).question().1["body"]["max_tokens"], 100);
-    log.hear(review, &[("a", json!({ "proposal": "draft", "tokens": 90 }))]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "draft", "tokens": 90 }))]).unwrap();
     assert_eq!(log.session(review).question().1["body"]["max_tokens"], 10);
 
-    log.hear(review, &[("b", json!({ "accept": false, "critique": "no", "tokens": 10 }))]).unwrap();
+    log.submit_responses(
+        review,
+        &[("b", json!({ "accept": false, "critique": "no", "tokens": 10 }))],
+    )
+    .unwrap();
 
     let (settled, result) = log.result(review);
     assert_eq!(
@@ -112,11 +116,15 @@ fn budget_share_of_a_lost_participant_stays_reserved() {
     let review = log.start(plan("review", 3, &options));
     let max_tokens = |log: &Log| log.session(review).question().1["body"]["max_tokens"].clone();
     assert_eq!(max_tokens(&log), 10_000);
-    log.hear(review, &[("a", json!({ "proposal": "draft", "tokens": 5_000 }))]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "draft", "tokens": 5_000 }))])
+        .unwrap();
     assert_eq!(max_tokens(&log), 1_000);
     log.fail(review, "c", ParticipantFailure::Gone).unwrap();
-    log.hear(review, &[("b", json!({ "accept": false, "critique": "no", "tokens": 100 }))])
-        .unwrap();
+    log.submit_responses(
+        review,
+        &[("b", json!({ "accept": false, "critique": "no", "tokens": 100 }))],
+    )
+    .unwrap();
 
     // 10 credits without 5 of `a`, 0.2 of `b`, and the 3 that were reserved for `c`.
     assert_eq!(max_tokens(&log), 1_800);

@@ -8,11 +8,12 @@ use super::{Log, ballot, plan};
 fn majority_is_counted_on_all_participants() {
     let mut log = Log::default();
     let won = log.start(plan("vote", 5, &[]));
-    log.hear(won, &[("a", ballot("approve")), ("b", ballot("reject"))]).unwrap();
-    log.hear(won, &[("c", ballot("approve")), ("d", ballot("approve"))]).unwrap();
+    log.submit_responses(won, &[("a", ballot("approve")), ("b", ballot("reject"))]).unwrap();
+    log.submit_responses(won, &[("c", ballot("approve")), ("d", ballot("approve"))]).unwrap();
     let open = log.start(plan("vote", 5, &[]));
-    log.hear(open, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
-    log.hear(open, &[("c", ballot("reject")), ("d", json!({ "abstain": true }))]).unwrap();
+    log.submit_responses(open, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
+    log.submit_responses(open, &[("c", ballot("reject")), ("d", json!({ "abstain": true }))])
+        .unwrap();
     log.clock = log.session(open).round_deadline;
     log.time(open).unwrap();
 
@@ -25,9 +26,9 @@ fn majority_is_counted_on_all_participants() {
 fn super_majority_takes_two_thirds() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 6, &[("rule", "super_majority"), ("early", "no")]));
-    let words = ["a", "b", "c", "d"].map(|agent| (agent, ballot("approve")));
-    log.hear(vote, &words).unwrap();
-    log.hear(vote, &[("e", ballot("reject")), ("f", ballot("reject"))]).unwrap();
+    let responses = ["a", "b", "c", "d"].map(|agent| (agent, ballot("approve")));
+    log.submit_responses(vote, &responses).unwrap();
+    log.submit_responses(vote, &[("e", ballot("reject")), ("f", ballot("reject"))]).unwrap();
 
     let (settled, result) = log.result(vote);
     assert!(settled && result["needed"] == 4, "{result}");
@@ -37,9 +38,9 @@ fn super_majority_takes_two_thirds() {
 fn dissent_or_absence_blocks_a_unanimous_vote_and_is_reported() {
     let mut log = Log::default();
     let dissent = log.start(plan("vote", 3, &[("rule", "unanimous")]));
-    log.hear(dissent, &[("a", ballot("approve")), ("b", ballot("reject"))]).unwrap();
+    log.submit_responses(dissent, &[("a", ballot("approve")), ("b", ballot("reject"))]).unwrap();
     let absent = log.start(plan("vote", 3, &[("rule", "unanimous")]));
-    log.hear(absent, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
+    log.submit_responses(absent, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
     log.clock = log.session(absent).round_deadline;
     log.time(absent).unwrap();
 
@@ -55,8 +56,8 @@ fn tie_has_no_winner_or_goes_to_the_first_option() {
         let mut log = Log::default();
         let options = [("options", "red, blue"), ("rule", "plurality"), ("ties", ties)];
         let vote = log.start(plan("vote", 4, &options));
-        log.hear(vote, &[("a", ballot("blue")), ("b", ballot("red"))]).unwrap();
-        log.hear(vote, &[("c", ballot("blue")), ("d", ballot("red"))]).unwrap();
+        log.submit_responses(vote, &[("a", ballot("blue")), ("b", ballot("red"))]).unwrap();
+        log.submit_responses(vote, &[("c", ballot("blue")), ("d", ballot("red"))]).unwrap();
 
         assert_eq!(log.result(vote).1["winner"], winner, "{ties}");
     }
@@ -65,29 +66,29 @@ fn tie_has_no_winner_or_goes_to_the_first_option() {
 /// K4, by trying all possible remaining ballots.
 #[test]
 fn vote_ends_early_only_when_the_winner_is_certain() {
-    let words = [ballot("x"), ballot("y"), json!({ "abstain": true })];
+    let responses = [ballot("x"), ballot("y"), json!({ "abstain": true })];
     let mut early = 0;
     let rules = ["majority", "super_majority", "unanimous", "plurality"];
     for (rule, ties) in rules.iter().flat_map(|rule| [(rule, "first"), (rule, "none")]) {
-        for said in 0..3_usize.pow(5) {
+        for answer in 0..3_usize.pow(5) {
             let options = [("options", "x, y"), ("rule", rule), ("ties", ties)];
             let patient = [&options[..], &[("early", "no")]].concat();
             let mut log = Log::default();
             let mut other = Log::default();
             let vote = log.start(plan("vote", 5, &options));
             let full = other.start(plan("vote", 5, &patient));
-            let word = |place: u32| words[said / 3_usize.pow(place) % 3].clone();
+            let response = |place: u32| responses[answer / 3_usize.pow(place) % 3].clone();
             for (place, agent) in (0..).zip(super::agents(5)) {
-                other.hear(full, &[(agent, word(place))]).unwrap();
+                other.submit_responses(full, &[(agent, response(place))]).unwrap();
                 if log.session(vote).end.is_none() {
-                    log.hear(vote, &[(agent, word(place))]).unwrap();
+                    log.submit_responses(vote, &[(agent, response(place))]).unwrap();
                     early += u32::from(place < 4 && log.session(vote).end.is_some());
                 }
             }
 
             let [ended, all] =
                 [log.result(vote), other.result(full)].map(|(_, it)| it["winner"].clone());
-            assert_eq!(ended, all, "{rule} {ties} {said}");
+            assert_eq!(ended, all, "{rule} {ties} {answer}");
         }
     }
     assert!(early > 500, "it does end early: {early}");

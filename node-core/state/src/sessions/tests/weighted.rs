@@ -12,8 +12,8 @@ fn weights_follow_earlier_sessions_and_none_exceeds_half() {
     assess(&mut log, "b", 0);
 
     let vote = log.start(plan("weighted", 3, &[("weights", "performance")]));
-    let words = ["a", "b", "c"].map(|agent| (agent, word("approve", 100)));
-    log.hear(vote, &words).unwrap();
+    let responses = ["a", "b", "c"].map(|agent| (agent, response_for("approve", 100)));
+    log.submit_responses(vote, &responses).unwrap();
 
     // 2 · 1^0.7 is capped at the sum of the others: the minimum 0.1, and 1.2 · 0.5.
     let (settled, result) = log.result(vote);
@@ -26,7 +26,7 @@ fn expertise_is_made_of_accuracy_consistency_domain_and_performance() {
     let mut log = Log::default();
     let first = log.start(plan("vote", 2, &[("early", "no")]));
     let approve = |agent| (agent, super::ballot("approve"));
-    log.hear(first, &[approve("a"), approve("b")]).unwrap();
+    log.submit_responses(first, &[approve("a"), approve("b")]).unwrap();
 
     let vote = log.start(plan("weighted", 3, &[]));
 
@@ -44,8 +44,8 @@ fn expertise_is_made_of_accuracy_consistency_domain_and_performance() {
 fn weights_are_fixed_at_the_start_of_a_session() {
     let mut log = Log::default();
     let first = log.start(plan("vote", 2, &[]));
-    let words = ["a", "b"].map(|agent| (agent, super::ballot("approve")));
-    log.hear(first, &words).unwrap();
+    let responses = ["a", "b"].map(|agent| (agent, super::ballot("approve")));
+    log.submit_responses(first, &responses).unwrap();
     let options = [("weights", "performance"), ("early", "no")];
     let vote = log.start(plan("weighted", 2, &options));
     let before = log.session(vote).view(0).participants;
@@ -64,8 +64,13 @@ fn weights_are_fixed_at_the_start_of_a_session() {
 fn support_is_weight_times_confidence_times_vote_over_total_weight() {
     let mut log = Log::default();
     let vote = log.start(plan("weighted", 4, &[("weights", "equal"), ("early", "no")]));
-    log.hear(vote, &[("a", word("approve", 80)), ("b", word("neutral", 100))]).unwrap();
-    log.hear(vote, &[("c", word("reject", 100)), ("d", json!({ "vote": 90 }))]).unwrap();
+    log.submit_responses(
+        vote,
+        &[("a", response_for("approve", 80)), ("b", response_for("neutral", 100))],
+    )
+    .unwrap();
+    log.submit_responses(vote, &[("c", response_for("reject", 100)), ("d", json!({ "vote": 90 }))])
+        .unwrap();
 
     let (settled, result) = log.result(vote);
     assert!(!settled, "{result}");
@@ -79,26 +84,26 @@ fn support_is_weight_times_confidence_times_vote_over_total_weight() {
 /// K4, by trying all possible remaining ballots in coarse steps.
 #[test]
 fn weighted_vote_ends_early_only_when_the_verdict_is_certain() {
-    let words = [("approve", 100), ("approve", 50), ("neutral", 100), ("reject", 100)];
+    let responses = [("approve", 100), ("approve", 50), ("neutral", 100), ("reject", 100)];
     let mut early = 0;
-    for said in 0..4_usize.pow(5) {
+    for answer in 0..4_usize.pow(5) {
         let mut log = Log::default();
         let mut other = Log::default();
         let vote = log.start(plan("weighted", 5, &[]));
         let full = other.start(plan("weighted", 5, &[("early", "no")]));
         for (place, agent) in (0..).zip(super::agents(5)) {
-            let (vote_word, confidence) = words[said / 4_usize.pow(place) % 4];
-            let said = [(agent, word(vote_word, confidence))];
-            other.hear(full, &said).unwrap();
+            let (vote_word, confidence) = responses[answer / 4_usize.pow(place) % 4];
+            let answer = [(agent, response_for(vote_word, confidence))];
+            other.submit_responses(full, &answer).unwrap();
             if log.session(vote).end.is_none() {
-                log.hear(vote, &said).unwrap();
+                log.submit_responses(vote, &answer).unwrap();
                 early += u32::from(place < 4 && log.session(vote).end.is_some());
             }
         }
 
         let ended = log.result(vote);
         let all = other.result(full);
-        assert_eq!((ended.0, &ended.1["decision"]), (all.0, &all.1["decision"]), "{said}");
+        assert_eq!((ended.0, &ended.1["decision"]), (all.0, &all.1["decision"]), "{answer}");
     }
     assert!(early > 20, "it does end early: {early}");
 }
@@ -114,6 +119,6 @@ fn assess(log: &mut Log, agent: &str, percent: u8) {
     .unwrap();
 }
 
-fn word(vote: &str, confidence: u64) -> Value {
+fn response_for(vote: &str, confidence: u64) -> Value {
     json!({ "vote": vote, "confidence": confidence })
 }

@@ -197,7 +197,7 @@ fn settings_and_commands_round_trip() {
 
     let bytes = wire::to_bytes(&log.settings).unwrap();
     assert_eq!(wire::from_bytes::<Settings>(&bytes).unwrap(), log.settings);
-    let act = SettingsCommand::RollBack { to: 7, expected: Some(9) };
-    let bytes = wire::to_bytes(&act).unwrap();
-    assert_eq!(wire::from_bytes::<SettingsCommand>(&bytes).unwrap(), act);
+    let command = SettingsCommand::RollBack { to: 7, expected: Some(9) };
+    let bytes = wire::to_bytes(&command).unwrap();
+    assert_eq!(wire::from_bytes::<SettingsCommand>(&bytes).unwrap(), command);
 }

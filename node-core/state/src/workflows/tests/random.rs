@@ -86,7 +86,7 @@ impl World {
         let open: Vec<(u64, Task)> = tasks.map(|(id, task)| (id, task.clone())).collect();
         assert!(!open.is_empty(), "seed {}: no task, and no end", self.seed);
         let (id, task) = &open[self.chance.below(open.len())];
-        let act: Proposal = match self.chance.below(120) {
+        let command: Proposal = match self.chance.below(120) {
             0 => {
                 open.iter().for_each(|(id, task)| self.stop(*id, task));
                 WorkflowCommand::Cancel { name: name() }.into()
@@ -112,7 +112,7 @@ impl World {
             }
         };
         self.entries += 1;
-        self.log.value.apply(entry(self.log.clock, act)).unwrap();
+        self.log.value.apply(entry(self.log.clock, command)).unwrap();
         for (id, _) in open {
             let (is_undo, (step, _)) = &self.tasks[&id];
             if !is_undo && self.is_over(id) {

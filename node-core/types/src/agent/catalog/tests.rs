@@ -9,32 +9,32 @@ const DAY: u64 = 24 * 60 * MINUTE;
 
 #[test]
 fn folder_with_the_same_files_makes_no_snapshot() {
-    let mut desk = Disk::open(1, None);
-    desk.write(1, 0);
+    let mut desktop = Disk::open(1, None);
+    desktop.write(1, 0);
 
-    desk.write(1, MINUTE);
+    desktop.write(1, MINUTE);
 
-    assert_eq!(desk.catalog.snapshots.len(), 1);
+    assert_eq!(desktop.catalog.snapshots.len(), 1);
 }
 
 #[test]
 fn ancestry_outlives_the_history() {
-    let mut desk = Disk::open(1, None);
-    let first = desk.write(1, 0);
+    let mut desktop = Disk::open(1, None);
+    let first = desktop.write(1, 0);
 
-    let last = (2..100).map(|digest| desk.write(digest, 0)).last().unwrap();
+    let last = (2..100).map(|digest| desktop.write(digest, 0)).last().unwrap();
 
-    assert!(desk.catalog.snapshot(&first.version).is_none());
+    assert!(desktop.catalog.snapshot(&first.version).is_none());
     assert!(last.version.descends_from(&first.version) && last.prevails_over(&first));
 }
 
 #[test]
 fn side_without_changes_loses_whatever_its_term() {
-    let mut desk = Disk::open(1, None);
-    let copied = desk.write(1, 0);
+    let mut desktop = Disk::open(1, None);
+    let copied = desktop.write(1, 0);
     let mut laptop = Disk::open(2, Some(&copied));
 
-    let day = desk.write(2, 0);
+    let day = desktop.write(2, 0);
     let morning = laptop.write(1, DAY);
 
     assert!(day.prevails_over(&morning) && !morning.prevails_over(&day));
@@ -43,12 +43,12 @@ fn side_without_changes_loses_whatever_its_term() {
 #[test]
 fn successor_prevails_unless_only_the_other_side_served() {
     let winner = |desk_serves, laptop_serves| {
-        let mut desk = Disk::open(1, None);
-        desk.serves = true;
-        let mut laptop = Disk::open(2, Some(&desk.write(1, 0)));
-        (desk.serves, laptop.serves) = (desk_serves, laptop_serves);
+        let mut desktop = Disk::open(1, None);
+        desktop.serves = true;
+        let mut laptop = Disk::open(2, Some(&desktop.write(1, 0)));
+        (desktop.serves, laptop.serves) = (desk_serves, laptop_serves);
         // The clock of the predecessor is ahead.
-        let old = desk.write(2, DAY);
+        let old = desktop.write(2, DAY);
         let new = laptop.write(3, 0);
         assert_ne!(old.prevails_over(&new), new.prevails_over(&old));
         if old.prevails_over(&new) { "desk" } else { "laptop" }
@@ -62,38 +62,38 @@ fn successor_prevails_unless_only_the_other_side_served() {
 
 #[test]
 fn node_that_returns_does_not_claim_its_abandoned_snapshot() {
-    let mut desk = Disk::open(1, None);
-    let mut laptop = Disk::open(2, Some(&desk.write(1, 0)));
-    let abandoned = desk.write(2, 0);
+    let mut desktop = Disk::open(1, None);
+    let mut laptop = Disk::open(2, Some(&desktop.write(1, 0)));
+    let abandoned = desktop.write(2, 0);
     let continued = laptop.write(3, 0);
 
-    desk.start(Some(&continued));
-    let next = desk.write(4, 0);
+    desktop.start(Some(&continued));
+    let next = desktop.write(4, 0);
 
     assert!(!next.version.descends_from(&abandoned.version));
-    assert_eq!(desk.catalog.tips().collect::<Vec<_>>(), [&abandoned, &next]);
+    assert_eq!(desktop.catalog.tips().collect::<Vec<_>>(), [&abandoned, &next]);
 }
 
 #[test]
 fn start_does_not_succeed_a_holder_that_became_known_meanwhile() {
-    let mut desk = Disk::open(1, None);
-    let copied = desk.write(1, 0);
+    let mut desktop = Disk::open(1, None);
+    let copied = desktop.write(1, 0);
     let successor = Disk::open(2, Some(&copied)).catalog.holder.unwrap();
 
-    desk.catalog.record_holder(successor.clone());
-    desk.start(Some(&copied));
+    desktop.catalog.record_holder(successor.clone());
+    desktop.start(Some(&copied));
 
-    assert!(successor.supersedes(&desk.catalog.folder.unwrap().holder));
+    assert!(successor.supersedes(&desktop.catalog.folder.unwrap().holder));
 }
 
 #[test]
 fn history_has_hours_days_and_weeks() {
-    let mut desk = Disk::open(1, None);
+    let mut desktop = Disk::open(1, None);
     let end = 60 * DAY;
 
-    (1..=end / MINUTE / 20).for_each(|step| drop(desk.write(step, step * 20 * MINUTE)));
+    (1..=end / MINUTE / 20).for_each(|step| drop(desktop.write(step, step * 20 * MINUTE)));
 
-    let ages: Vec<u64> = desk.catalog.snapshots.iter().map(|it| end - it.taken.0).collect();
+    let ages: Vec<u64> = desktop.catalog.snapshots.iter().map(|it| end - it.taken.0).collect();
     let covers = |span: u64, count: u64| {
         (0..count).all(|nth| ages.iter().any(|age| (nth * span..(nth + 1) * span).contains(age)))
     };
@@ -104,39 +104,39 @@ fn history_has_hours_days_and_weeks() {
 #[test]
 fn wrong_clock_leaves_the_promised_history() {
     for wrong in [0, 5_000 * DAY] {
-        let mut desk = Disk::open(1, None);
+        let mut desktop = Disk::open(1, None);
         let days: Vec<DataSnapshot> =
-            (1..=8).map(|day| desk.write(day, (99 + day) * DAY)).collect();
+            (1..=8).map(|day| desktop.write(day, (99 + day) * DAY)).collect();
 
-        (10..60).for_each(|digest| drop(desk.write(digest, wrong + digest)));
+        (10..60).for_each(|digest| drop(desktop.write(digest, wrong + digest)));
 
-        assert!(days.iter().all(|day| desk.catalog.snapshots.contains(day)), "{wrong}");
+        assert!(days.iter().all(|day| desktop.catalog.snapshots.contains(day)), "{wrong}");
     }
 }
 
 #[test]
 fn state_before_a_restore_stays_in_the_history() {
-    let mut desk = Disk::open(1, None);
-    let before = desk.write(1, 0);
-    let capture = Capture { cause: SnapshotCause::Restored, ..desk.capture(2, 0) };
+    let mut desktop = Disk::open(1, None);
+    let before = desktop.write(1, 0);
+    let capture = Capture { cause: SnapshotCause::Restored, ..desktop.capture(2, 0) };
 
-    desk.catalog.put(desk.node, &start(Some(&before)), &capture);
-    let restored = desk.catalog.tips().next().cloned().unwrap();
-    desk.start(Some(&restored));
-    (3..50).for_each(|digest| drop(desk.write(digest, 0)));
+    desktop.catalog.put(desktop.node, &start(Some(&before)), &capture);
+    let restored = desktop.catalog.tips().next().cloned().unwrap();
+    desktop.start(Some(&restored));
+    (3..50).for_each(|digest| drop(desktop.write(digest, 0)));
 
     assert!(restored.prevails_over(&before));
-    assert!(desk.catalog.snapshots.contains(&before));
+    assert!(desktop.catalog.snapshots.contains(&before));
 }
 
 #[test]
 fn only_history_is_expendable() {
-    let mut desk = Disk::open(1, None);
-    let [first, _] = [1, 2].map(|digest| desk.write(digest, 0));
+    let mut desktop = Disk::open(1, None);
+    let [first, _] = [1, 2].map(|digest| desktop.write(digest, 0));
 
-    assert_eq!(desk.catalog.expendable(), Some(&first));
-    desk.catalog.forget(&[first.id()]);
-    assert_eq!(desk.catalog.expendable(), None);
+    assert_eq!(desktop.catalog.expendable(), Some(&first));
+    desktop.catalog.forget(&[first.id()]);
+    assert_eq!(desktop.catalog.expendable(), None);
 }
 
 struct Disk {

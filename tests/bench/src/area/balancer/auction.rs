@@ -21,7 +21,7 @@ use crate::{
     error::BenchError,
     figure::Report,
     machine::float,
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::{PATIENCE, until},
     worker::{Worker, embed, name},
 };
@@ -36,10 +36,11 @@ const ALONE: usize = 50;
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("pays", Company::Keyed)?).await?;
+    let node = embed(site.data("pays", Discovery::Keyed)?).await?;
     let mut workers = Vec::new();
     for number in 1..TAKES.len() {
-        workers.push(Worker::start(&site.data(&format!("bids_{number}"), Company::Keyed)?).await?);
+        workers
+            .push(Worker::start(&site.data(&format!("bids_{number}"), Discovery::Keyed)?).await?);
     }
     together(&node, 5).await?;
     let view = node.view_now().await.map_err(|error| refused("node.list", &error))?;

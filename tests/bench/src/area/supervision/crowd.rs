@@ -26,7 +26,7 @@ use crate::{
     error::BenchError,
     figure::Report,
     machine::{float, ms, shared_now},
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::PATIENCE,
     worker::{Worker, embed, names, resolve},
 };
@@ -78,9 +78,9 @@ async fn runs(agents: usize, loss: Loss) -> Result<Vec<Times>, BenchError> {
 /// Starts agents on three nodes, and makes one node fail.
 async fn live(agents: &[Name], loss: Loss) -> Result<Times, BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("orders", Company::Keyed)?).await?;
-    let mut other = Worker::start(&site.data("stays", Company::Keyed)?).await?;
-    let mut lost = Worker::start(&site.data("lost", Company::Keyed)?).await?;
+    let node = embed(site.data("orders", Discovery::Keyed)?).await?;
+    let mut other = Worker::start(&site.data("stays", Discovery::Keyed)?).await?;
+    let mut lost = Worker::start(&site.data("lost", Discovery::Keyed)?).await?;
     registry::together(&node, 3).await?;
 
     let begun = shared_now();

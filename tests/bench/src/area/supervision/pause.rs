@@ -16,7 +16,7 @@ use crate::{
     figure::Report,
     machine::ms,
     node::{Node, Place},
-    site::{Company, Site},
+    site::{Discovery, Site},
     wait::PATIENCE,
     worker::{embed, name},
 };
@@ -31,10 +31,10 @@ const CALL: Duration = Duration::from_secs(10);
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
-    let node = embed(site.data("caller", Company::Keyed)?).await?;
+    let node = embed(site.data("caller", Discovery::Keyed)?).await?;
     let mut holders = Vec::new();
     for name in ["one", "two"] {
-        let mut holder = Node::new(&site, name, Company::Keyed, Place::Here)?;
+        let mut holder = Node::new(&site, name, Discovery::Keyed, Place::Here)?;
         holder.start().await?;
         holders.push(holder);
     }

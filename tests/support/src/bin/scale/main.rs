@@ -21,7 +21,7 @@ use std::process::ExitCode;
 
 use figures::{Figures, table};
 use peak_alloc::PeakAlloc;
-use scenario::Scene;
+use scenario::Scenario;
 
 #[global_allocator]
 static HEAP: PeakAlloc = PeakAlloc;
@@ -44,7 +44,7 @@ fn main() -> ExitCode {
     };
     let mut measured: Vec<Figures> = Vec::new();
     for (nodes, names) in rows {
-        match Scene::new(nodes, names).and_then(Scene::measure) {
+        match Scenario::new(nodes, names).and_then(Scenario::measure) {
             Ok(figures) => {
                 eprintln!("{nodes} nodes, {names} names: measured");
                 if json {

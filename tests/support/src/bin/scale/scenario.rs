@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use covey_core::{Command, CommandOutcome};
-use covey_sim::{Setup, World, traffic::Tally};
+use covey_sim::{Setup, World, traffic::Traffic};
 use covey_types::Name;
 
 use crate::{HEAP, figures::Figures};
 
 /// Cluster whose last machine is off.
-pub(crate) struct Scene {
+pub(crate) struct Scenario {
     world: World,
     figures: Figures,
     tried: usize,
@@ -33,7 +33,7 @@ const BATCH: usize = 1_000;
 /// Maximum number of timed copies per change: one try in a large cluster times many copies.
 const COPIES: usize = 2_000;
 
-impl Scene {
+impl Scenario {
     /// Starts all machines but the last, and registers the names.
     ///
     /// # Errors
@@ -45,8 +45,8 @@ impl Scene {
         world.rest();
         (0..nodes).for_each(|index| world.boot(index));
         let figures = Figures { nodes, names, ..Figures::default() };
-        let mut scene = Self { world, figures, tried: 0 };
-        scene.until("all are up", |world| {
+        let mut scenario = Self { world, figures, tried: 0 };
+        scenario.until("all are up", |world| {
             world.live().all(|(_, process)| process.node.present() == nodes) && alike(world)
         })?;
         let holders = nodes.min(HOLDERS);
@@ -55,11 +55,11 @@ impl Scene {
             let names: Vec<Name> =
                 (0..count).filter_map(|n| Name::new(&format!("name-{holder}-{n}")).ok()).collect();
             for batch in names.chunks(BATCH) {
-                scene.claim(holder, batch)?;
+                scenario.claim(holder, batch)?;
             }
         }
-        scene.until("all hold the names", alike)?;
-        Ok(scene)
+        scenario.until("all hold the names", alike)?;
+        Ok(scenario)
     }
 
     /// Takes all measurements.
@@ -78,9 +78,9 @@ impl Scene {
     fn idle(&mut self) {
         // Gossipsub announces the names for three heartbeats.
         self.world.run_for(IDLE * 4);
-        let before = self.world.tallies();
+        let before = self.world.traffic_by_node();
         self.world.run_for(IDLE);
-        let sent = self.world.tallies() - before;
+        let sent = self.world.traffic_by_node() - before;
         let rate = |bytes: u64| bytes / IDLE.as_secs() / count(self.figures.nodes);
         self.figures.idle_detect_bytes = rate(sent.detect.bytes);
         self.figures.idle_repair_bytes = rate(sent.repair.bytes + sent.gossip.bytes);
@@ -89,12 +89,12 @@ impl Scene {
     fn changes(&mut self) -> Result<(), String> {
         let tries = (COPIES / self.figures.nodes).clamp(3, 50);
         let mut times = Vec::new();
-        let mut sent = Tally::default();
+        let mut sent = Traffic::default();
         for _ in 0..tries {
-            let before = self.world.tallies();
+            let before = self.world.traffic_by_node();
             times.extend(self.change()?);
             // Gossipsub announces the change with its next heartbeats, which are counted by now.
-            sent += self.world.tallies() - before;
+            sent += self.world.traffic_by_node() - before;
         }
         times.sort_by(f64::total_cmp);
         self.figures.change_p50_ms = times.get(times.len() / 2).copied().unwrap_or_default();
@@ -137,7 +137,7 @@ impl Scene {
     fn join(&mut self) -> Result<(), String> {
         let newcomer = self.figures.nodes;
         let begun = self.world.now();
-        let before = self.world.tallies();
+        let before = self.world.traffic_by_node();
         self.world.boot(newcomer);
         let holds = |world: &World| {
             let print = |index| world.node(index).map(covey_core::Node::fingerprint);
@@ -148,7 +148,7 @@ impl Scene {
             let node = world.node(newcomer);
             node.is_some_and(|node| node.registry().owners().count() >= names) && holds(world)
         })?;
-        let sent = self.world.tallies() - before;
+        let sent = self.world.traffic_by_node() - before;
         self.figures.join_ms = (self.world.now() - begun).as_secs_f64() * 1_000.0;
         self.figures.join_bytes = sent.repair.bytes + sent.gossip.bytes;
         self.world.kill_with(newcomer, |process| {
@@ -166,7 +166,7 @@ impl Scene {
         let mut next = self.world.now();
         let mut gone: Option<(usize, Duration)> = None;
         let end = self.world.now() + CHURN;
-        let mut worst = Tally::default();
+        let mut worst = Traffic::default();
         let mut turn = 0;
         while self.world.now() < end {
             if let Some((index, since)) = gone
@@ -182,13 +182,13 @@ impl Scene {
                 next = self.world.now() + pause;
             }
             let begun = self.world.now();
-            let before = self.world.tallies();
+            let before = self.world.traffic_by_node();
             let times = self.change()?;
             let slowest = times.into_iter().fold(0.0, f64::max);
             self.figures.churn_change_max_ms = self.figures.churn_change_max_ms.max(slowest);
             let left = (begun + Duration::from_secs(1)).saturating_sub(self.world.now());
             self.world.run_for(left);
-            let sent = self.world.tallies() - before;
+            let sent = self.world.traffic_by_node() - before;
             if sent.repair.bytes + sent.gossip.bytes > worst.repair.bytes + worst.gossip.bytes {
                 worst = sent;
             }

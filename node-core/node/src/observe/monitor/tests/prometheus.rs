@@ -128,11 +128,11 @@ fn parse(text: &str) -> Page {
     for line in text.lines() {
         if let Some(comment) = line.strip_prefix("# ") {
             let (kind, rest) = comment.split_once(' ').unwrap();
-            let (name, said) = rest.split_once(' ').unwrap();
-            assert!(is_name(name) && !said.is_empty(), "{line}");
+            let (name, declared) = rest.split_once(' ').unwrap();
+            assert!(is_name(name) && !declared.is_empty(), "{line}");
             if kind == "TYPE" {
-                let known = ["gauge", "counter", "histogram"].contains(&said);
-                let first = page.kinds.insert(name.to_owned(), said.to_owned()).is_none();
+                let known = ["gauge", "counter", "histogram"].contains(&declared);
+                let first = page.kinds.insert(name.to_owned(), declared.to_owned()).is_none();
                 assert!(known && first, "{line}");
             } else {
                 assert_eq!(kind, "HELP");

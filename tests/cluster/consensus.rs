@@ -15,7 +15,7 @@ const FAILOVER_BOUND: Duration = Duration::from_secs(6);
 #[test]
 fn writes_continue_after_the_leader_is_killed() {
     let Some(mut cluster) = Cluster::new(5, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     let mut acknowledged = 0;
 
     for round in 1..=rounds() {
@@ -48,7 +48,7 @@ fn writes_continue_after_the_leader_is_killed() {
 #[test]
 fn requests_without_a_majority_fail_at_once() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    seat_voters(&cluster);
+    await_full_voter_set(&cluster);
     add(&cluster.nodes[0]).unwrap();
     cluster.nodes[1].kill();
     cluster.nodes[2].kill();
@@ -190,7 +190,7 @@ pub(crate) fn leader_of(node: &Node) -> String {
 }
 
 /// Waits until all nodes of a cluster vote, after a probation of a second instead of half a minute.
-pub(crate) fn seat_voters(cluster: &Cluster) {
+pub(crate) fn await_full_voter_set(cluster: &Cluster) {
     eventually("the group agrees", PATIENCE, || {
         let answer = cluster.nodes[0].cli(&["setting", "set", "voters.probation=1s"]);
         if answer.code == Some(0) { Ok(()) } else { Err(format!("{answer:?}")) }

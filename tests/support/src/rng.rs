@@ -10,9 +10,9 @@ use rand_chacha::{
 
 /// Random number generator with equal results for equal seeds on every platform: integers only.
 #[derive(Clone, Debug)]
-pub struct Dice(ChaCha8Rng);
+pub struct SimRng(ChaCha8Rng);
 
-impl Dice {
+impl SimRng {
     /// Returns the generator for one `stream` of `seed`. Streams are independent: an additional
     /// draw by the network does not change the workload.
     #[must_use]
