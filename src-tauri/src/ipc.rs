@@ -54,7 +54,7 @@ pub(crate) fn see(subscriptions: State<'_, Subscriptions>, id: u64, rows: Option
     }
 }
 
-/// Ends a subscription. An unknown or ended subscription is no error.
+/// Ends a subscription. An unknown or ended subscription is not an error.
 #[tauri::command]
 pub(crate) fn unsubscribe(subscriptions: State<'_, Subscriptions>, id: u64) {
     drop(subscriptions.open().remove(&id));

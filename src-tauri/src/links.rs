@@ -14,7 +14,7 @@ pub(crate) fn find(arguments: &[String]) -> Option<&str> {
 ///
 /// # Errors
 ///
-/// The text is no link.
+/// The text is not a link.
 pub(crate) fn checked(text: &str) -> Result<String, String> {
     text.starts_with(START).then(|| text.to_owned()).ok_or_else(|| format!("expected {START}…"))
 }

@@ -28,8 +28,8 @@ const MAIN: &str = "main";
 /// Beginning of the labels of further windows; the capability file refers to them as well.
 const FURTHER: &str = "panel-";
 
-/// Time after which the page of a hidden window is closed: the page takes most of the app's memory,
-/// and opens again within two seconds.
+/// Time after which the page of a hidden window is closed. The page takes most of the app's memory,
+/// and reopens within two seconds.
 const IDLE: Duration = Duration::from_mins(10);
 
 /// Brings the window to the front; creates the window if none exists.

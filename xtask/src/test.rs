@@ -333,17 +333,17 @@ fn node(run: &mut Run) -> Result<(), Failure> {
     run.tests(all_tests(), NODE)
 }
 
-/// Number of parallel tests that use the processor most of the time: one per processor of the
-/// smallest supported machine.
+/// Number of parallel tests that use the CPU most of the time: one per CPU of the smallest
+/// supported machine.
 const PLACES: usize = 2;
 
 /// Number of parallel cluster tests, which wait most of the time.
 const CLUSTER_PLACES: usize = 4;
 
-/// Cluster tests that run alone, as they use the processor fully.
+/// Cluster tests that run alone, as they use the CPU fully.
 const ALONE: [&str; 3] = ["cpu_load", "many_agents", "tasks"];
 
-/// Cluster tests that run in pairs: they mostly wait, and depend on short time limits.
+/// Cluster tests that run in pairs: they mostly wait, and depend on short timeouts.
 const PUNCTUAL: [&str; 12] = [
     "rolling",
     "consensus",
@@ -434,7 +434,7 @@ fn two_versions(run: &mut Run) -> Result<(), Failure> {
     run.jobs(jobs, CLUSTER_PLACES)
 }
 
-/// Panel tests that run alone: they have time limits, or use three nodes and three windows.
+/// Panel tests that run alone: they assert durations, or use three nodes and three windows.
 const PANEL_ALONE: [&str; 3] = ["load.", "moves.", "real."];
 
 fn panel_browser(run: &mut Run) -> Result<(), Failure> {

@@ -35,11 +35,11 @@ use super::{
 
 /// Margin beyond the start timeout of the agent, for placement and replication of the command.
 const START_MARGIN: Duration = Duration::from_secs(20);
-/// Margin per further copy: copies that start together share the processors.
+/// Margin per further replica, because replicas that start together share the CPUs.
 const COPY_MARGIN: Duration = Duration::from_secs(1);
 
-/// Time for which a program without a sign of its readiness has to run before its start counts as
-/// a success: `startsecs` of supervisord.
+/// Time for which a program without a readiness check must run before its start counts as a
+/// success. supervisord calls this `startsecs`.
 const TRIAL_TIME: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResult<()> {

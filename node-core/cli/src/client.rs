@@ -65,7 +65,7 @@ const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum size of a proof in bytes; leaves room for the page of an unrelated program.
 const MAX_PROOF_LEN: usize = 4 << 10;
 /// Maximum size of a response in bytes: a thousand events or log lines are about 1 MiB, and the
-/// answer of an agent is limited as well.
+/// response of an agent is limited as well.
 const MAX_ANSWER_LEN: usize = 16 << 20;
 
 impl Client {
@@ -294,7 +294,7 @@ impl Client {
         no_node_error(self.folder.clone(), self.holder.clone())
     }
 
-    /// Returns the error for a request that got no answer.
+    /// Returns the error for a request that got no response.
     fn lost_response_error(&self, error: &hyper::Error) -> CliError {
         tracing::debug!(%error, "connection to the node was lost");
         if let Some(cause) = error.source().and_then(|cause| cause.downcast_ref::<axum::Error>()) {
@@ -305,7 +305,7 @@ impl Client {
     }
 }
 
-/// Returns the error for a held folder whose node does not answer on this machine.
+/// Returns the error for a held folder whose node does not respond on this machine.
 ///
 /// Another machine name in the lock alone does not show that the node runs elsewhere: a laptop may
 /// get another name with each network.

@@ -191,7 +191,7 @@ async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
     if is_complete { Ok(()) } else { Err(CliError::Exit(1)) }
 }
 
-/// Returns the stated agents with copies in place of their common name; by default all with data.
+/// Returns the stated agents with replicas in place of their common name; by default all with data.
 async fn exported_names(
     client: &Client,
     all: &[DataHistory],

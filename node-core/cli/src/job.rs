@@ -104,7 +104,7 @@ async fn follow(socket: &mut JobSocket, out: &Out, number: u64) -> CliResult<Job
     }
 }
 
-/// Tells why a job has not begun.
+/// Explains why a job has not begun.
 async fn explain_wait(client: &Client, out: &Out, job: u64) {
     if let Ok(JobView { state: TaskPhase::Queued, reason: Some(reason), .. }) =
         client.request(&GetJob { job }).await
@@ -113,8 +113,8 @@ async fn explain_wait(client: &Client, out: &Out, job: u64) {
     }
 }
 
-/// Returns the exit code of a job that has ended as an error. A job whose files were not `fetched`
-/// is no success.
+/// Returns the exit code of a finished job as an error. A job whose files were not `fetched` counts
+/// as failed.
 async fn finish(
     client: &Client,
     out: &Out,

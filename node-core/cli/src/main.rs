@@ -3,7 +3,8 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    // The same program guards the processes of agents; before anything else is set up.
+    // The same executable also serves as the guard of agents. This check must precede all other
+    // setup.
     if let Some(code) = covey_host::guard_main() {
         return code;
     }

@@ -26,7 +26,7 @@ use super::{
 
 /// Lines of the assistant that wait for the node.
 const LINES: usize = 16;
-/// Time for answers that are on their way when the input or the connection ends.
+/// Time for responses that are on their way when the input or the connection ends.
 const LAST_ANSWERS: Duration = Duration::from_secs(1);
 /// Interval of attempts to reach a node that was lost: a restart takes a few seconds.
 const RETRY: Duration = Duration::from_secs(1);
@@ -40,14 +40,14 @@ const LISTS: [&str; 3] = ["tools", "prompts", "resources"];
 /// Session of an assistant, which outlives connections to the node.
 #[derive(Debug, Default)]
 struct AssistantSession {
-    /// Ids of requests without an answer.
+    /// Ids of requests without a response.
     open: Vec<Box<RawValue>>,
     /// Notification by which the assistant subscribed to changes of lists.
     initialized: Option<String>,
 }
 
-/// Passes the lines of an assistant on to the node, and prints the answers, until the input ends. Waits
-/// for a node that restarts: assistants do not start the command again.
+/// Passes the lines of an assistant on to the node, and prints the responses, until the input ends.
+/// Waits for a node that restarts: assistants do not start the command again.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: McpArgs) -> CliResult<()> {
     let client = selector.client()?;
     let McpArgs { agent, offer: OfferArgs { search, allow_changes }, key } = args;

@@ -19,7 +19,7 @@ use super::{
 
 /// Interval between two looks at the cluster.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// Time for which a drain may fail to move an agent: it tries again every two seconds.
+/// Time for which a drain may fail to move an agent. A drain retries every two seconds.
 const DRAIN_PATIENCE: Duration = Duration::from_secs(10);
 /// Time after the deadline of a drain in which the stopped agents start elsewhere.
 const DRAIN_MARGIN: Duration = Duration::from_mins(2);

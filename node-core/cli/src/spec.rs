@@ -14,7 +14,7 @@ use tar::Header;
 
 use super::{CliError, CliResult, args::StartArgs, client::Client, text};
 
-/// Time limit for the start of a program with a port, in milliseconds: servers load data first.
+/// Timeout for the start of a program with a port, in milliseconds: servers load data first.
 pub(super) const SERVER_START_MS: u64 = 60_000;
 
 /// Returns the specification that `args` describe, including the contents of its files, even if

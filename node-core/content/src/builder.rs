@@ -18,12 +18,12 @@ use crate::{
 
 /// Average size of a leaf in bytes. A changed file costs its leaf, and each leaf costs a file on the disk.
 const LEAF_SIZE: usize = 16 << 10;
-/// Size in bytes at which a leaf ends in any case: a change that moves a cut costs two or three leaves.
+/// Maximum size of a leaf in bytes. A change that moves a cut costs two or three leaves.
 const MAX_LEAF_SIZE: usize = 32 << 10;
-/// Minimum and maximum number of items in a higher page, and the average number above the minimum: about
-/// 4 kB, and three levels for a terabyte.
+/// Minimum and maximum number of items in an inner page, and the average number above the minimum.
+/// Such a page has about 4 kB, and three levels cover a terabyte.
 const FAN_OUT: (usize, usize, u8) = (16, 256, 64);
-/// Bytes of first paths at which a branch ends: paths may have 4 kB each.
+/// Maximum total length of the first paths in a branch, in bytes. A single path may have 4 kB.
 const MAX_BRANCH_SIZE: usize = 32 << 10;
 /// Maximum number of items that a root or an entry lists itself.
 const MAX_TOP: usize = 16;

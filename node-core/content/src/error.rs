@@ -11,7 +11,7 @@ use covey_types::{ContentId, content::ObjectId};
 /// operation has added.
 #[derive(Debug, thiserror::Error)]
 pub enum ContentError {
-    /// The quota leaves no room beside content in use: raise the setting, or delete what uses it.
+    /// Content in use fills the quota. Remedy: raise the setting, or delete what uses the content.
     #[error(
         "the content store is full: it needs {needed} bytes, and the setting `content.quota` allows \
          {quota}"

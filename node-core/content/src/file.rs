@@ -22,8 +22,8 @@ use crate::{
 /// and larger ones need fewer files and requests.
 pub(crate) const CHUNK_SIZE: (usize, usize, usize) =
     (16 << 10, 64 << 10, ContentStore::MAX_OBJECT_LEN);
-/// Maximum size of a file that is part of its leaf, in bytes: as an object, it would take a block of the
-/// disk, a sync and a request.
+/// Maximum size of a file that is stored inside its leaf, in bytes. A separate object would cost a
+/// disk block, a sync and a request.
 pub(crate) const MAX_INLINE: usize = 4 << 10;
 /// Block of a file system, the least size of a hole.
 const ZEROS: [u8; 4 << 10] = [0; 4 << 10];

@@ -68,8 +68,8 @@ struct KeptPage {
 }
 
 impl Index {
-    /// Number of the first use since the start: greater than the number of objects, which count as
-    /// used in the order of their files' times.
+    /// First use number after a start. It exceeds the number of objects, which get the lower
+    /// numbers in the order of their file times.
     pub(crate) const FIRST_USE: u64 = 1 << 32;
 
     /// Reads the names and sizes of all objects.
@@ -281,7 +281,7 @@ impl Index {
         Some(if self.absent.is_empty() { Vec::new() } else { children.to_vec() })
     }
 
-    /// Returns those of the kept `trees` that lack an object.
+    /// Returns the kept `trees` that lack an object.
     pub(crate) fn damaged(&self, trees: &[ContentId]) -> Vec<ContentId> {
         if self.absent.is_empty() {
             return Vec::new();

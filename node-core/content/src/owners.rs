@@ -161,7 +161,8 @@ impl ContentStore {
         for id in objects {
             match &synced {
                 Ok(()) => index.mark_synced(id),
-                // The system reports a failed write once: a second sync would succeed without the bytes.
+                // The system reports a failed write only once, so a second sync would succeed
+                // without the bytes.
                 Err(_) => index.remove(id),
             }
         }

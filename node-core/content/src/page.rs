@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::path::{Bytes, TreePath};
 
-/// First bytes of a page: chunks are not decoded in search of an agent's name.
+/// Prefix of every page. It avoids decoding chunks in the search for an agent's name.
 const MAGIC: &[u8] = b"covey-tree";
 
 /// Object that describes files.
@@ -138,7 +138,7 @@ impl Page {
         [MAGIC, &wire::encode(self)].concat()
     }
 
-    /// Reads an object; `None` if it is no page.
+    /// Reads an object; `None` if it is not a page.
     pub(crate) fn decode(object: &[u8]) -> Option<Self> {
         wire::decode(object.strip_prefix(MAGIC)?).ok()
     }

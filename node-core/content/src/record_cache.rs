@@ -12,7 +12,8 @@ use crate::{
     walk::Found,
 };
 
-/// Remembered folders: more than a node has data folders. Files of a forgotten folder are read again.
+/// Number of folders whose state is remembered, which exceeds the data folders of any node. The
+/// files of a forgotten folder are read again.
 const RECORDS: usize = 1_024;
 /// Maximum number of leaves of a record whose entries are in memory: half a megabyte.
 const HELD_LEAVES: usize = 16;

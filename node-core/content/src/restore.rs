@@ -52,7 +52,7 @@ impl ContentStore {
         self.write_tree(id, folder, OnDamage::LeaveOut)
     }
 
-    /// Creates a file. After an error there is none, unless it has existed.
+    /// Creates a file. After an error, no new file is left behind.
     pub(crate) fn create_file(
         &self,
         content: &FileContent,

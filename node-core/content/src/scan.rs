@@ -108,8 +108,9 @@ impl ContentStore {
         Scan::new(self, folder, Some(agent), exclude, last)?.finish()
     }
 
-    /// Does the part of [`put_data`](Self::put_data) for which a program has to stand still. Where the file
-    /// system has reflinks, large files are cloned, and [`FrozenFolder::store`] reads the clones.
+    /// Does the part of [`put_data`](Self::put_data) that needs the program to be paused. Where the
+    /// file system has reflinks, large files are cloned, and [`FrozenFolder::store`] reads the
+    /// clones.
     ///
     /// # Errors
     ///
@@ -123,7 +124,7 @@ impl ContentStore {
     ) -> Result<FrozenFolder, ContentError> {
         let _guard = self.guard();
         let mut scan = Scan::new(self, folder, Some(agent), exclude, last)?;
-        // No file gets a new stamp, which would take a sync while the program stands still.
+        // No file gets a new stamp, which would take a sync while the program is paused.
         scan.started = Wall(0);
         scan.held = scan.hold_changes()?;
         let state = match scan.held {

@@ -10,7 +10,8 @@ use crate::{ContentError, ContentStore, index::Index};
 const MIN_RESERVE: u64 = 8 * volume::ROOM;
 /// Capacity in bytes that is assumed where the system reports none.
 const UNKNOWN_CAPACITY: u64 = 20 << 30;
-/// Bytes that an eviction frees at least, and at most a 64th of the quota: each one sorts all objects.
+/// Minimum number of bytes that an eviction frees, capped at a 64th of the quota. Evictions should
+/// be rare, because each sorts all objects.
 const EVICTION_STEP: u64 = 64 << 20;
 
 /// Room of a volume, in bytes.
@@ -149,7 +150,7 @@ impl ContentStore {
     fn collect_before(&self, before: u64) -> Result<(), ContentError> {
         let garbage = self.index()?.garbage();
         for id in garbage {
-            // A program may stand still for a scan that waits for the lock.
+            // A program may be paused for a scan that waits for the lock.
             let mut index = self.index()?;
             if index.unused_size(&id, before.min(self.first_guarded_use())).is_some() {
                 self.delete(&mut index, &id)?;

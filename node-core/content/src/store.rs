@@ -153,7 +153,7 @@ impl ContentStore {
                 tracing::warn!(object = %id, "object of the content store is damaged, and deleted");
                 self.delete(&mut index, id)?;
             }
-            // The file stays: a loose cable has the same error as a bad sector.
+            // The file is kept, because a loose cable causes the same error as a bad sector.
             Err(error) if disk::is_media_error(&error) => {
                 tracing::warn!(object = %id, %error, "object of the content store cannot be read");
                 index.remove(id);

@@ -24,8 +24,8 @@ use crate::{
     walk::{self, Found},
 };
 
-/// Time after which a write leaves another time of change, on file systems with fractions of a second: two
-/// ticks of the slowest kernel clock.
+/// Time after which a write is sure to get a new change time, on file systems with sub-second
+/// times. This is two ticks of the slowest kernel clock.
 const TICKS: Duration = Duration::from_millis(20);
 
 /// Update in progress.

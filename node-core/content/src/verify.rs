@@ -47,7 +47,7 @@ impl ContentStore {
         for id in objects {
             disk::drop_cache(&self.path(id));
             self.checked(id)?;
-            // The pages of programs are worth more.
+            // Leaves the page cache to running programs.
             disk::drop_cache(&self.path(id));
         }
         Ok(())

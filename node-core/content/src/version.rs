@@ -1,7 +1,8 @@
 //! Next versions of stored files: only the changed parts are cut into chunks.
 //!
-//! A program stands still until the last changes of its data folder are read. All processors compare the
-//! chunks of a large file with their hashes, which takes a fraction of the time of cutting the file again.
+//! A program is paused until the last changes of its data folder are read. All CPUs compare the
+//! chunks of a large file with their hashes, which takes a fraction of the time of cutting the file
+//! again.
 
 use std::{
     collections::BTreeMap,
@@ -61,8 +62,7 @@ impl ContentStore {
         }
     }
 
-    /// Returns those of the chunks `earlier` that a new cut of a file would find at the same places, by
-    /// offset.
+    /// Returns the chunks of `earlier` that chunking the file again would find at the same offsets.
     fn unchanged_chunks(
         &self,
         file: &File,
@@ -91,7 +91,7 @@ impl ContentStore {
     }
 }
 
-/// Returns those of the chunks that a file has at their places, in their order.
+/// Returns the chunks that the file still has at their offsets, in order.
 pub(crate) fn still_there(file: &File, chunks: &[PlacedChunk]) -> io::Result<Vec<PlacedChunk>> {
     if chunks.iter().map(|chunk| chunk.length).sum::<u64>() < LARGE {
         return compare(file, chunks);

@@ -53,7 +53,7 @@ pub enum InternalEvent {
     IncarnationSeen(NodeId, Incarnation),
     /// A member became present (alive or suspect) or absent (down, left or asleep).
     LivenessChanged(NodeId, Liveness),
-    /// Local timers stood still: the local replica may be outdated.
+    /// Local timers were paused: the local replica may be outdated.
     Stalled,
     /// The machine resumed from sleep: nothing is started or claimed until [`Self::Awake`].
     Resumed,
@@ -250,8 +250,8 @@ impl Outbox {
     pub fn epoch(&mut self, now: Now) -> Epoch {
         let stamp = self.stamp(now);
         self.has_leading_epoch |= now.wall.is_far_behind(stamp.wall);
-        // 44 bits of milliseconds last until the year 2527; 20 bits order a million instances
-        // within one.
+        // 44 bits of milliseconds last until the year 2527. The other 20 bits order a million
+        // instances within one millisecond.
         Epoch(stamp.wall.0 << 20 | u64::from(stamp.counter & 0xf_ffff))
     }
 

@@ -57,8 +57,8 @@ pub struct Host(Arc<HostInner>);
 const PIPE_LEN: usize = 64 << 10;
 /// Capacity of the event queue to the driver.
 const EVENT_CAPACITY: usize = 1_024;
-/// Time for a program to end after its grace period: a second between the two signals, and some for
-/// the cleanup.
+/// Time for a program to end after its grace period: one second between the two signals, plus time
+/// for the cleanup.
 const AFTER_GRACE: Duration = Duration::from_millis(1_500);
 
 impl Host {
@@ -204,7 +204,7 @@ impl Host {
         }
     }
 
-    /// Offers an instance the state of another one that lost the name to it, between two calls. An
+    /// Offers an instance the state of a duplicate that lost the name, between two calls. An
     /// instance that cannot merge the state continues unchanged.
     pub fn merge_agent(&self, name: &Name, epoch: Epoch, state: AgentState) {
         if let Some(instance) = self.stateful_instance(name, epoch) {
@@ -382,9 +382,9 @@ impl Host {
         })
     }
 
-    /// Connects a client to the MCP server of an agent; `None` if this node does not run the instance,
-    /// or the agent is no such server. Messages are lines: the first is the answer to `initialize`, and
-    /// the client may send one request.
+    /// Connects a client to the MCP server of an agent; `None` if this node does not run the
+    /// instance, or the agent is no such server. Messages are lines: the first is the response to
+    /// `initialize`, and the client may send one request.
     #[must_use]
     pub fn connect_mcp(&self, name: &Name, epoch: Epoch) -> Option<DuplexStream> {
         match self.0.table.find(name, epoch) {

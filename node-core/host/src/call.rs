@@ -13,11 +13,11 @@ pub struct LocalCall {
     pub method: Arc<str>,
     /// Parameters as JSON text; empty if absent.
     pub params: Bytes,
-    /// Time limit of the caller. A message that the agent has not begun by then is withdrawn; a
+    /// Timeout of the caller. A message that the agent has not begun by then is withdrawn; a
     /// message in progress may still complete.
     pub deadline: Instant,
     /// Set once the agent begins the message. If present, `deadline` limits only the wait for that
-    /// moment; the answer may then take until the agent ends.
+    /// moment; the response may then take until the agent ends.
     pub begun: Option<watch::Sender<bool>>,
     /// Priority in the agent's mailbox.
     pub priority: TaskPriority,
@@ -31,11 +31,11 @@ pub struct LocalCall {
 }
 
 impl LocalCall {
-    /// Maximum size of the parameters and of the answer, in bytes; the same as for an agent's
+    /// Maximum size of the parameters and of the response, in bytes; the same as for an agent's
     /// files.
     pub const MAX_SIZE: usize = 1 << 20;
 
-    /// Creates a call that expects an answer and has no key.
+    /// Creates a call that expects a response and has no key.
     #[must_use]
     pub fn new(method: impl Into<Arc<str>>, params: Bytes, deadline: Instant) -> Self {
         Self {
@@ -50,7 +50,7 @@ impl LocalCall {
         }
     }
 
-    /// Marks the message as begun. Returns the deadline of the answer; `None` if unlimited.
+    /// Marks the message as begun. Returns the deadline of the response; `None` if unlimited.
     pub(super) fn begin(&self) -> Option<Instant> {
         match &self.begun {
             Some(begun) => {
@@ -82,10 +82,10 @@ pub enum LocalCallError {
     /// The agent ended before it answered; the call may have been executed.
     #[error("the agent ended before it answered")]
     Crashed,
-    /// No answer came before the deadline; the call may have been executed, or may yet be.
+    /// No response came before the deadline; the call may have been executed, or may yet be.
     #[error("no answer before the deadline")]
     TimedOut,
-    /// Parameters or answer exceed the size limit. Oversized parameters were not delivered.
+    /// Parameters or response exceed the size limit. Oversized parameters were not delivered.
     #[error("{size} bytes are more than the {max} that a message holds")]
     TooBig {
         /// Actual size in bytes.
@@ -112,7 +112,7 @@ impl LocalCallError {
     pub(super) const METHOD_NOT_FOUND: i64 = -32_601;
     /// JSON-RPC 2.0, section 5.1.
     pub(super) const INVALID_PARAMS: i64 = -32_602;
-    /// JSON-RPC 2.0, section 5.1: the answer of the agent is unusable.
+    /// JSON-RPC 2.0, section 5.1: the response of the agent is unusable.
     pub(super) const INTERNAL_ERROR: i64 = -32_603;
 
     /// Size of the agent's error in bytes; zero for errors of the node.

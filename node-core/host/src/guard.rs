@@ -48,7 +48,7 @@ impl GuardProgram {
 
 /// Runs the guard if the executable was started as one; must be the first call in `main`.
 ///
-/// Returns the exit code for `main`, or `None` if the process is no guard.
+/// Returns the exit code for `main`, or `None` if the process is not a guard.
 #[must_use]
 pub fn guard_main() -> Option<ExitCode> {
     let mut args = std::env::args_os().skip(1);
@@ -77,8 +77,8 @@ mod linux {
 
     /// Running executable, even if an update has replaced its file.
     pub(super) const EXECUTABLE: &str = "/proc/self/exe";
-    /// Program without the other parts of a node. Each start of a program begins with a start of the
-    /// guard; for one of 40 MB, like a node, the dynamic linker takes 2 ms more of processor time.
+    /// Program without the other parts of a node. Each start of a program begins with a start of
+    /// the guard; for one of 40 MB, like a node, the dynamic linker takes 2 ms more of CPU time.
     const SMALL: &str = "covey-guard";
 
     /// Opens the small guard beside the running executable.
@@ -112,8 +112,8 @@ mod linux {
             setrlimit(Resource::Locks, Rlimit { current, ..getrlimit(Resource::Locks) });
     }
 
-    /// Returns the mark of the processes of a program. Process ids repeat in containers, and that of
-    /// the node distinguishes them.
+    /// Returns the marker of a program's processes. Process ids repeat in containers, so the marker
+    /// includes the node's process id.
     pub(crate) fn mark_of(node: u32, program: u32) -> u64 {
         (u64::from(node) << 32) | u64::from(program)
     }
@@ -322,8 +322,8 @@ mod unix {
         };
     }
 
-    /// Kills a container through the socket of its engine, and waits for the answer: engines cancel
-    /// a request whose connection closes.
+    /// Kills a container through the socket of its engine, and waits for the response: engines
+    /// cancel a request whose connection closes.
     fn kill_container(name: &str, socket: &str) -> io::Result<()> {
         /// A busy engine takes seconds.
         const TIMEOUT: Duration = Duration::from_secs(30);

@@ -132,9 +132,9 @@ impl OutputFrame {
 }
 
 impl JobSpool {
-    /// Maximum length in bytes: a disk has room for the jobs of all processors.
+    /// Maximum length in bytes. A disk has room for this much output from a job on every CPU.
     const MAX_LEN: u64 = 1 << 30;
-    /// Length of the end of an output in bytes: some screens.
+    /// Length of the tail of an output in bytes, enough for a few screens.
     pub const END_LEN: u64 = 64 << 10;
 
     /// Creates an empty output; `path` is the file for it.

@@ -28,7 +28,7 @@ pub(super) use instance::InstanceLog;
 use instance::LineRing;
 use writer::{LogWriter, QueuedLine};
 
-/// Logs of the agents on this node, and copies of logs of other nodes.
+/// Logs of the agents on this node, and replicas of logs of other nodes.
 #[derive(Debug)]
 pub struct AgentLogStore {
     node: NodeId,
@@ -50,8 +50,8 @@ struct LogRings {
 impl AgentLogStore {
     /// Upper limit of lines per agent in memory.
     const MAX_LINES: usize = 1_000;
-    /// Agents with lines in memory, unless more agents run: 1 GiB with lines of 4 KiB, 25 MiB with
-    /// usual ones.
+    /// Number of agents with lines in memory, unless more agents run. They take 25 MiB with typical
+    /// lines, and 1 GiB with the longest.
     const MAX_AGENTS: usize = 256;
 
     /// Opens the logs in `folder`, which is created with the first line.
@@ -105,7 +105,7 @@ impl AgentLogStore {
     }
 
     /// Returns the newest `count` selected lines of an agent, oldest first, from memory and disk,
-    /// with the copies of lines from other nodes. Blocks for some milliseconds to read the files.
+    /// with the lines replicated from other nodes. Blocks for some milliseconds to read the files.
     #[must_use]
     pub fn find(&self, name: &Name, count: usize, filter: &LogFilter) -> Vec<LogLine> {
         let recent = self.recent(name, usize::MAX);
@@ -127,7 +127,7 @@ impl AgentLogStore {
         self.read_ring(name, read).unwrap_or_default()
     }
 
-    /// Queues copies of lines that an agent wrote on the node `from`. Lines beyond the capacity of
+    /// Queues replicated lines that an agent wrote on the node `from`. Lines beyond the capacity of
     /// the queue are dropped.
     pub fn store_copies(&self, from: NodeId, name: &Name, lines: Vec<LogLine>) {
         for mut line in lines {

@@ -38,7 +38,7 @@ impl SecretMask {
         })
     }
 
-    /// Masks all secrets in a text that lacks its end, also one that only begins there.
+    /// Masks all secrets in an unfinished text, including a secret that begins at its end.
     pub(super) fn apply_to_start(&self, text: String) -> String {
         let mut text = self.apply(text);
         // The text may end within a character.

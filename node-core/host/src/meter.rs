@@ -22,9 +22,9 @@ pub(super) struct InstanceMeter {
     failed: AtomicU64,
     /// Total latency in nanoseconds since the last [`Self::take_latency`].
     sum: AtomicU64,
-    /// Answers per bucket since the last [`Self::take_latency`]; allocated by the first answer.
+    /// Responses per bucket since the last [`Self::take_latency`]; allocated by the first response.
     buckets: OnceLock<Box<[AtomicU32]>>,
-    /// Processor time in milliseconds, and memory in KiB; [`UNKNOWN`] if not measured.
+    /// CPU time in milliseconds, and memory in KiB; [`UNKNOWN`] if not measured.
     cpu_ms: AtomicU64,
     memory_kib: AtomicU64,
     pub(super) methods: MethodMeter,
@@ -99,7 +99,7 @@ impl InstanceMeter {
         (self.succeeded.load(Ordering::Relaxed).saturating_add(failed), failed)
     }
 
-    /// Returns the latencies since the last call of this method; `None` without answers.
+    /// Returns the latencies since the last call of this method; `None` without responses.
     pub(super) fn take_latency(&self) -> Option<Histogram> {
         let buckets = self.buckets.get()?;
         let sum = self.sum.swap(0, Ordering::Relaxed);

@@ -14,7 +14,7 @@ pub struct MethodMeasure {
     pub calls: u64,
     /// Failed calls: answered with an error, timed out, or unanswered.
     pub failed: u64,
-    /// Latencies of the answers.
+    /// Latencies of the responses.
     pub latency: Histogram,
 }
 
@@ -23,10 +23,10 @@ pub struct MethodMeasure {
 pub(super) struct MethodMeter(Mutex<BTreeMap<Arc<str>, MethodMeasure>>);
 
 impl MethodMeter {
-    /// Maximum number of methods: a program has some dozens, and callers choose the names.
+    /// Maximum number of methods. A program has a few dozen, but callers may send arbitrary names.
     const CAPACITY: usize = 64;
 
-    /// Counts a call; `answered` is the latency of an answer.
+    /// Counts a call; `answered` is the latency of a response.
     pub(super) fn count(&self, method: &Arc<str>, answered: Option<Duration>, is_failed: bool) {
         let mut methods = self.0.lock();
         if methods.len() >= Self::CAPACITY && !methods.contains_key(method) {

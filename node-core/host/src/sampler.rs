@@ -76,14 +76,14 @@ impl Sampler {
 pub struct MachineMeasure {
     /// Load, without [`MachineLoad::messages_per_s`], which the host does not know.
     pub load: MachineLoad,
-    /// Processor usage, in percent of one processor.
+    /// CPU usage, in percent of one CPU.
     pub busy: f32,
     pub cpus: usize,
     /// Used and total memory, in bytes.
     pub memory: (u64, u64),
     /// Available and total bytes of the volume.
     pub volume: Option<(u64, u64)>,
-    /// Processor time and resident KiB of this process.
+    /// CPU time and resident KiB of this process.
     pub own: Option<(Duration, u64)>,
     /// Bytes read from and written to disks since the machine booted.
     pub disks: Option<(u64, u64)>,

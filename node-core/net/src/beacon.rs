@@ -40,10 +40,10 @@ use super::{
 
 /// Interval for listing interfaces and retrying failed sockets.
 const INTERFACE_POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// Time a check waits for answers: longer than [`state::PAUSE`], as a node may have sent a
+/// Time a check waits for responses: longer than [`state::PAUSE`], as a node may have sent a
 /// beacon.
 const ANSWER: Duration = Duration::from_millis(700);
-/// Questions per check: a datagram may be lost.
+/// Number of queries per check. A single datagram may be lost.
 const QUERIES_PER_CHECK: usize = 2;
 /// Polling interval of a check.
 const STEP: Duration = Duration::from_millis(20);
@@ -104,7 +104,7 @@ impl Beacons {
         self.with(|state| state.fault())
     }
 
-    /// Asks all nodes to announce themselves, waits for answers, and returns the state of each
+    /// Asks all nodes to announce themselves, waits for responses, and returns the state of each
     /// link.
     pub(super) async fn check(&self) -> Vec<MulticastCheck> {
         let begun = Instant::now();
@@ -135,7 +135,7 @@ struct ReceivedBeacon {
     from: SocketAddr,
 }
 
-/// Sends beacons and receives those of other nodes, for ever. Cancel safe.
+/// Sends beacons and receives those of other nodes, forever. Cancel safe.
 pub(super) async fn run(
     node: NodeId,
     instance: u64,

@@ -3,7 +3,7 @@
 //! Two machines with the same key look like a single node at two places: they receive messages
 //! meant for each other, and both write one history. They cannot connect under their own key,
 //! because libp2p takes a peer with the local key for the local node. A node that sees a sign of a
-//! duplicate therefore asks under a temporary key, and the handshake proves that the answer is
+//! duplicate therefore asks under a temporary key, and the handshake proves that the response is
 //! signed with the node's own key.
 //!
 //! The process with the shorter uptime stops; if the uptimes are too close to compare, the process
@@ -37,13 +37,13 @@ use super::{
     translate::{keypair, peer_of},
 };
 
-/// Timeout of a question: a dial and an answer.
+/// Timeout of a question: a dial and a response.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Minimum time between questions to an address.
 const PAUSE: Duration = Duration::from_secs(5);
 /// Maximum number of remembered addresses.
 const MAX_ASKED: usize = 256;
-/// Difference of uptimes that counts as a tie: longer than a question takes.
+/// Difference of uptimes that counts as a tie. It exceeds the duration of a request.
 const UPTIME_TOLERANCE: Duration = Duration::from_secs(6);
 /// Time for which a stopping node still answers: a question takes some hundred milliseconds at
 /// most.
@@ -106,7 +106,7 @@ pub(super) async fn run(
         tracing::warn!(address = %lobby, later, "another machine runs with this identity");
         met.set(duplicate.clone());
         if later {
-            // The other machine asks, too, and needs an answer before this node stops.
+            // The other machine asks, too, and needs a response before this node stops.
             tokio::time::sleep(SHUTDOWN_GRACE).await;
         }
         if events.send(Err(duplicate)).await.is_err() {

@@ -231,7 +231,7 @@ impl Fabric {
         }
         tracing::debug!(peer = ?node, ?addresses, "dialling a member");
         // A new local port: from the listening port, a second connection to the same address cannot
-        // be told from the first.
+        // be distinguished from the first.
         let dial = DialOpts::peer_id(peer)
             .condition(PeerCondition::Always)
             .addresses(addresses.clone())

@@ -209,7 +209,7 @@ impl Net {
         let routing = of_fabric.await.ok();
         let fabric_port = routing.as_ref().and_then(|(_, port)| *port);
         let begun = Instant::now();
-        // Multicast first: only an answer to this check proves that a node announces itself now.
+        // Multicast first: only a response to this check proves that a node announces itself now.
         let multicast = match &self.witness.beacons {
             Some(beacons) => Some(beacons.check().await),
             None => None,

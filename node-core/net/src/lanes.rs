@@ -42,7 +42,7 @@ pub(super) enum Lane {
     Detect,
     /// Messages of anti-entropy.
     Repair,
-    /// Agent migrations, and copies of agent state.
+    /// Agent migrations, and snapshots of agent state.
     Move,
     /// Messages of the Raft group.
     Group,

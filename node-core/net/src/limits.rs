@@ -23,13 +23,13 @@ pub(super) const BATCH_BYTES: usize = 64 * 1024;
 pub(super) const DETECT_QUEUE: usize = 64;
 /// Queued anti-entropy messages per member.
 pub(super) const REPAIR_QUEUE: usize = 256;
-/// Queued migration messages per member: a state copy takes two, and a thousand agents may send a
-/// copy at once.
+/// Queued migration messages per member. A snapshot takes two, and a thousand agents may send one
+/// at once.
 pub(super) const MOVE_QUEUE: usize = 4 * 1024;
-/// Queued messages of the Raft group per member: proposals of as many concurrent callers, with an
-/// answer for each.
+/// Queued messages of the Raft group per member: proposals of as many concurrent callers, with a
+/// response for each.
 pub(super) const GROUP_QUEUE: usize = 8 * 1024;
-/// Queued frames per member: a fifteenth of a second at full speed.
+/// Queued frames per member. At full speed, they are sent within a fifteenth of a second.
 pub(super) const FRAME_QUEUE: usize = 16 * 1024;
 /// Queued bytes per member and stream: four of the longest frames.
 pub(super) const QUEUE_BYTES: usize = 4 * MAX_FRAME;
@@ -61,16 +61,16 @@ pub(super) const READER_HANDOVER: Duration = Duration::from_millis(200);
 pub(super) const LOBBY_CONNECTIONS: u32 = 128;
 /// Incoming connections in their handshake, per network.
 pub(super) const PENDING_CONNECTIONS: u32 = 256;
-/// Incoming connections in their handshake, per address: a machine that opens connections and stays
-/// silent keeps no other machine out.
+/// Maximum number of incoming handshakes per address. A machine that opens connections and stays
+/// silent thus cannot lock other machines out.
 pub(super) const PENDING_PER_ADDRESS: usize = 32;
 /// Incoming lobby connections per address; fifty instances on one machine discover each other
 /// slowly.
 pub(super) const LOBBY_PER_ADDRESS: usize = 32;
 /// Lobby connections per peer.
 pub(super) const LOBBY_PER_PEER: u32 = 4;
-/// Fabric connections per member: one, a newer one beside it, a crossing dial, and some that a dead
-/// network has not released yet.
+/// Maximum number of fabric connections per member. It covers the current one, a newer one, a
+/// crossing dial, and a few dead ones that are not closed yet.
 pub(super) const FABRIC_PER_PEER: u32 = 8;
 /// Streams per lobby connection, of both sides: at most 2 MiB with yamux's window of 256 KiB.
 pub(super) const LOBBY_STREAMS: usize = 8;
@@ -80,7 +80,7 @@ pub(super) const LOBBY_REQUESTS: usize = 4;
 pub(super) const LOBBY_IDLE: Duration = Duration::from_secs(10);
 /// Timeout of a lobby request.
 pub(super) const LOBBY_TIMEOUT: Duration = Duration::from_secs(5);
-/// Lobby requests that wait for an answer of the driver.
+/// Lobby requests that wait for a response of the driver.
 pub(super) const LOBBY_UNANSWERED: usize = 64;
 /// Lobby requests of this node in flight.
 pub(super) const LOBBY_OUTSTANDING: usize = 256;
@@ -119,12 +119,13 @@ const _: () = assert!(MAX_DETECT < MAX_PUBLICATION && MAX_PUBLICATION <= MAX_FRA
 const _: () = assert!(TICK_INTERVAL.as_millis() * 2 <= DIAL_BACKOFF_MIN.as_millis());
 const _: () = assert!(LOBBY_REQUESTS * 2 <= LOBBY_STREAMS);
 
-/// Maximum number of streams of one connection between members: one more closes the connection. The
-/// default receive window of yamux allows 4,096; the rest lets the windows of fast streams grow.
+/// Maximum number of streams on a connection between members. One more closes the connection. The
+/// default receive window of yamux allows 4,096 streams, and the remainder lets the windows of fast
+/// streams grow.
 pub(super) const MAX_STREAMS: usize = 4_032;
 
-/// Maximum number of tunnels that a node opens: with those of the peer, they leave half of
-/// [`MAX_STREAMS`] to the lanes and to tunnels that are closing.
+/// Maximum number of tunnels that a node opens. Together with the peer's tunnels, they leave half
+/// of [`MAX_STREAMS`] for lanes and closing tunnels.
 pub(super) const MAX_TUNNELS: usize = 1_024;
 
 /// Queued holders of content that a search has found: the number of announcements that the routing

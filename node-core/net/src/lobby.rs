@@ -1,7 +1,7 @@
 //! Network open to every peer on the LAN, and discovery of other nodes.
 //!
-//! The lobby exchanges requests and answers of at most 16 KiB. Discovered nodes are reported to the
-//! driver; the node decides how to react.
+//! The lobby exchanges requests and responses of at most 16 KiB. Discovered nodes are reported to
+//! the driver; the node decides how to react.
 //!
 //! # Resource bounds
 //!
@@ -247,7 +247,7 @@ impl Lobby {
                 if let (Some(peer), DialError::WrongPeerId { address, .. }) = (peer_id, &error)
                     && let Some(node) = node_of(&peer)
                 {
-                    // The first answer ends the attempts at all other addresses of the node.
+                    // The first response ends the attempts at all other addresses of the node.
                     self.book.remove_lobby_address(node, &address::without_peer(address));
                 }
                 self.checks.dial_failed(connection_id, &error);

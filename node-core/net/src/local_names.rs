@@ -8,8 +8,8 @@ use tokio::time::sleep;
 
 /// Type of the services (RFC 6763, section 7), by which devices list them.
 const SERVICE: &str = "_http._tcp.local.";
-/// Pause before the next attempt to announce a name: an agent that moves has two nodes for a
-/// moment.
+/// Pause before the next attempt to announce a name. While an agent moves, two nodes briefly claim
+/// its name.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Responder for the name of one agent, with a thread of its own. Withdraws the name on drop.

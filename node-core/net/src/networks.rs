@@ -10,8 +10,8 @@ use super::{
     uplink::{GUEST_BRIDGES, default_gateway},
 };
 
-/// Returns the networks with a default gateway; if none has one, all but those of containers and virtual
-/// machines, which travel with a computer.
+/// Returns the networks with a default gateway. If there are none, returns all networks except
+/// those of containers and virtual machines, which travel with a computer.
 ///
 /// Sends nothing: a network is missing until the system has resolved its router, at the latest for a
 /// probe of the uplink. Systems other than Linux show no routers.

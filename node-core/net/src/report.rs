@@ -147,7 +147,7 @@ impl PeerCheck {
     }
 }
 
-/// Answer of a node about itself and the path to this node.
+/// Response of a node about itself and the path to this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerAnswer {
     pub version: String,
@@ -158,13 +158,13 @@ pub struct PeerAnswer {
     pub reached: Option<(ProbeResult, ProbeResult)>,
 }
 
-/// Why a node in the lobby gave no answer.
+/// Why a node in the lobby gave no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CheckFailure {
     /// Connection cannot be opened.
     #[error("no connection to it can be opened")]
     Unreachable,
-    /// Node was connected and did not answer in time.
+    /// Node was connected and did not respond in time.
     #[error("it did not answer in time")]
     Silent,
     /// Node uses an unsupported version.

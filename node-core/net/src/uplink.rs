@@ -24,11 +24,11 @@ use super::interfaces::is_usable;
 
 /// Time for a reply: twice the round trip of the slowest supported network.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
-/// Delay before the next kind of request: a router replies sooner, so a probe is usually one packet.
+/// Delay before the next kind of probe. A router replies faster, so a probe is usually one packet.
 const HEDGE_DELAY: Duration = Duration::from_millis(100);
 /// ICMP echo request; the kernel fills in identifier and checksum.
 const ECHO_REQUEST: [u8; 8] = [8, 0, 0, 0, 0, 0, 0, 0];
-/// DNS query for the name servers of the root, without recursion: it stays in the router.
+/// Non-recursive DNS query for the root name servers. The router answers it without forwarding it.
 const DNS_QUERY: [u8; 17] = [0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 1];
 const DNS_PORT: u16 = 53;
 /// TCP port that is closed on routers, so the reply is a reset (discard, RFC 863).

@@ -37,12 +37,12 @@ pub(crate) struct Content {
 /// Purpose of a tunnel between two content stores.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum ContentRequest {
-    /// Sends objects. Lists of their ids follow; the answer for each is its length in four bytes,
+    /// Sends objects. Lists of their ids follow; the response for each is its length in four bytes,
     /// big-endian, and its bytes. The length of a missing object is 0.
     Objects,
-    /// Fetches a tree from the sender. The answer is the error, or `None`.
+    /// Fetches a tree from the sender. The response is the error, or `None`.
     Fetch { id: ContentId },
-    /// Returns those of the trees that are completely on the node.
+    /// Returns the trees among `ids` that the node has completely.
     Find { ids: Vec<ContentId> },
 }
 
@@ -150,7 +150,7 @@ impl Content {
         }
     }
 
-    /// Returns those of the trees that are completely on `node`; none if it is unreachable.
+    /// Returns the trees among `ids` that `node` has completely; empty if it is unreachable.
     pub(crate) async fn find(&self, node: NodeId, ids: Vec<ContentId>) -> Vec<ContentId> {
         if node == self.net.node() {
             return self.find_here(ids).await;

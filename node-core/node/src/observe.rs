@@ -1,4 +1,4 @@
-//! Observation of the cluster: metrics, alerts, traces, copies of logs, and diagnosis.
+//! Observation of the cluster: metrics, alerts, traces, log replication, and diagnosis.
 
 pub(crate) mod change_events;
 pub mod doctor;

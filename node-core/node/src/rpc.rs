@@ -2,9 +2,9 @@
 //! publishes routes.
 //!
 //! A call looks up its route in [`Routes`], then calls the agent here or sends a frame to the
-//! agent's node, and waits for the answer. If that node does not run the instance, or is not
-//! connected, the call was not executed: the caller requests a better route (`RouteRequest`) within the
-//! deadline, and tries again. Callers therefore experience a fail-over as a pause.
+//! agent's node, and waits for the response. If that node does not run the instance, or is not
+//! connected, the call was not executed: the caller requests a better route (`RouteRequest`) within
+//! the deadline, and tries again. Callers therefore experience a fail-over as a pause.
 //!
 //! Queries to a member itself (`PeerQuery`) share the links and the limits of calls.
 //!

@@ -23,8 +23,8 @@ pub enum VolumeRefusal {
     Fails { reason: String },
 }
 
-/// Free space that a stopped store needs to resume: a table of the Raft store plus the writes of
-/// SQLite between two checkpoints of a quiet node, so that the store does not stop again at once.
+/// Free space that a stopped store needs to resume without stopping again at once. It covers a
+/// table of the Raft store, plus SQLite's writes between two checkpoints of a quiet node.
 pub const ROOM: u64 = 8 * 1024 * 1024;
 /// Size of the test write in bytes.
 const TEST_WRITE_BYTES: usize = 4_096;

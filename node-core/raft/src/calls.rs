@@ -41,8 +41,9 @@ pub trait RaftTransport: fmt::Debug + Send + Sync + 'static {
     }
 }
 
-/// Bytes that the slowest supported link carries within [`BLOCK_TIME`], at 2 Mbit/s. Smaller messages
-/// need no further time: their exact length depends on random numbers, and simulated runs must not.
+/// Bytes that the slowest supported link (2 Mbit/s) carries within [`BLOCK_TIME`]. Smaller messages
+/// get no extra time. Their exact length depends on random numbers, which must not affect simulated
+/// runs.
 const BLOCK_LEN: usize = 16 << 10;
 const BLOCK_TIME: Duration = Duration::from_millis(65);
 

@@ -49,8 +49,8 @@ impl LeaderClock {
 
 /// Time under a leader since an entry advanced the Raft clock.
 ///
-/// Deadlines thus pass although leaders are lost more often than entries are written. Without a leader,
-/// nobody could meet a deadline.
+/// Deadlines thus pass even if leaders change more often than entries are written. Time without a
+/// leader does not count, because no client could meet a deadline then.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct IdleTime {
     /// Time until the last call of [`Self::note`].

@@ -126,8 +126,8 @@ impl RaftGroup {
     /// A leader without acknowledgements from a majority for this time rejects proposals: there may
     /// be a new leader.
     pub(super) const ACK_TIMEOUT: Duration = Duration::from_millis(1_500);
-    /// Entries between two snapshots, and entries kept in the log behind a snapshot: a member that
-    /// lags by fewer needs no snapshot.
+    /// Number of entries between two snapshots, and of entries kept in the log behind a snapshot. A
+    /// member that lags by fewer entries needs no snapshot.
     const SNAPSHOT_AFTER: u64 = 5_000;
     const LOG_KEPT: u64 = 1_000;
     /// Size of the log in bytes that triggers a purge up to a snapshot, however few the entries.
@@ -372,8 +372,8 @@ impl RaftGroup {
                     let answer = tokio::select! {
                         biased;
                         answer = asked => answer,
-                        // A former leader may never respond; the number keeps its successor from
-                        // applying the proposal twice.
+                        // A former leader may never respond. The proposal number keeps its
+                        // successor from applying the proposal twice.
                         _ = leader.wait_for(|leader| *leader != Some(id)) => {
                             Err(RaftCallError::TimedOut)
                         }
@@ -547,8 +547,8 @@ impl RaftGroup {
         let metrics = self.raft.metrics().borrow().clone();
         let quorum = self.quorum(&metrics);
         let members = metrics.membership_config.membership();
-        // During a change of voters, the old and the new set must both agree: a new voter does not
-        // replace an old one yet.
+        // During a membership change, both the old and the new set must agree. A new voter
+        // therefore does not replace an old one yet.
         let votes = |id: &RaftId| members.get_joint_config().iter().all(|set| set.contains(id));
         let voters: BTreeSet<RaftId> = members.voter_ids().filter(votes).collect();
         let leader = leader_of(&metrics);
@@ -637,7 +637,8 @@ impl RaftGroup {
             || self.membership.borrow().alive.contains(&node) && !self.calls.is_replaced(id)
     }
 
-    /// Counts the reachable voters; during a change of voters, those of the set that lacks most.
+    /// Counts the reachable voters. During a membership change, counts the set that is furthest
+    /// from its quorum.
     pub(super) fn quorum(&self, metrics: &Metrics) -> QuorumView {
         let members = metrics.membership_config.membership();
         let seen = |id: &RaftId| {

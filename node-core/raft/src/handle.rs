@@ -210,7 +210,7 @@ impl ConsensusHandle {
         }
     }
 
-    /// Closes the Raft group for good.
+    /// Closes the Raft group permanently.
     pub async fn close(&self) {
         if let Some(task) = self.task.lock().await.take() {
             task.abort();

@@ -14,8 +14,8 @@ use super::{
     types::{LogEntry, LogId, RaftId, StorageError, Types, Vote},
 };
 
-/// Maximum size of an append in bytes, unless a single entry is longer: heartbeats queue behind it, and
-/// a link of 20 Mbit/s carries this much within a heartbeat interval.
+/// Maximum size of an append in bytes, unless a single entry is longer. Heartbeats queue behind an
+/// append, and a link of 20 Mbit/s carries this much within one heartbeat interval.
 const MAX_APPEND: usize = 256 * 1024;
 
 /// Log of one Raft group; clones share it.

@@ -11,7 +11,7 @@ use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Runtime;
 
-/// Shortest timeout of openraft: longer than any request.
+/// Lower bound of the timeouts that openraft sets. It exceeds any request, so they never fire.
 const NEVER: Duration = Duration::from_mins(5);
 
 impl AsyncRuntime for Runtime {

@@ -34,7 +34,7 @@ struct Peak(Option<(Duration, Instant)>);
 
 impl Peak {
     const HALF_LIFE: Duration = Duration::from_secs(45);
-    /// Greatest value: beyond twice this time, the failure detector decides.
+    /// Upper bound of the estimate. Beyond twice this time, the failure detector decides.
     const MAX: Duration = Duration::from_secs(4);
 
     fn get(self) -> Duration {

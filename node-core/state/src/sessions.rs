@@ -1,7 +1,7 @@
 //! Sessions: agents reach a common result by a protocol, as a replicated state machine.
 //!
-//! A session asks its participants in one or more rounds, collects the answers, and ends with a
-//! result. The log contains all input of the result: participants, options, answers with their
+//! A session asks its participants in one or more rounds, collects the responses, and ends with a
+//! result. The log contains all input of the result: participants, options, responses with their
 //! authors, failures, and the end. The steward of the session sends the questions; a new steward
 //! continues from the state in the log.
 //!
@@ -25,12 +25,12 @@
 //! # What is checked where
 //!
 //! The log records the node that proposes an entry, but the location of agents only as far as
-//! earlier entries contain it. The state machine therefore rejects answers of non-participants,
-//! repeated answers, answers for another round or after the deadline, answers that a node proposes
-//! for an agent of another node, and answers of an instance that is older than the last known
-//! instance, or on another node. The proposing node checks that the agent runs there. A steward is
-//! trusted for the answers that it relays: nodes do not sign the answers of their agents, and the
-//! journal records the relaying node of each answer.
+//! earlier entries contain it. The state machine therefore rejects responses of non-participants,
+//! repeated responses, answers for another round or after the deadline, answers that a node
+//! proposes for an agent of another node, and responses of an instance that is older than the last
+//! known instance, or on another node. The proposing node checks that the agent runs there. A
+//! steward is trusted for the responses that it relays: nodes do not sign the responses of their
+//! agents, and the journal records the relaying node of each response.
 //!
 //! # Not here
 //!

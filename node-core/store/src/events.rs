@@ -20,7 +20,7 @@ pub(super) const COLUMNS: &str = "n.node, e.seq, e.wall, e.counter, a.node, e.fa
 pub(super) const JOINS: &str =
     "event e JOIN node n ON n.id = e.origin LEFT JOIN node a ON a.id = e.actor";
 
-/// Agent column of an event about several agents, whose names are in the fact; no agent has this
+/// Agent column of an event about several agents, whose names are in the payload; no agent has this
 /// name.
 pub(super) const SEVERAL: &str = "*";
 
@@ -75,7 +75,7 @@ impl Ids {
     }
 }
 
-/// Event with its fact as JSON: most of the work for a row, and possible without the database.
+/// Event with its payload as JSON: most of the work for a row, and possible without the database.
 #[derive(Debug)]
 pub(super) struct Encoded<'a> {
     event: &'a EventRecord,
@@ -157,8 +157,8 @@ impl EventRow {
     }
 }
 
-/// CRC-32 of an event: origin, actor, numbers and fact. A fast checksum suffices against errors of
-/// the disk, and thousands are computed per second.
+/// CRC-32 of an event: origin, actor, numbers and payload. A fast checksum suffices against errors
+/// of the disk, and thousands are computed per second.
 fn checksum(origin: &[u8], actor: Option<&[u8]>, numbers: [i64; 3], kind_json: &str) -> i64 {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(origin);
@@ -174,7 +174,8 @@ pub(super) fn event_of(row: &SqliteRow) -> Result<Arc<EventRecord>, BadRow> {
     event.map(Arc::new).ok_or(BadRow("event"))
 }
 
-/// Verifies the checksum of a row of [`COLUMNS`], if there is one; `None` if the row is no event.
+/// Verifies the checksum of a row of [`COLUMNS`], if there is one; `None` if the row is not an
+/// event.
 pub(super) fn has_valid_checksum(row: &SqliteRow) -> Option<bool> {
     let Some(sum) = row.try_get::<Option<i64>, _>(6).ok()? else { return Some(true) };
     let origin = row.try_get(0).ok()?;
@@ -198,16 +199,16 @@ fn read(row: &SqliteRow) -> Option<EventRecord> {
     Some(EventRecord { origin, seq: number(1)?, stamp, actor, fact: kind })
 }
 
-/// Kind of a fact with the given JSON: that of the application, or of Covey.
+/// Kind of a payload with the given JSON: that of the application, or of Covey.
 pub(super) fn kind_of<'a>(kind: &'a EventKind, json: &'a str) -> &'a str {
     if let EventKind::Reported(AppEvent { kind, .. }) = kind.known() {
         return kind.as_str();
     }
-    // The tag of a fact is its first field.
+    // The tag of a payload is its first field.
     json.strip_prefix(r#"{"kind":""#).and_then(|rest| rest.split('"').next()).unwrap_or_default()
 }
 
-/// Returns the agent or name that a fact is about, as its column has it.
+/// Returns the agent or name that a payload is about, as its column has it.
 pub(super) fn agent_of(kind: &EventKind) -> Option<String> {
     if kind.repeats().is_some_and(|repeats| !repeats.names.is_empty()) {
         return Some(SEVERAL.to_owned());

@@ -8,7 +8,7 @@ use super::{
     sql::{self, AssertSqlSafe, Connection as _, SqliteConnection},
 };
 
-/// Events removed in one commit: appends wait for the commit, some 20 ms.
+/// Number of events removed in one commit. Appends wait for that commit, about 20 ms.
 const CHUNK: i64 = 2_000;
 /// Divisor of the size limit: a removal ends this fraction below the limit, and leaves up to this
 /// fraction free in the file. A file that shrinks and grows with every page would be written twice.

@@ -34,8 +34,9 @@ pub(super) async fn check_all_but_events(
     Ok(())
 }
 
-/// Describes the first damage in the table of events or its indexes; a failing disk is no damage. A
-/// million events take 2.6 s in memory (253 MiB, two busy cores): too long to delay every start.
+/// Describes the first damage in the table of events or its indexes. A failing disk does not count
+/// as damage. A million events take 2.6 s (253 MiB in memory, two busy CPUs), which is too long for
+/// every start.
 pub(super) async fn fault_in_events(from: &SqlitePool) -> Option<String> {
     match find_fault_in_events(from).await {
         Ok(fault) => fault,

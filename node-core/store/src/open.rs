@@ -32,12 +32,13 @@ use super::{
 const QUEUE_CAPACITY: usize = 4_096;
 /// Reading connections: users read few things at a time.
 const READERS: u32 = 2;
-/// Rows that a reader buffers for the caller: with few, the two threads keep waking each other.
+/// Number of rows that a reader buffers for the caller. With fewer, the two threads would keep
+/// waking each other.
 const ROWS: usize = 1_024;
 /// Time that a connection waits for a lock.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
-/// Pages of 4 KiB in the write-ahead log before a checkpoint: a page that was written many times in
-/// a burst is copied into the database once.
+/// Number of 4 KiB pages in the write-ahead log before a checkpoint. A page that a burst writes
+/// many times is then copied into the database only once.
 const CHECKPOINT_PAGES: &str = "4096";
 /// Bytes of the write-ahead log that stay on disk between two checkpoints.
 const LOG_SIZE: &str = "67108864";
@@ -125,7 +126,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// See [`StoreError`]; the number may be used up all the same.
+    /// See [`StoreError`]; the number may be used up nevertheless.
     pub async fn next_incarnation(&self) -> Result<Incarnation, StoreError> {
         let (reply, answer) = oneshot::channel();
         // A rejected job drops its reply channel here, which ends the wait below.
@@ -317,8 +318,8 @@ pub(super) fn writing(path: &Path) -> SqliteConnectOptions {
         .pragma("journal_size_limit", LOG_SIZE)
 }
 
-/// Checks a database before any write: one of another format stays untouched, and one that lost its
-/// content is not started from empty. Unreadable content is reported later.
+/// Checks a database before any write. A database of another format stays untouched, and one that
+/// lost its content is not silently started empty. Unreadable content is reported later.
 pub(super) async fn check_existing(
     path: &Path,
     recovery_file: &RecoveryFileWriter,

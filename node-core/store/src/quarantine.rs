@@ -84,7 +84,7 @@ pub async fn quarantine_database(
     let others_fill = kept.members.iter().any(|(key, (_, value))| {
         matches!(key, SharedKey::Member(node) if *node != me) && *value != SharedValue::Deleted
     });
-    // The file goes first: without its mark, a missing database is refused.
+    // The recovery file is marked first, because a missing database is refused without that mark.
     RecoveryFile { aside: true, ..kept }.write(&file)?;
     let quarantine_path = named(path, &format!("{MARK}{:016}", now.0));
     let moved = rename(path, &quarantine_path)?;

@@ -58,7 +58,7 @@ pub enum EventOrder {
 impl StoreEventQuery {
     /// Events of one page: as many as a person can look through.
     pub const MAX_LIMIT: u32 = 1_000;
-    /// Approximate size in bytes of the facts on one page: a page of large events holds fewer.
+    /// Approximate size in bytes of the payloads on one page: a page of large events holds fewer.
     const MAX_SIZE: usize = 4 * 1024 * 1024;
     /// Kinds that are read along separate indexes; for more kinds, all events are scanned.
     const MAX_KINDS: usize = 64;

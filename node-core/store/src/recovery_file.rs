@@ -140,8 +140,8 @@ impl RecoveryFileWriter {
     const RESERVATION_RANGE: (u64, u64) = (64, 65_536);
     /// Intended duration of a reservation.
     const RESERVATION_SPAN: Duration = Duration::from_secs(10);
-    /// Delay between an event and its record in the file: a truncated write-ahead log can lose only
-    /// the events of this time before a crash unnoticed.
+    /// Delay between an event and its record in the file. A truncated write-ahead log can lose
+    /// events unnoticed only within this time before a crash.
     const DELAY: Duration = Duration::from_secs(5);
 
     /// Reads the recovery file of node `me`, before the database at `path` is opened.

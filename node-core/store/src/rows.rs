@@ -28,7 +28,7 @@ pub(super) const WRITES_SINCE: &str = "writes_since";
 /// Row with the [`Profile`].
 pub(super) const PROFILE: &str = "profile";
 
-/// Approximate bytes of a row and of its index entries, without the fact.
+/// Approximate bytes of a row and of its index entries, without the payload.
 const ROW_SIZE: u64 = 120;
 
 /// Rows of one insert, whose compiled form is cached; smaller remainders are not worth caching.

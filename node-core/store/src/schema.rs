@@ -43,8 +43,7 @@ pub(super) async fn migrate(
     migrated.map_err(|source| StoreError::at(path, source))
 }
 
-/// Applies the missing steps, each completely or not at all, after a copy of a database that is not
-/// empty.
+/// Applies the missing steps, each atomically. A database that is not empty is backed up first.
 pub(super) async fn apply_migrations(
     connection: &mut SqliteConnection,
     path: &Path,
@@ -66,13 +65,13 @@ pub(super) async fn apply_migrations(
     Ok(())
 }
 
-/// Path of the copy of a database in an earlier format, which an earlier version can open.
+/// Path of the backup of a database in an earlier format, which an earlier version can open.
 pub(super) fn copy_of(path: &Path, format: i64) -> PathBuf {
     path.with_extension(format!("format-{format}.db"))
 }
 
 async fn keep_copy(connection: &mut SqliteConnection, copy: &Path) -> Result<(), sql::Error> {
-    // A copy from before a crash may be incomplete.
+    // A backup from before a crash may be incomplete.
     match std::fs::remove_file(copy) {
         Err(error) if error.kind() != ErrorKind::NotFound => return Err(error.into()),
         Ok(()) | Err(_) => {}

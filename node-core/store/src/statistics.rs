@@ -49,7 +49,7 @@ pub struct EventCheck {
 }
 
 impl EventCheck {
-    /// Limit of reported faults: so many mean more damage than an event or two.
+    /// Maximum number of reported faults. This many already show extensive damage.
     pub const MAX_FAULTS: usize = 100;
 
     fn note(&mut self, fault: String) {
@@ -140,7 +140,7 @@ async fn count_lost_events(from: &SqlitePool, origin: i64) -> Result<i64, EventR
     Ok(lost)
 }
 
-/// Checks that each fact is readable, and matches its columns.
+/// Checks that each payload is readable, and matches its columns.
 async fn check_facts(from: &SqlitePool, check: &mut EventCheck) -> Result<(), EventReadError> {
     let mut sql = QueryBuilder::<Sqlite>::new(format!(
         "SELECT {COLUMNS}, k.name AS kind, e.agent AS agent, e.correlation AS correlation, \

@@ -26,9 +26,9 @@ use super::{
     sql::{self, ConnectOptions as _, Connection as _, SqliteConnectOptions, SqliteConnection},
 };
 
-/// Records of one commit: a larger commit gains little (measured: 225,000 rows/s at 1,000). A
-/// commit contains only the records that are queued: during the sync, about 1 ms, the next commit
-/// fills.
+/// Maximum number of records in one commit. Larger commits gain little (measured: 225,000 rows/s at
+/// 1,000). A commit takes only the queued records, and the next one fills during the sync of about
+/// 1 ms.
 const MAX_BATCH_RECORDS: usize = 1_000;
 
 /// Report of the store.

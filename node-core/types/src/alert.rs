@@ -67,7 +67,7 @@ impl AlertRule {
     ];
     /// Period in which calls of an agent count for [`Self::Errors`].
     pub const ERROR_WINDOW: Duration = Duration::from_mins(1);
-    /// Minimum number of calls in that period: one failure of two calls is no evidence.
+    /// Minimum number of calls in that period. One failure in two calls is too little evidence.
     pub const MIN_CALLS: u64 = 10;
     /// Period in which exits of an agent count for [`Self::Restarts`].
     pub const RESTART_WINDOW: Duration = Duration::from_mins(5);

@@ -1,4 +1,4 @@
-//! Answers signed by the node of an agent, so that another node can report them.
+//! Responses signed by the node of an agent, so that another node can report them.
 
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 
@@ -8,7 +8,7 @@ use crate::{
     wire,
 };
 
-/// Answer of an agent to a call under a key.
+/// Response of an agent to a call under a key.
 #[derive(Clone, Copy, Debug)]
 pub struct Attestation<'a> {
     /// Key of the call.
@@ -16,18 +16,18 @@ pub struct Attestation<'a> {
     pub agent: &'a Name,
     /// Epoch of the agent instance.
     pub epoch: Epoch,
-    /// Answer.
+    /// Response.
     pub value: &'a [u8],
 }
 
 impl Attestation<'_> {
-    /// Signs the answer with the identity of the node that runs the agent.
+    /// Signs the response with the identity of the node that runs the agent.
     #[must_use]
     pub fn sign(&self, identity: &SigningKey) -> NodeSignature {
         NodeSignature(identity.sign(&self.digest()).to_bytes())
     }
 
-    /// Returns `true` if `node` signed the answer.
+    /// Returns `true` if `node` signed the response.
     #[must_use]
     pub fn is_signed_by(&self, node: NodeId, seal: &NodeSignature) -> bool {
         let signature = Signature::from_bytes(&seal.0);

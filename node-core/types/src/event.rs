@@ -1,4 +1,4 @@
-//! Events: recorded facts, which connect the services and form the history for users.
+//! Events connect the services, and form the history for users.
 
 mod agreed;
 mod body;

@@ -69,8 +69,8 @@ pub struct Clock {
 impl Clock {
     /// Maximum lead of a stamp over the wall clock that counts as agreement.
     pub const MAX_AHEAD: Duration = Wall::TOLERANCE;
-    /// Lead beyond which a stamp is rejected: 300 years, more than the range of a system clock. An
-    /// epoch has no room for much more.
+    /// Lead beyond which a stamp is rejected. 300 years exceeds the range of a system clock, and is
+    /// close to the most that an epoch can hold.
     const IMPOSSIBLE: Duration = Duration::from_hours(300 * 365 * 24);
     /// Milliseconds that pass per millisecond of a clock that leads.
     const SLOWDOWN: u32 = 16;

@@ -11,13 +11,13 @@ pub const SUSPECT_AFTER: Duration = Duration::from_millis(2_000);
 
 /// Silence after which a member is down, if other members suspect it too.
 ///
-/// A cable that is reconnected within six seconds must cause no fail-over: the last heartbeat may
-/// precede the cut by half a second, the next dial attempt follows up to 0.3 s after the repair,
-/// and a lost segment costs another 0.2 s.
+/// A cable that is reconnected within six seconds must cause no fail-over. The last heartbeat may
+/// precede the cut by 0.5 s, the next dial follows up to 0.3 s after the repair, and a lost segment
+/// costs another 0.2 s.
 pub const SILENCE_TIMEOUT: Duration = Duration::from_millis(7_000);
 
-/// [`SILENCE_TIMEOUT`] of a member that only this node suspects: two more seconds for the remaining
-/// members to report their observations, and for this node to detect a local fault.
+/// [`SILENCE_TIMEOUT`] for a member that only this node suspects. The two extra seconds let the
+/// other members report their observations, and let this node detect a local fault.
 pub const SILENCE_UNCONFIRMED: Duration = Duration::from_millis(9_000);
 
 /// Interval of the failure detector's checks.
@@ -30,7 +30,7 @@ pub const STALL: Duration = Duration::from_millis(500);
 pub const PUSH_DELAY: Duration = Duration::from_millis(2);
 
 /// Minimum distance between two pushes of a node: every message is signed once and verified by
-/// every member, which took an eighth of the processor when ten thousand agents started.
+/// every member, which took an eighth of the CPU when ten thousand agents started.
 pub const PUSH_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Interval of digest comparisons with the next peer in turn.
@@ -53,8 +53,8 @@ pub const SETTLE_TIMEOUT: Duration = SILENCE_TIMEOUT;
 /// node.
 pub const SETTLE_LONGEST: Duration = Duration::from_millis(20_000);
 
-/// Maximum delay of the last records of a node after its graceful leave: gossip may lose records
-/// about its agents, and the next digest comparisons deliver them.
+/// Maximum delay of the last records of a node after its graceful leave. Gossip may lose records
+/// about its agents, and the next digest comparisons then deliver them.
 pub const SHUTDOWN_GRACE: Duration = Duration::from_millis(5_000);
 
 const _: () = {

@@ -5,7 +5,7 @@ use std::{fmt, net::Ipv4Addr};
 use serde::{Deserialize, Serialize};
 
 /// Identity of a local network. Most routers use one of a few subnets, so the hardware address of
-/// the router tells a café from a home.
+/// the router distinguishes a café from a home.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct NetworkId {
     /// First address of the subnet.

@@ -18,7 +18,7 @@ pub struct NodeSummary {
     pub os: String,
     /// Architecture: `x86_64` or `aarch64`.
     pub arch: String,
-    /// Logical processors.
+    /// Logical CPUs.
     pub cpus: u16,
     /// Memory in MiB.
     pub memory_mib: u32,
@@ -108,7 +108,7 @@ pub enum DiskState {
 /// Load of a machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MachineLoad {
-    /// Processor use in percent of one processor; 250 is two and a half.
+    /// CPU use in percent of one CPU; 250 is two and a half.
     pub cpu_percent: u32,
     /// Memory in use in MiB.
     pub used_mib: u32,

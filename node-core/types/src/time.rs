@@ -74,7 +74,7 @@ pub struct Wall(pub u64);
 impl Wall {
     /// Greatest difference of two clocks that counts as agreement.
     pub const TOLERANCE: Duration = Duration::from_mins(1);
-    /// Start of 2020: a computer without a clock battery starts before it.
+    /// Start of 2020. A computer without a clock battery boots with an earlier time.
     const EARLIEST: Self = Self(1_577_836_800_000);
 
     /// Returns the time since `earlier`; zero if `earlier` is later.

@@ -40,7 +40,7 @@ impl Router {
     }
 }
 
-/// Means by which a node tells the loss of a member from the loss of its own network.
+/// Means by which a node distinguishes the loss of a member from the loss of its own network.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum Witness {
@@ -49,7 +49,7 @@ pub enum Witness {
     Link,
     /// Replies of the default gateway.
     Router,
-    /// No witness: the node observes no loss of a member, except that of its process.
+    /// No witness. The node can observe only the end of a member's process, and no other loss.
     None,
 }
 

@@ -76,7 +76,7 @@ pub(super) async fn result(
     Ok(())
 }
 
-/// Returns the answer to a submitted call, or the reason for its absence.
+/// Returns the response to a submitted call, or the reason for its absence.
 fn answer_of(state: &CallState) -> CliResult<&CallAnswer> {
     match (&state.answer, &state.error) {
         (Some(answer), _) => Ok(answer),
@@ -114,7 +114,7 @@ pub(super) async fn broadcast(client: &Client, out: &Out, args: BroadcastArgs) -
     check_all_reached(failed, outcomes.len())
 }
 
-/// Returns an error if some of `all` agents did not get a message, or did not answer.
+/// Returns an error if some of `all` agents did not get a message, or did not respond.
 fn check_all_reached(failed: usize, all: usize) -> CliResult<()> {
     if failed == 0 {
         return Ok(());

@@ -89,15 +89,15 @@ pub(crate) enum EverydayVerb {
 pub(crate) enum AgentVerb {
     #[command(flatten)]
     Everyday(EverydayVerb),
-    /// Send an agent a message and print its answer
+    /// Send an agent a message and print its response
     Call(CallArgs),
     /// Send one message to many agents at once and print each outcome; exit code 1 if any failed
     Broadcast(BroadcastArgs),
-    /// Print the answer to a call made with `--later`; exit code 4 if there is none yet
+    /// Print the response to a call made with `--later`; exit code 4 if there is none yet
     Result {
         /// Handle that `covey agent call --later` printed
         handle: AsyncHandle,
-        /// Time to wait for the answer, at most ten minutes
+        /// Time to wait for the response, at most ten minutes
         #[arg(long, value_name = "SPAN", default_value = "0s", value_parser = parse_span)]
         wait: Duration,
     },
@@ -181,7 +181,7 @@ pub(crate) struct StartArgs {
     /// Path that answers with a status below 400 while the program is healthy
     #[arg(long, value_name = "PATH", requires = "port")]
     pub(crate) health: Option<String>,
-    /// Time for the answer at that path; default: 5s. A server that handles one request at a time
+    /// Time for the response at that path; default: 5s. A server that handles one request at a time
     /// needs the time of its longest request
     #[arg(long, value_name = "SPAN", value_parser = parse_span, requires = "health")]
     pub(crate) health_timeout: Option<Duration>,
@@ -230,7 +230,7 @@ pub(crate) struct StartArgs {
     #[arg(long, value_name = "SPAN", default_value = "0s", value_parser = parse_span)]
     pub(crate) wait_for_quorum: Duration,
     /// Time to wait until the agent runs; 0s: do not wait; default: start timeout plus 20s, one
-    /// second per further copy, and the stop timeout of a replaced agent
+    /// second per further replica, and the stop timeout of a replaced agent
     #[arg(long, value_name = "SPAN", value_parser = parse_span)]
     pub(crate) wait: Option<Duration>,
 }

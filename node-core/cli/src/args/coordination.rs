@@ -258,7 +258,7 @@ pub(crate) enum CounterVerb {
         /// `global` or `cluster`, if the name exists in both scopes
         #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
         scope: Option<ReplicationScope>,
-        /// Read this node's copy, which may be stale, without asking other nodes
+        /// Read this node's replica, which may be stale, without asking other nodes
         #[arg(long)]
         stale: bool,
     },
@@ -282,7 +282,7 @@ pub(crate) enum DecisionVerb {
     Get {
         /// Name of the question
         question: Name,
-        /// Read this node's copy, which may be stale, without asking other nodes
+        /// Read this node's replica, which may be stale, without asking other nodes
         #[arg(long)]
         stale: bool,
     },

@@ -59,7 +59,7 @@ pub(crate) struct MapArgs {
     /// Files to fetch after each job, such as {.}.mp3; a job that leaves none has failed
     #[arg(long, value_name = "PATTERN", num_args = 1..)]
     pub(crate) fetch: Vec<String>,
-    /// Maximum number of jobs at a time; default: one for each processor
+    /// Maximum number of jobs at a time; default: one for each CPU
     #[arg(long, short, value_name = "NUMBER")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) jobs: Option<u16>,

@@ -79,7 +79,7 @@ pub(crate) struct SubmitArgs {
     /// minutes
     #[arg(long, value_name = "SPAN", value_parser = parse_span)]
     pub(crate) timeout: Option<Duration>,
-    /// Number of attempts that may end without an answer or with their agent; default: five
+    /// Number of attempts that may end without a response or with their agent; default: five
     #[arg(long)]
     pub(crate) attempts: Option<u32>,
     /// Idempotency key: submitting again under the same key within ten minutes, or while the task
@@ -89,8 +89,8 @@ pub(crate) struct SubmitArgs {
     /// Maximum price in credits; requires the strategy 'auction' for the queue
     #[arg(long, value_name = "CREDITS", value_parser = credits)]
     pub(crate) pay: Option<Credits>,
-    /// JSON Schema that the answer must match; otherwise the task is tried again while attempts are
-    /// left
+    /// JSON Schema that the response must match; otherwise the task is tried again while attempts
+    /// are left
     #[arg(long, value_name = "SCHEMA", value_parser = json)]
     pub(crate) check: Option<serde_json::Value>,
     /// Number of identical tasks, at most 1,000

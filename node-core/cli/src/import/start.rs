@@ -14,7 +14,8 @@ use serde_json::{Value, json};
 use super::plan::{ImportPlan, ImportedAgent};
 use crate::{CliError, CliResult, agent, client::Client, node, out::Out};
 
-/// Time for the start of an agent. Most of it is for the image: 1 GB takes 7 minutes at 20 Mbit/s.
+/// Start timeout of an agent. Most of it is for pulling the image, since 1 GB takes 7 minutes at 20
+/// Mbit/s.
 const START_TIMEOUT: Duration = Duration::from_mins(15);
 
 /// Checks that the names of the agents are free, unless `replace` is `true`, and that their secrets

@@ -11,8 +11,8 @@ pub(super) struct Variables {
 }
 
 impl Variables {
-    /// Maximum length of a value with references, in bytes: Linux passes no longer variable to a
-    /// program. Without a limit, some lines that each repeat the last one would fill the memory.
+    /// Maximum length of an expanded value in bytes, which is Linux's limit for a variable. Without
+    /// a limit, a few lines that each double the previous one would fill the memory.
     const MAX_LEN: usize = 128 << 10;
 
     /// Combines the variables of the environment with those of the file `.env`; the environment

@@ -177,7 +177,7 @@ fn has_input() -> bool {
     kind.is_ok_and(|kind| kind.is_fifo() || kind.is_file() || kind.is_socket())
 }
 
-/// Returns `true` if standard input is no terminal.
+/// Returns `true` if standard input is not a terminal.
 #[cfg(not(unix))]
 fn has_input() -> bool {
     !io::IsTerminal::is_terminal(&io::stdin())

@@ -31,8 +31,8 @@ use crate::{
     out::{Out, failure},
 };
 
-/// Jobs that wait or run at the same time by default: the cluster accepts ten times as many, and a
-/// hundred computers have fewer processors.
+/// Default number of jobs that are pending or running at a time. The cluster accepts ten times as
+/// many, and a hundred computers have fewer CPUs.
 const OPEN: usize = 2_000;
 /// Size in bytes after which a submission is complete. One more job fits into the 64 KiB of a
 /// submission.
@@ -41,10 +41,10 @@ const BATCH_SIZE: usize = 28 << 10;
 const JOB_SIZE: usize = 64;
 /// Number of attempts, for jobs whose computers are lost.
 const ATTEMPTS: u32 = 5;
-/// Interval between attempts to send files to a node without room, and the maximum number of attempts
-/// after the end of all jobs: the node releases their files within 15 seconds.
+/// Interval between attempts to send files to a full node, and the maximum number of attempts after
+/// all jobs have ended. The node releases their files within 15 seconds.
 const ROOM_ATTEMPTS: (Duration, u32) = (Duration::from_secs(5), 4);
-/// Greatest exit code, as of GNU parallel: more jobs have failed than the code can state.
+/// Highest exit code, as in GNU parallel. It means that more than 100 jobs have failed.
 const MANY: usize = 101;
 
 /// Source of the specifications of the jobs.

@@ -108,7 +108,8 @@ fn set_extended(path: &Path, wanted: &[(Bytes, Bytes)]) -> io::Result<()> {
     if present == wanted {
         return Ok(());
     }
-    // Attributes of users need write access, which an access control list may take away: it comes last.
+    // The access control list is set last, because it may remove the write access that user
+    // attributes need.
     fs::set_permissions(path, Permissions::from_mode(0o700))?;
     let surplus = present.iter().filter(|(name, _)| wanted.iter().all(|(other, _)| other != name));
     let removals = surplus.map(|(name, _)| (name, rustix::fs::lremovexattr(path, &*name.0)));

@@ -16,7 +16,7 @@ use crate::{
 };
 
 impl DataService {
-    /// Gives up the absent holder for which an agent waits: the agent continues from the newest
+    /// Declares the absent holder of a waiting agent lost. The agent continues from the newest
     /// snapshot of a present member. Later data of the holder becomes a conflict when it returns.
     ///
     /// # Errors

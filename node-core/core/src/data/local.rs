@@ -37,7 +37,8 @@ impl LocalData {
     const RETRY_INTERVAL: Duration = Duration::from_secs(30);
     /// Pause after a fetch that no source completed.
     const FETCH_PAUSE: Duration = Duration::from_secs(1);
-    /// Duration of a refusal: a node without room may fetch many files before it refuses again.
+    /// Duration of a refusal. A full node may fetch many files before it refuses again, so retries
+    /// should be rare.
     const REFUSAL_TIME: Duration = Duration::from_mins(2);
 
     pub(super) fn new(now: Instant, catalog: Arc<Catalog>) -> Self {

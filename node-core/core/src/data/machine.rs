@@ -302,8 +302,8 @@ impl Evaluation<'_> {
         local.risk_from = is_uncopied.then(|| local.risk_from.map_or(due, |it| it.min(due)));
     }
 
-    /// Releases, gives up or defends the holder. Only a sweep repeats a verdict: members that reach
-    /// different snapshots would otherwise contradict each other without a pause.
+    /// Releases the holder, declares it lost, or defends it. Only a sweep repeats a verdict.
+    /// Otherwise members that reach different snapshots would contradict each other endlessly.
     fn judge(&self, local: &mut LocalData, is_sweeping: bool) {
         let known = self.lineage.holder().filter(|known| Some(*known) == local.holder.as_ref());
         let Some((wanted, known)) = self.wanted.as_ref().zip(known) else { return };

@@ -18,7 +18,8 @@ use crate::{
 
 /// Number of nodes that store a snapshot without a descendant.
 const COPIES: usize = 2;
-/// Age from which a former standby deletes its history: older than the history of the present ones.
+/// Age at which a former standby deletes its history. It exceeds the history that the current
+/// standbys keep.
 const HISTORY_TIME: Duration = Duration::from_hours(5 * 7 * 24);
 
 /// Returns the present nodes that should store a snapshot: the node that took it, and those on which

@@ -59,7 +59,7 @@ pub enum DataRisk {
 }
 
 impl DataStatus {
-    /// Returns the status without a wait, and with every lack of a second copy as a risk.
+    /// Returns the status without a grace period: any missing second replica counts as a risk.
     pub(super) fn of(lineage: &Lineage<'_>) -> Self {
         let stored = |snapshot: &DataSnapshot| StoredSnapshot {
             snapshot: snapshot.clone(),

@@ -18,8 +18,8 @@ pub(super) struct LossEvidence {
     pub(super) loss: Loss,
     /// Time for which this node has been awake and waiting.
     pub(super) waited: Duration,
-    /// `true` if this node had compared its records with the holder's: those of a node that resumed a
-    /// moment before the loss may be days old.
+    /// `true` if this node had synchronized its records with the holder. A node that resumed a
+    /// moment before the loss may have records that are days old.
     pub(super) is_informed: bool,
 }
 
@@ -71,8 +71,8 @@ pub(super) fn restate(known: &Holder, state: HolderState) -> Holder {
     Holder { round, ..same_round }
 }
 
-/// Returns the statement by which the running holder `me` voids a later one of its own term: that it
-/// is lost, or that a node which took over at the same time holds the data.
+/// Returns the statement by which the running holder `me` refutes a later statement of its own
+/// term. That statement declares the holder lost, or names a node that took over concurrently.
 pub(super) fn refutation(
     me: NodeId,
     folder: &FolderState,

@@ -2,8 +2,8 @@
 //!
 //! The first occurrence is recorded at once. Repetitions wait: one second at first, then twice as
 //! long each time. If many agents are affected at once, those beyond the first twenty wait a
-//! second. All waiting facts are recorded together, in the order of their last occurrence, so the
-//! latest event of an agent or node shows its current state. Waiting facts are only in memory: a
+//! second. All waiting events are recorded together, in the order of their last occurrence, so the
+//! latest event of an agent or node shows its current state. Waiting events are only in memory: a
 //! crash loses them, and a graceful leave records them.
 
 use std::{
@@ -17,14 +17,14 @@ use covey_types::{
     time::{Instant, Now, Wall},
 };
 
-/// Group of similar facts, and their subject.
+/// Group of similar events, and their subject.
 type Key = (String, Subject);
 
-/// Schedules the recording of repeated facts.
+/// Schedules the recording of repeated events.
 #[derive(Debug, Default)]
 pub(super) struct Aggregator {
     recorded: BTreeMap<Key, Pace>,
-    /// Moment at which the full burst of new facts is available again.
+    /// Moment at which the full burst of new events is available again.
     rested: Instant,
     waiting: Vec<PendingFact>,
     due: Option<Instant>,
@@ -32,14 +32,14 @@ pub(super) struct Aggregator {
     swept: Instant,
 }
 
-/// Moment of the last record of a fact, and the delay of its repetitions.
+/// Moment of the last record of an event, and the delay of its repetitions.
 #[derive(Debug)]
 struct Pace {
     at: Instant,
     wait: Duration,
 }
 
-/// Similar facts that wait.
+/// Similar events that wait.
 #[derive(Debug)]
 struct PendingFact {
     group: String,
@@ -55,15 +55,15 @@ impl Aggregator {
     const FIRST_WAIT: Duration = Duration::from_secs(1);
     /// A condition that lasts a day yields about 150 events.
     const MAX_WAIT: Duration = Duration::from_mins(10);
-    /// Time after which a fact counts as new again.
+    /// Time after which an event counts as new again.
     const MEMORY: Duration = Duration::from_mins(20);
-    /// New facts that are recorded at once: twenty, and then five a second.
+    /// New events that are recorded at once: twenty, and then five a second.
     const BURST: Duration = Duration::from_secs(4);
     const INTERVAL: Duration = Duration::from_millis(200);
     /// Maximum number of subjects of one event: with the longest names the event takes 64 KiB.
     const MAX_SUBJECTS: usize = 1_000;
 
-    /// Returns `true` if the fact has to wait, and stores it.
+    /// Returns `true` if the event has to wait, and stores it.
     pub(super) fn defers(&mut self, now: Now, (group, subject): Key, kind: &EventKind) -> bool {
         self.forget(now.at);
         let key = (group, subject);
@@ -91,17 +91,17 @@ impl Aggregator {
         true
     }
 
-    /// Returns `true` if a fact about `subject` waits.
+    /// Returns `true` if an event about `subject` waits.
     pub(super) fn holds(&self, subject: &Subject) -> bool {
         self.waiting.iter().any(|it| it.subjects.contains(subject))
     }
 
-    /// Returns the time at which the waiting facts are due.
+    /// Returns the time at which the waiting events are due.
     pub(super) fn due(&self) -> Option<Instant> {
         self.due
     }
 
-    /// Removes and returns the waiting facts.
+    /// Removes and returns the waiting events.
     pub(super) fn take(&mut self, now: Instant) -> Vec<EventKind> {
         self.due = None;
         let waiting = std::mem::take(&mut self.waiting);

@@ -1,4 +1,4 @@
-//! Copies of events on the disks of members: acknowledgements, and requests that wait for them.
+//! Replicas of events on the disks of members: acknowledgements, and requests that wait for them.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,7 +25,7 @@ pub struct EventLag {
     pub events: u64,
 }
 
-/// Known copies of events.
+/// Known replicas of events.
 #[derive(Debug, Default)]
 pub(super) struct EventCopies {
     /// Latest event per origin on this disk.
@@ -39,7 +39,7 @@ pub(super) struct EventCopies {
     waiters: Vec<PendingReceipt>,
 }
 
-/// Request that waits for a second copy of its events.
+/// Request that waits for a second replica of its events.
 #[derive(Debug)]
 struct PendingReceipt {
     ticket: Ticket,
@@ -56,7 +56,7 @@ impl PendingReceipt {
 impl EventCopies {
     /// Minimum interval between acknowledgements to one origin.
     const MIN_SEND_INTERVAL: Duration = Duration::from_millis(10);
-    /// Time limit for a copy: a reachable member compares digests five times within it.
+    /// Replication timeout. A reachable member compares digests five times within it.
     const TIMEOUT: Duration = Duration::from_secs(5);
 
     /// Starts with the latest event per origin on disk.
@@ -88,7 +88,7 @@ impl EventCopies {
         }
     }
 
-    /// Cancels the acknowledgement for an origin that is no node.
+    /// Cancels the acknowledgement for an origin that is not a node.
     pub(super) fn has_no_origin(&mut self, origin: NodeId) {
         self.pending_acks.remove(&origin);
     }
@@ -118,7 +118,7 @@ impl EventCopies {
         EventLag { node: member, events: own.saturating_sub(kept) }
     }
 
-    /// Adds a request that waits for a second copy of its events.
+    /// Adds a request that waits for a second replica of its events.
     pub(super) fn add_waiter(&mut self, now: Now, ticket: Ticket, receipt: Receipt) {
         self.waiters.push(PendingReceipt { ticket, receipt, until: now.at + Self::TIMEOUT });
     }

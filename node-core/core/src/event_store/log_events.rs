@@ -12,8 +12,8 @@ use super::EventStore;
 use crate::outbox::{Outbox, StoreRecord};
 
 impl EventStore {
-    /// Maximum number of events that wait for missing predecessors: more than the change log
-    /// retains.
+    /// Maximum number of events that wait for missing predecessors. It exceeds the length of the
+    /// change log.
     const MAX_AHEAD: usize = 4_096;
 
     /// Adds events derived from the Raft log; events already received from other members are

@@ -23,7 +23,7 @@ use crate::{
     outbox::{Effect, Outbox, Receipt, StoreRecord},
 };
 
-/// Ranges of held events, the latest events, and their copies on other disks.
+/// Ranges of held events, the latest events, and their replicas on other disks.
 #[derive(Debug)]
 pub struct EventStore {
     /// Nodes whose latest event is dated in the future, with the time of its arrival.
@@ -60,16 +60,16 @@ pub struct EventStore {
 impl EventStore {
     /// Maximum number of events in memory, over all origins.
     pub const RECENT_CAPACITY: usize = 2_000;
-    /// Additional time in memory for events of this node that a member lacks, in milliseconds: at
-    /// thousands of events per second, disk reads for each member would slow the node down.
+    /// Extra time for which own events stay in memory while a member lacks them, in milliseconds.
+    /// At thousands of events per second, disk reads for each member would slow the node down.
     const UNACKED_RETENTION_MS: u64 = 10_000;
     /// Approximate maximum size of all events in memory, in bytes.
     const RECENT_SIZE: usize = 16 * 1024 * 1024;
-    /// Time to collect events before a push: short enough to go unnoticed by users, and no node
-    /// waits for events of another.
+    /// Time to collect events before a push. Users do not notice the delay, and no node waits for
+    /// the events of another.
     const COLLECT_DELAY: Duration = Duration::from_millis(20);
-    /// Duration of the warning after an event from the future: until the alert about clocks, which
-    /// compares them all the time, takes over.
+    /// Duration of the warning after an event from the future. By then the clock alert, which
+    /// compares clocks continuously, has taken over.
     const CLOCK_WARNING: Duration = Duration::from_secs(45);
 
     /// Starts with the events on disk.
@@ -182,7 +182,7 @@ impl EventStore {
         }
     }
 
-    /// Assigns the next number to a fact.
+    /// Assigns the next number to an event.
     pub(super) fn number(
         &mut self,
         stamp: Stamp,
@@ -198,8 +198,8 @@ impl EventStore {
         self.store(event, out);
     }
 
-    /// Appends the events of a user or a program: all, or none. If `class` requires a second copy,
-    /// the request `ticket` is answered once the copy exists.
+    /// Appends the events of a user or a program: all, or none. If `class` requires a second
+    /// replica, the request `ticket` is answered once the replica exists.
     ///
     /// # Errors
     ///

@@ -18,7 +18,7 @@ use crate::outbox::{Effect, Outbox};
 pub(super) struct EventRecovery {
     /// End of the wait.
     until: Instant,
-    /// New facts, which get their numbers after the recovery.
+    /// New events, which get their numbers after the recovery.
     event_kinds: Vec<(Stamp, Option<NodeId>, EventKind)>,
 }
 
@@ -27,7 +27,7 @@ impl EventStore {
     const FIRST_RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
     /// Time to wait for further events after the last: three digest exchanges.
     const QUIET_PERIOD: Duration = Duration::from_secs(3);
-    /// Maximum number of facts that wait for the recovery: some megabytes.
+    /// Maximum number of events that wait for the recovery: some megabytes.
     const MAX_HELD: usize = 10_000;
 
     /// Numbers new events from `from` on; if earlier events may exist that this disk lacks, they
@@ -48,7 +48,7 @@ impl EventStore {
         self.recovery.is_some()
     }
 
-    /// Retains a fact during the recovery; returns the fact if no recovery is pending.
+    /// Retains an event during the recovery; returns the event if no recovery is pending.
     pub(super) fn hold(
         &mut self,
         now: Now,

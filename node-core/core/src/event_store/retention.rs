@@ -41,8 +41,8 @@ impl Schedule {
     /// Interval between checks, in addition to the reports of growth.
     const INTERVAL: Duration = Duration::from_secs(60);
 
-    /// Factor by which the trusted time may outrun the monotonic clock: enough to make up for the
-    /// hours in which a computer sleeps or is off.
+    /// Factor by which the trusted time may outrun the monotonic clock. It is enough to catch up on
+    /// the hours in which a computer sleeps or is off.
     const CATCH_UP_FACTOR: u32 = 4;
     /// Gap between two events after which dates are trusted only once they span as long.
     const MAX_TRUSTED_GAP: Duration = Duration::from_hours(24);

@@ -62,7 +62,8 @@ impl GossipState {
         events: &SeqRanges,
         out: &mut Outbox,
     ) {
-        // Only messages of a session extend its timeout: a peer may send others indefinitely.
+        // Only messages of the session extend its timeout, since a peer may send other messages
+        // indefinitely.
         if !matches!(repair, SyncMessage::Offer { .. } | SyncMessage::Busy { .. }) {
             self.sessions.extend_timeout(now, from);
         }
@@ -142,7 +143,7 @@ impl GossipState {
             out.internal_event(InternalEvent::Synced(from));
             send(from, SyncMessage::Equal, out);
         } else if self.sessions.has_precedence(now, from) {
-            // The offers crossed, and the one of this node takes precedence: the peer answers it.
+            // The offers crossed. This node's offer takes precedence, so the peer responds to it.
         } else if self.sessions.accept(now, from, turn) {
             send(from, SyncMessage::Differ { turn, outline: self.outline(events) }, out);
         } else {

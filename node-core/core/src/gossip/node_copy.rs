@@ -11,7 +11,7 @@ use crate::{
     records::{NodeRecord, NodeRecordKey, RecordKind},
 };
 
-/// Copy of the records of a node in one incarnation.
+/// Replica of the records of a node in one incarnation.
 #[derive(Clone, Debug)]
 pub(super) struct NodeCopy {
     origin: NodeId,
@@ -22,7 +22,7 @@ pub(super) struct NodeCopy {
 }
 
 impl NodeCopy {
-    /// Creates an empty copy.
+    /// Creates an empty replica.
     pub(super) fn new(origin: NodeId, incarnation: Incarnation) -> Self {
         let shard = |kind| Shard::new(ShardId { origin, incarnation, kind });
         Self {

@@ -1,4 +1,4 @@
-//! Versioned copy of the records of one node.
+//! Versioned replica of the records of one node.
 
 use std::{collections::BTreeMap, ops::Bound};
 
@@ -22,7 +22,8 @@ pub struct ShardId {
     pub kind: RecordKind,
 }
 
-/// Copy of the records of one kind of one node and incarnation, with the latest change of each key.
+/// Replica of the records of one kind of one node and incarnation, with the latest change of each
+/// key.
 #[derive(Clone, Debug)]
 pub struct Shard {
     id: ShardId,
@@ -33,7 +34,7 @@ pub struct Shard {
     changes: BTreeMap<u64, NodeRecordKey>,
     /// Removed keys in [`Self::changes`], with the version of the removal.
     removed: BTreeMap<NodeRecordKey, u64>,
-    /// Version up to which removals are forgotten; receivers with an older copy get the whole
+    /// Version up to which removals are forgotten; receivers with an older replica get the whole
     /// shard.
     floor: u64,
 }
@@ -93,7 +94,7 @@ impl Shard {
     /// Returns the changes after version `from` in contiguous batches of about `size` bytes; empty
     /// if there are none.
     ///
-    /// An empty copy needs no removals, so version 0 never requires the whole shard.
+    /// An empty replica needs no removals, so version 0 never requires the whole shard.
     #[must_use]
     pub fn changes_after(&self, from: u64, size: usize) -> Vec<ShardDelta> {
         if from >= self.version {
@@ -123,7 +124,7 @@ impl Shard {
         batches
     }
 
-    /// Returns a full copy of the shard, to replace a wrong one.
+    /// Returns the whole shard, to replace a diverged replica.
     #[must_use]
     pub fn full_copy(&self) -> ShardDelta {
         let changes = self
@@ -147,11 +148,11 @@ impl Shard {
         ShardDelta { origin, incarnation, kind, from, to, whole, changes }
     }
 
-    /// Applies changes that continue this copy, and returns the changed keys.
+    /// Applies changes that continue this replica, and returns the changed keys.
     ///
     /// # Panics
     ///
-    /// If `to` is lower than the version of this copy: the caller has to check first (R2).
+    /// If `to` is lower than the version of this replica: the caller has to check first (R2).
     pub fn extend(
         &mut self,
         to: u64,
@@ -174,8 +175,8 @@ impl Shard {
         changed
     }
 
-    /// Replaces this copy with a full one, and returns the keys that differ, without a transient
-    /// removal of the unchanged keys.
+    /// Replaces this replica with a whole shard, and returns the keys that differ, without a
+    /// transient removal of the unchanged keys.
     pub fn replace(
         &mut self,
         to: u64,

@@ -69,10 +69,10 @@ impl SyncSessions {
     /// three nodes that offer to each other in a circle do not repeat the conflict.
     const PAUSE: Duration = Duration::from_millis(20);
 
-    /// Number of offers whose late answers are measured.
+    /// Number of offers whose late responses are measured.
     const MEASURED_OFFERS: usize = 8;
-    /// Queue length above which sessions are spaced out: the first session transfers everything,
-    /// and no two nodes are equal while all of them start.
+    /// Queue length above which sessions are spaced out. The first session transfers everything,
+    /// and further ones are of little use while all nodes are still starting.
     const LONG_QUEUE_LEN: usize = 16;
     /// Pause between sessions with a long queue.
     const LONG_QUEUE_PAUSE: Duration = Duration::from_millis(10);
@@ -91,7 +91,8 @@ impl SyncSessions {
         }
     }
 
-    /// Returns the time that a silent peer has. A single late answer shows no slow network.
+    /// Returns the timeout for a silent peer. A single late response is no evidence of a slow
+    /// network.
     fn timeout(&self) -> Duration {
         let [one, other] = self.round_trips;
         (3 * one.min(other)).clamp(Self::TIMEOUT, SILENCE_TIMEOUT)

@@ -11,7 +11,7 @@ use crate::{
 };
 
 impl Membership {
-    /// Time for answers to indirect probes before a silent peer becomes suspect.
+    /// Time for responses to indirect probes before a silent peer becomes suspect.
     const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 
     /// Checks a peer: judges its silence and redials.

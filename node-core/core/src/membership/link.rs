@@ -19,7 +19,7 @@ use crate::{
 impl Membership {
     /// Validity of a refusal observed by a remote member.
     pub(super) const REFUSAL_TTL: Duration = Duration::from_millis(5_000);
-    /// Interval of dial attempts to a suspect: TCP may wait seconds before it resends on a cut
+    /// Interval of dial attempts to a suspect. TCP may wait seconds before it retransmits on a cut
     /// connection, while a new connection succeeds as soon as the cable is back.
     pub(super) const REDIAL_INTERVAL: Duration = Duration::from_millis(300);
 
@@ -41,7 +41,8 @@ impl Membership {
         peer.refused = None;
         peer.witnesses.clear();
         peer.backoff = Peer::BACKOFF.0;
-        // The detector starts here: a member that connects and stays silent becomes suspect too.
+        // The detector starts at the connection, so that a member that never sends a heartbeat
+        // becomes suspect too.
         if peer.heartbeats == 0 {
             peer.phi.reset();
             peer.phi.record_heartbeat(now.at);
@@ -94,8 +95,8 @@ impl Membership {
         if peer.connected {
             return;
         }
-        // The system closes the sockets of a killed process successively: its listener may have
-        // accepted the first dial attempt, and refuses the second.
+        // The system closes the sockets of a killed process one after the other. Its listener may
+        // therefore accept the first dial attempt, and refuse the second.
         if std::mem::take(&mut peer.redials) > 0 && failure == DialFailure::Unreachable {
             out.effect(Effect::Dial { peer: node, addresses: Vec::new() });
             return;
@@ -145,10 +146,10 @@ impl Membership {
         let mute = self.leaving || self.is_asleep();
         let resumed = self.resumed_at();
         let Some(peer) = self.peers.get_mut(&node) else { return };
-        // A silent peer is dialled in addition to its existing connection, also when down: after
-        // half a minute of silence TCP waits for another half minute before it resends. The same
-        // holds for a peer without a heartbeat since this machine resumed: its connection may have
-        // ended meanwhile.
+        // A silent peer is dialled in addition to its existing connection, even when it is down.
+        // After 30 seconds of silence, TCP waits another 30 seconds before it retransmits. The same
+        // applies to a peer without a heartbeat since this machine resumed, because its connection
+        // may have ended meanwhile.
         let unheard =
             resumed.is_some_and(|resumed| now.at.since(resumed) <= peer.phi.silence(now.at));
         let silent = peer.doubtful_since.is_some() || peer.state == PeerState::Down;

@@ -54,13 +54,14 @@ enum AbsenceCause {
 }
 
 impl Membership {
-    /// Time that absent members have to return after a loss that was not seen: computers start, and
-    /// find their network, within a minute of each other.
+    /// Time for absent members to return after an unseen loss. Computers start and find their
+    /// network within a minute of each other.
     pub const RETURN_TIME: Duration = Duration::from_mins(1);
-    /// Silence after which a majority needs no witness: a router restarts within five minutes, also
+    /// Silence after which a majority needs no witness. A router restarts within five minutes, even
     /// after an update.
     pub const ROUTER_RESTART: Duration = Duration::from_mins(5);
-    /// Time after a resume in which messages prove nothing: they may have waited in a socket.
+    /// Time after a resume in which messages do not prove liveness. They may have waited in a
+    /// socket during the sleep.
     const BACKLOG_TIME: Duration = Duration::from_secs(1);
 
     /// Returns the evidence about an absent member (M6); `None` while the member is present.
@@ -101,7 +102,7 @@ impl Membership {
     pub fn reachable_since(&self, now: Now, node: NodeId) -> Option<Instant> {
         let absence = self.peers.get(&node).and_then(|peer| peer.absence);
         let silent_since = absence.map(|absence| absence.silent_since).unwrap_or_default();
-        // A router that was silent while the member was heard proves nothing, and neither does a
+        // A router that was silent while the member was reachable proves nothing. Neither does a
         // link, which may end at the member.
         let is_cut_off = self.witness.kind() == Witness::Router
             && self

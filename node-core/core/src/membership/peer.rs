@@ -69,8 +69,8 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// First and maximum delay between dial attempts: a LAN costs nothing, and a healed network
-    /// should be noticed within seconds.
+    /// First and maximum delay between dial attempts. Dials are cheap on a LAN, and a healed
+    /// network should be noticed within seconds.
     pub const BACKOFF: (Duration, Duration) =
         (Duration::from_millis(250), Duration::from_millis(2_000));
     /// Round trips remembered: a minute at one a second.

@@ -21,9 +21,9 @@ use crate::{
 impl Membership {
     /// Maximum age of a heartbeat that confirms a peer.
     const CONFIRMATION_TTL: Duration = Duration::from_millis(1_500);
-    /// Interval and number of indirect probes of a silent peer (Das et al. (2002), section 3.1:
-    /// with three probed members, and a message in ten lost, one silence in a thousand is wrongly
-    /// attributed to the peer).
+    /// Interval and number of indirect probes of a silent peer. With three probing members and 10 %
+    /// message loss, one silence in a thousand is wrongly attributed to the peer (Das et al., 2002,
+    /// section 3.1).
     pub(super) const PROBE_INTERVAL: Duration = Duration::from_millis(1_000);
     const PROBES: usize = 3;
 

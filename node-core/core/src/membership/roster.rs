@@ -78,7 +78,7 @@ impl Roster {
         self.cluster
     }
 
-    /// Returns the role of a node; `None` if the node is no member.
+    /// Returns the role of a node; `None` if the node is not a member.
     #[must_use]
     pub fn role(&self, node: NodeId) -> Option<Role> {
         self.roles.get(&node).copied()
@@ -113,7 +113,7 @@ impl Roster {
 /// required.
 pub(crate) fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<Role> {
     Some(match key {
-        // A certificate proves itself regardless of its sender; its removal does not.
+        // A certificate can be verified regardless of its sender. A removal cannot.
         SharedKey::Member(of) if *value == SharedValue::Deleted && *of != node => Role::Admin,
         SharedKey::Member(_) => return None,
         SharedKey::Revoked(_) | SharedKey::Generation => Role::Admin,

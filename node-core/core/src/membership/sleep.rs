@@ -34,11 +34,12 @@ pub(super) enum SleepState {
 }
 
 impl Membership {
-    /// Minimum pause that counts as sleep: remote members may have marked the node as down. That
-    /// takes [`SILENCE_TIMEOUT`] at least, in which clocks agree to within a second.
+    /// Minimum pause that counts as sleep, because peers may have marked the node as down by then.
+    /// They need at least [`SILENCE_TIMEOUT`] for that, during which clocks drift by less than a
+    /// second.
     const SLEEP: Duration = Duration::from_millis(5_500);
-    /// Time after a resume in which a node accuses no member and takes over no agents: remote
-    /// members need as long to detect further failures.
+    /// Time after a resume in which a node accuses no member and takes over no agents. Peers need
+    /// the same time to detect further failures.
     const GRACE: Duration = SILENCE_TIMEOUT;
     /// Maximum grace period if no member is reachable; a radio needs some ten seconds to find its
     /// network.

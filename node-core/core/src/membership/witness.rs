@@ -41,8 +41,8 @@ pub(super) struct WitnessLog {
 }
 
 impl WitnessLog {
-    /// Shortest gap that interrupts the witness: a radio that changes its access point is back sooner,
-    /// and no member is down before 7 s.
+    /// Shortest gap that interrupts the witness. A wireless card changes its access point faster,
+    /// and no member counts as down before 7 s.
     const GAP: Duration = Duration::from_secs(5);
     /// Interval of probes while a takeover may depend on them.
     const URGENT_INTERVAL: Duration = Duration::from_secs(1);

@@ -33,8 +33,8 @@ pub struct ShardDelta {
     pub from: u64,
     /// Version after the last change.
     pub to: u64,
-    /// `true` for a full copy of the shard instead of changes, for receivers that miss forgotten
-    /// removals.
+    /// `true` for the whole shard instead of changes. Sent to receivers that missed removals whose
+    /// tombstones are gone.
     pub whole: bool,
     /// Changes by version; `None` is a removal.
     pub changes: Vec<(u64, NodeRecordKey, Option<NodeRecord>)>,
@@ -84,7 +84,7 @@ pub enum SyncMessage {
         /// Version that the sender holds.
         from: u64,
     },
-    /// Requests a full copy of a shard, as the sender's copy is wrong.
+    /// Requests a whole shard, because the sender's replica has diverged.
     WantWhole { origin: NodeId, kind: RecordKind },
     /// Requests the events of `origin` from a sequence number on.
     WantEvents {
@@ -131,8 +131,8 @@ pub struct HoldingDigest {
 pub struct ShardDigest {
     /// Number of changes.
     pub version: u64,
-    /// Hash over keys and values; equal versions with different hashes are a fault, repaired by a
-    /// full copy.
+    /// Hash over keys and values; equal versions with different hashes are a fault, repaired by
+    /// sending the whole shard.
     pub hash: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Messages of the lobby; every answer belongs to one request.
+//! Messages of the lobby; every response belongs to one request.
 
 use covey_types::{
     certificate::Certificate,
@@ -70,16 +70,16 @@ pub enum LobbyRequest {
     Offer,
 }
 
-/// Answer to a [`LobbyRequest`].
+/// Response to a [`LobbyRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LobbyAnswer {
-    /// Answer to `Hello`.
+    /// Response to `Hello`.
     Hello(Hello),
-    /// Answer to `Ask`, with the nonce of the host.
+    /// Response to `Ask`, with the nonce of the host.
     Asked { hello: Hello, nonce: Nonce },
-    /// Answer to `Reveal` and `Wait`: no decision yet.
+    /// Response to `Reveal` and `Wait`: no decision yet.
     Pending,
-    /// Answer to `Reveal` and `Wait`: the joiner is admitted.
+    /// Response to `Reveal` and `Wait`: the joiner is admitted.
     Accepted {
         /// Proof of membership of the joiner.
         certificate: Certificate,
@@ -92,7 +92,7 @@ pub enum LobbyAnswer {
         /// Fabric addresses of the host.
         addresses: Vec<String>,
     },
-    /// Answer to `Admit`: proof of membership in return.
+    /// Response to `Admit`: proof of membership in return.
     Admitted {
         certificate: Certificate,
         /// Fabric addresses of the responder.
@@ -100,9 +100,9 @@ pub enum LobbyAnswer {
     },
     /// Refusal, with the reason.
     Refused(Refusal),
-    /// Answer to `Withdraw` and `Offer`.
+    /// Response to `Withdraw` and `Offer`.
     Done,
-    /// Answer to `Ask`: this node may not admit members, but the listed members may.
+    /// Response to `Ask`: this node may not admit members, but the listed members may.
     Referred(Vec<Referral>),
 }
 
@@ -115,10 +115,10 @@ pub struct Referral {
 }
 
 impl Referral {
-    /// Maximum number of referrals per answer, and of referrals that are followed.
+    /// Maximum number of referrals per response, and of referrals that are followed.
     pub const MAX: usize = 4;
 
-    /// Creates a referral with as many of `addresses` as fit an answer; returns `None` without
+    /// Creates a referral with as many of `addresses` as fit a response; returns `None` without
     /// addresses.
     #[must_use]
     pub fn new(node: NodeId, addresses: &[String]) -> Option<Self> {
@@ -166,22 +166,22 @@ pub enum Refusal {
     /// Joiner in a cluster with further members, which it must leave first.
     #[error("this node is in a cluster with other members")]
     Member,
-    /// Host in another cluster than the one that the user of the joiner chose; the joiner ends the
+    /// The host belongs to a different cluster than the joiner's user chose. The joiner ends the
     /// request itself.
     #[error("the other node is not in the chosen cluster")]
     ClusterChanged,
 }
 
-/// Cause of a missing answer from the lobby.
+/// Cause of a missing response from the lobby.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LobbyFailure {
     /// No address of the node answers.
     #[error("no address answers")]
     Unreachable,
-    /// No answer came in time.
+    /// No response came in time.
     #[error("no answer in time")]
     Timeout,
-    /// The answer is malformed.
+    /// The response is malformed.
     #[error("the answer could not be read")]
     Garbled,
 }

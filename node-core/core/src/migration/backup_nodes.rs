@@ -23,7 +23,8 @@ pub(super) struct BackupNodes {
 }
 
 impl BackupNodes {
-    /// Duration of a refusal: a node without room may fetch many files before it refuses again.
+    /// Duration of a refusal. A full node may fetch many files before it refuses again, so retries
+    /// should be rare.
     const REFUSAL: Duration = Duration::from_mins(10);
 
     /// Returns the backup node for an agent on `holder` among the nodes that have not refused the

@@ -297,7 +297,7 @@ impl SnapshotCopies {
         }
     }
 
-    /// Tells `from` that this node has no room for the snapshots of an agent.
+    /// Notifies `from` that this node has no room for the snapshots of an agent.
     fn refuse(&mut self, now: Now, from: NodeId, name: Name, out: &mut Outbox) {
         send(from, MigrationMessage::NoRoom { name: name.clone() }, out);
         self.backup_nodes.on_refusal(name, self.me, now.at);

@@ -80,8 +80,8 @@ impl IncomingHandOffs {
     /// Timeout for a silent source while the instance waits for its state; a source sends twice a
     /// second.
     const SOURCE_TIMEOUT: Duration = Duration::from_secs(5);
-    /// Number of remembered results: a source asks twice a second until it has the result, so few
-    /// are ever needed.
+    /// Number of remembered results. Few are needed, because a source polls twice a second until it
+    /// has its result.
     const ENDED_CAPACITY: usize = 4_096;
     /// Maximum number of concurrent hand-offs; further offers are rejected and repeated later.
     const CAPACITY: usize = 64;

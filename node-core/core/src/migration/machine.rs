@@ -480,8 +480,8 @@ impl Migration {
         };
         let ready = self.pinned_elsewhere.extract_if(.., |name, to| {
             let status = status_of(view.gossip, me, name);
-            // A starting agent is awaited, and so are the end of an earlier hand-off and that of an
-            // earlier instance on the pinned node. Supervision places an ended agent there.
+            // The move waits for a starting agent, for an earlier hand-off, and for an earlier
+            // instance on the pinned node. Supervision places an exited agent on that node.
             status.is_none_or(|status| {
                 let runs = status.phase == AgentPhase::Running;
                 runs && outgoing.get(name).is_none() && is_free(name, *to)

@@ -55,7 +55,7 @@ enum HandedState {
     /// No state: a service runs here until the second instance runs.
     Nothing,
     Exported,
-    /// Copy of the data folder, taken after the end of the program.
+    /// Snapshot of the data folder, taken after the end of the program.
     Folder,
 }
 
@@ -88,8 +88,8 @@ pub(super) struct OutgoingHandOffs {
 }
 
 impl OutgoingHandOffs {
-    /// Number of published moves that may stay after their end until the next hand-off, so that an
-    /// idle cluster sends nothing.
+    /// Maximum number of expired forwarding records. They are removed only at the next hand-off, so
+    /// that an idle cluster sends nothing.
     const MAX_FORWARDING_RECORDS: usize = 64;
     /// Maximum time for the target to start the second instance; a program has ten seconds.
     const PREPARE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -98,8 +98,8 @@ impl OutgoingHandOffs {
     const SERVICE_TIMEOUT: Duration = Duration::from_hours(1);
     /// Maximum time for calls in progress and the export of the state; callers wait meanwhile.
     const SUSPEND_TIMEOUT: Duration = Duration::from_secs(15);
-    /// Maximum time for each of the two steps with a data folder, of which the target first fetches the
-    /// last copy: a gigabit link transfers 400 GB.
+    /// Timeout for each of the two steps with a data folder; in the first, the target fetches the
+    /// last snapshot. A gigabit link transfers 400 GB in this time.
     const FOLDER_TIMEOUT: Duration = Duration::from_hours(1);
     /// Interval of status requests; only a lost connection loses messages.
     const ASK_INTERVAL: Duration = Duration::from_millis(500);
@@ -344,8 +344,8 @@ impl OutgoingHandOffs {
         if let Some(heard) = view.gossip.agent_records_version(to) {
             let runs = status_of(view.gossip, to, name)
                 .is_some_and(|status| status.phase == AgentPhase::Running);
-            // A claim proves that the agent runs, but not which version of the target's records
-            // contains it: only the target's confirmation does.
+            // A claim proves that the agent runs. Only the target's confirmation tells which
+            // version of its records contains the agent.
             let version = if runs { heard.version } else { u64::MAX };
             self.publish_target(view.now, name, to, RecordVersion { version, ..heard }, out);
         }

@@ -89,7 +89,7 @@ impl NewNodeChecks {
             let Some(name) = self.waiting.pop_front() else { return };
             if let Some(to) = context.less_crowded(&name, &candidates) {
                 if planned.moves_replica_beside(&name) {
-                    // Where it arrives decides on the next.
+                    // The next move depends on where this agent arrives.
                     self.waiting.push_back(name);
                 } else {
                     // A rejected move leaves the replica in its place.
@@ -133,8 +133,8 @@ impl PlannedMoves {
     const MAX_CONCURRENT: usize = 4;
     /// Maximum time for an agent to start on the other node, in addition to its stop timeout.
     const RESTART_TIMEOUT: Duration = Duration::from_secs(20);
-    /// Time for which a restarted agent stays pinned: a node that learned of the removed pin before it
-    /// learned that the agent runs would start another instance.
+    /// Time for which a restarted agent stays pinned. Without it, a node that sees the pin removed
+    /// before it sees the agent running would start another instance.
     const SPREAD_TIME: Duration = Duration::from_secs(2);
 
     /// Returns the failed moves of this node, with the id of the plan.

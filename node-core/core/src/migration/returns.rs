@@ -25,7 +25,7 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct Returns {
     me: NodeId,
-    /// Members that this node has not heard since its start.
+    /// Members that this node has not heard from since its start.
     unheard: BTreeSet<NodeId>,
     returned: BTreeMap<NodeId, ReturnedNode>,
     waiting: VecDeque<(Name, NodeId)>,
@@ -35,13 +35,13 @@ pub(super) struct Returns {
 struct ReturnedNode {
     /// Time at which agents move there.
     due: Instant,
-    /// Agents that this node started before it first heard the member.
+    /// Agents that this node started before it first heard from the member.
     early: BTreeSet<Name>,
 }
 
 impl Returns {
-    /// Time for which a node is up before agents return: a laptop that is opened for a moment, or a
-    /// computer that keeps crashing, gets none.
+    /// Uptime of a node before agents return to it. This keeps agents from a laptop that is opened
+    /// briefly, and from a computer that keeps crashing.
     const STABLE_AFTER: Duration = Duration::from_mins(2);
     /// Maximum number of concurrent hand-offs, each of which may transfer a folder.
     const MAX_CONCURRENT: usize = 2;

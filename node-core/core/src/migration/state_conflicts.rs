@@ -53,8 +53,8 @@ struct StateOffer {
 }
 
 impl StateConflicts {
-    /// Time without progress after which the state is sent again: only a lost connection loses
-    /// messages.
+    /// Time without progress after which the state is sent again. Messages are lost only with their
+    /// connection.
     const RESEND_TIMEOUT: Duration = Duration::from_millis(1_000);
     /// Maximum number of attempts: enough time to detect that the winner is down and to start its
     /// next instance.

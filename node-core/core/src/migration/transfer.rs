@@ -12,7 +12,7 @@ use crate::{
 
 /// Chunk size in bytes: 2 ms of a gigabit link.
 const CHUNK_SIZE: usize = 256 << 10;
-/// Maximum of unacknowledged bytes: a gigabit link with a round trip of 30 ms.
+/// Maximum number of unacknowledged bytes. This fills a gigabit link with a round trip of 30 ms.
 const WINDOW: usize = 4 << 20;
 
 /// Outgoing transfer of a state.

@@ -18,7 +18,7 @@ use crate::records::Breach;
 /// Measurements of a node and its agents in one second; `None` if a measurement failed.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Vitals {
-    /// CPU usage in percent of all processors.
+    /// CPU usage in percent of all CPUs.
     pub cpu: Option<f32>,
     /// Memory usage in percent.
     pub memory: Option<f32>,
@@ -62,7 +62,7 @@ struct AgentHistory {
 }
 
 impl AlertEvaluator {
-    /// Maximum number of retained exits of an agent: more than any threshold.
+    /// Maximum number of retained exits of an agent. It exceeds every threshold.
     const MAX_ENDS: usize = 1_024;
 
     /// Creates a judge without history.
@@ -89,7 +89,8 @@ impl AlertEvaluator {
             readings.push((AlertRule::Restarts, subject(), Some(past.ends())));
         }
         readings.extend_from_slice(&vitals.readings);
-        // An exited agent may restart: only its exits continue to count.
+        // An exited agent may restart, so its exits continue to count. Its other history is
+        // dropped.
         self.agents.retain(|name, past| {
             let here = past.calls.back().is_some_and(|(at, _)| *at == now.at);
             if !here {

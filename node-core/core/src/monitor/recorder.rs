@@ -77,7 +77,7 @@ impl Recorder {
     /// second that does not follow the last is skipped: the clock was set back.
     pub fn record(&mut self, second: u64, samples: Vec<Sample>) -> Option<NodeMinute> {
         if let Some(last) = self.last.filter(|last| second <= *last) {
-            // The clock was set back too far to wait for it: restarts the series.
+            // The clock was set back too far to wait for it, so the series restart.
             if last - second > Self::MAX_PAUSE_SECONDS {
                 *self = Self::default();
             } else {

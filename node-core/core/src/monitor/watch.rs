@@ -42,8 +42,8 @@ impl AlertThresholds {
             }
         }?;
         let margin = f64::from(values.alert_margin) / 100.0;
-        // Exits are counted over minutes: the alert is raised at once, and cleared when the period
-        // contains none.
+        // Exits are already counted over minutes. The alert is therefore raised at once, and
+        // cleared when the period has no exit.
         let counted = rule == AlertRule::Restarts;
         Some(Self {
             raise: narrow(limit),

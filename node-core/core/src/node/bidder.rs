@@ -6,9 +6,9 @@ use covey_types::credits::Ask;
 /// Returns the ask of a node with this load for a second of an agent's work. `idle` is the ask of
 /// an idle node, in thousandths of a credit; returns `None` if it is zero.
 ///
-/// Fully loaded processors double the ask, a full memory adds half. The rule is mild, since the
-/// slowdown of a busy node is measured with its agents and already raises their price: the ask
-/// distinguishes nodes with equally fast agents.
+/// Full CPU load doubles the ask, and full memory adds half. The rule is mild, because the slowdown
+/// of a busy node is measured with its agents and already raises their price. The ask only has to
+/// distinguish nodes with equally fast agents.
 pub(super) fn ask(idle: u32, node_load: NodeLoad) -> Option<Ask> {
     let percent = 100 + u64::from(node_load.cpu_percent) + u64::from(node_load.memory_percent) / 2;
     let asked = u64::from(idle) * percent / 100;

@@ -24,8 +24,8 @@ use crate::{
 };
 
 impl Node {
-    /// Number of members that store the arrival or departure of a member: enough that one of them
-    /// survives whatever the member did not, and every member of a cluster that fits a table.
+    /// Number of members that record the arrival or departure of a member. One of them is likely to
+    /// survive the fault that hit the member. In a small cluster, all members record it.
     const WITNESSES: usize = 8;
 
     /// Derives the roster again after a possible change, and updates all services.
@@ -65,7 +65,7 @@ impl Node {
         }
     }
 
-    /// Returns the join requests received by other admins; empty if this node is no admin.
+    /// Returns the join requests received by other admins; empty if this node is not an admin.
     pub(super) fn remote_join_requests(&self) -> Vec<RequestView> {
         let is_admin = |node| self.roster.role(node) == Some(Role::Admin);
         let hosts = self.roster.iter().map(|(node, _)| node).filter(|node| *node != self.me);

@@ -2,8 +2,8 @@
 //! has the last snapshots of their data folders.
 //!
 //! Gossip may lose the last records of a leaving node, and after its restart no node holds them any
-//! more. A member that missed them would consider the agents lost, and start them from copies older
-//! than the running instances.
+//! more. A member that missed them would consider the agents lost, and start them from snapshots
+//! older than the running instances.
 
 use std::{collections::BTreeMap, time::Duration};
 

@@ -114,7 +114,8 @@ impl Node {
             .collect()
     }
 
-    /// Makes the current networks the only homes: those of the former cluster do not count.
+    /// Makes the current networks the only home networks. Those of the former cluster no longer
+    /// count.
     pub(super) fn reset_homes(&mut self) {
         self.relocate(|whereabouts, networks| {
             whereabouts.homes = None;

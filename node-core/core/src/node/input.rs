@@ -156,7 +156,7 @@ pub enum Input {
     /// Exceeded thresholds of this machine and its agents; reported after every sample, even if
     /// empty.
     Measured(Vec<Breach>),
-    /// Notifications about an alert were sent, or given up.
+    /// Notifications about an alert were sent, or abandoned.
     AlertNotified(AlertNotice),
     /// All problems that only the shell knows; reported on change.
     Problems(Vec<ProblemView>),

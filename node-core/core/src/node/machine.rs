@@ -129,10 +129,10 @@ pub struct Node {
 }
 
 impl Node {
-    /// Maximum number of internal events per step: a command with a hundred thousand names causes
-    /// some four per name.
+    /// Maximum number of internal events per step. A command with 100,000 names causes about four
+    /// per name.
     const MAX_STEP: u32 = 1 << 22;
-    /// Minimum change of the load that is published: in percent of a processor, and in MiB.
+    /// Minimum change of the load that is published: in percent of a CPU, and in MiB.
     const LOAD_GRAIN: (u32, u32) = (10, 64);
 
     /// Returns the id of this node.

@@ -485,8 +485,8 @@ impl Node {
         }
     }
 
-    /// Returns the fail-over targets of a node's agents, ordered by name; an agent whose data only that
-    /// node has, stopped or not, has no target. `None` if the node is no member.
+    /// Returns the fail-over targets of a node's agents, ordered by name. An agent has no target if
+    /// only that node has its data, even if it is stopped. `None` if the node is not a member.
     #[must_use]
     pub fn failover_targets(&self, node: NodeId) -> Option<Vec<FailoverTargetView>> {
         self.roster.role(node)?;
@@ -522,7 +522,7 @@ impl Node {
         plan_view(&self.supervision, self.local_view())
     }
 
-    /// Returns the copy of an agent's state kept by this node.
+    /// Returns the snapshot of an agent's state kept by this node.
     #[must_use]
     pub fn snapshot_version(&self, name: &Name) -> Option<crate::records::SnapshotVersion> {
         self.migration.copy(name)

@@ -72,7 +72,7 @@ pub struct Machine {
     pub os: String,
     /// `x86_64`, `aarch64`.
     pub arch: String,
-    /// Logical processors.
+    /// Logical CPUs.
     pub cpus: u16,
     /// Memory in MiB.
     pub memory_mib: u32,

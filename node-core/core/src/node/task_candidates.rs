@@ -57,8 +57,8 @@ impl Node {
         }
     }
 
-    /// Returns the nodes that would run a program of the submitter as an agent; none if the submitter
-    /// is no operator any more. Each takes as many jobs of a level as it has processors.
+    /// Returns the nodes that would run a program of the submitter as an agent; none if the
+    /// submitter is no operator any more. Each takes as many jobs of a level as it has CPUs.
     fn job_candidates(&self, job: &JobQueue) -> Vec<TaskCandidate> {
         let nodes = self.supervision.candidates(self.local_view());
         let is_owner = |place: &&PlacementCandidate<'_>| {

@@ -41,7 +41,8 @@ pub struct StatusView {
     pub messages_per_s: u32,
     /// `true` if the store accepts writes.
     pub writable: bool,
-    /// Means by which this node tells the loss of a member from the loss of its own network.
+    /// Means by which this node distinguishes the loss of a member from the loss of its own
+    /// network.
     pub witness: Witness,
     /// Open problems and notices, most severe first.
     pub problems: Vec<ProblemView>,
@@ -96,13 +97,13 @@ pub struct NodeView {
     pub version: String,
     /// Operating system.
     pub os: String,
-    /// Processor architecture.
+    /// CPU architecture.
     pub arch: String,
-    /// Logical processors.
+    /// Logical CPUs.
     pub cpus: u16,
     /// Memory in MiB.
     pub memory_mib: u32,
-    /// Busy processors, in percent of one processor.
+    /// CPU usage, in percent of one CPU.
     pub cpu_percent: u32,
     /// Memory in use, in MiB.
     pub used_mib: u32,
@@ -223,7 +224,8 @@ pub struct AgentView {
     pub replica_of: Option<Name>,
     /// Reasons why the agent does not run although it should, as sentences.
     pub waiting: Vec<String>,
-    /// Newest copy of the data folder; `None` without such a folder, and before the first copy.
+    /// Newest snapshot of the data folder; `None` without such a folder, and before the first
+    /// snapshot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub data: Option<DataView>,
@@ -237,17 +239,17 @@ pub struct AgentView {
     pub depends_on: Vec<Name>,
 }
 
-/// Newest copy of an agent's data folder.
+/// Newest snapshot of an agent's data folder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct DataView {
     /// Files in the content store.
     pub content: ContentId,
-    /// Nodes with the copy, in addition to the folder on the agent's node.
+    /// Nodes with the snapshot, in addition to the folder on the agent's node.
     pub nodes: Vec<NodeId>,
     pub taken: Wall,
     /// Size of the folder, in bytes.
     pub size: u64,
-    /// Time for which the program stood still, in microseconds; `None` if it had ended.
+    /// Time for which the program was paused, in microseconds; `None` if it had ended.
     pub pause_us: Option<u64>,
 }
 
@@ -257,7 +259,7 @@ pub struct CandidateView {
     pub node: NodeId,
     pub name: String,
     /// Score by the agent's strategy, the highest wins; `None` for an excluded node. Rendezvous
-    /// score, idle percent of a processor, or share of the node that the agent would have.
+    /// score, idle percent of a CPU, or share of the node that the agent would have.
     pub score: Option<u32>,
     /// Ask of the node, if the agent is placed by auction: the lowest wins, raised by placements
     /// since the ask.

@@ -122,7 +122,7 @@ pub enum Effect {
     StopAgent {
         name: Name,
         epoch: Epoch,
-        /// Time limit before the kill.
+        /// Timeout before the kill.
         grace: Duration,
     },
     /// Sets the route of messages for `name`, or removes the route with `None`.
@@ -151,9 +151,9 @@ pub enum Effect {
 pub enum StoreRecord {
     /// Value of a shared key; replaces the previous value.
     Shared { key: SharedKey, stamp: Stamp, value: SharedValue },
-    /// Copy of an agent's state; replaces the previous copy, or deletes it with `None`.
+    /// Snapshot of an agent's state; replaces the previous snapshot, or deletes it with `None`.
     Snapshot(Name, Option<Snapshot>),
-    /// Deletion of all shared values and state copies: this node joins a different cluster.
+    /// Deletion of all shared values and snapshots: this node joins a different cluster.
     ClearShared,
     /// Profile of the node; replaces the previous profile.
     Profile(crate::records::Profile),
@@ -189,7 +189,7 @@ pub struct Expiry {
 pub enum DialFailure {
     /// Every address refused the connection: the machine is up, and no process listens.
     Refused,
-    /// No answer, no address, or no route.
+    /// No response, no address, or no route.
     Unreachable,
     /// A different node answered, or the member rejected this node.
     Denied,

@@ -31,7 +31,7 @@ impl Transcript {
     pub fn code(&self) -> PairingCode {
         let hash = blake3::derive_key("covey pairing 1", &self.bytes());
         let (number, rest) = hash.split_at(8);
-        // 2^64 is so much more than 10^6 that no number is favoured by more than 1 in 10^13.
+        // The modulo bias of 2^64 values over 10^6 codes is below 1 in 10^13.
         let number = number.iter().fold(0_u64, |sum, byte| sum << 8 | u64::from(*byte));
         let words = rest.iter().take(4).filter_map(|byte| WORDS.get(usize::from(*byte)));
         PairingCode {

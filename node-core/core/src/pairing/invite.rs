@@ -27,7 +27,8 @@ struct Invite {
 
 impl Invites {
     pub(super) const CAPACITY: usize = 32;
-    /// Maximum time to live: an invite is meant for an expected node.
+    /// Maximum time to live. It is short because an invite is meant for a node that is expected
+    /// soon.
     pub(super) const MAX_TTL: Duration = Duration::from_hours(24 * 30);
 
     pub(super) fn is_full(&self) -> bool {

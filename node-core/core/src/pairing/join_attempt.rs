@@ -42,7 +42,7 @@ pub(super) struct JoinAttempt {
     in_flight: Option<Ticket>,
     /// Time of the next lobby request, if none is pending.
     next: Instant,
-    /// Time of the host's latest answer.
+    /// Time of the host's latest response.
     last_answer: Instant,
     /// Time at which this node gives up.
     deadline: Instant,
@@ -71,12 +71,13 @@ impl JoinAttempt {
     const WAIT_INTERVAL: Duration = Duration::from_millis(300);
     /// Delay before a failed lobby request is repeated.
     const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-    /// Time without an answer after which a host is considered gone.
+    /// Time without a response after which a host is considered gone.
     const SILENCE_TIMEOUT: Duration = Duration::from_secs(10);
     /// [`Self::SILENCE_TIMEOUT`] once both screens show the code: a user may have accepted, so the
-    /// request survives five consecutive lost answers, with a timeout of five seconds per answer.
+    /// request survives five consecutive lost responses, with a timeout of five seconds per
+    /// response.
     const WAITING_SILENCE_TIMEOUT: Duration = Duration::from_secs(30);
-    /// Time limit for the steps before the code is shown.
+    /// Timeout for the steps before the code is shown.
     const OPENING_TIMEOUT: Duration = Duration::from_secs(30);
     /// Delay until the expiry at the host is known to the joiner.
     const GRACE: Duration = Duration::from_secs(5);
@@ -85,7 +86,7 @@ impl JoinAttempt {
         self.host
     }
 
-    /// Returns `true` if an answer may still arrive.
+    /// Returns `true` if a response may still arrive.
     pub(super) const fn is_live(&self) -> bool {
         !matches!(self.step, JoinStep::Ended(_))
     }
@@ -152,7 +153,7 @@ impl Pairing {
     /// request is withdrawn. If both nodes have the same join key, the key is proven.
     ///
     /// An admin of a cluster with other members offers a lone node the membership instead, and the
-    /// reply waits for the answer of that node.
+    /// reply waits for the response of that node.
     pub fn request_to_join(&mut self, now: Now, ticket: Ticket, peer: NodeId) {
         self.advance(now);
         if let Some(result) = self.request_join(now, ticket, peer).transpose() {

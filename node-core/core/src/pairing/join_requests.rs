@@ -66,7 +66,7 @@ impl JoinRequests {
     /// Time for which a request that ended early occupies its slot. With 16 slots, 192 attempts are
     /// possible in the two minutes for which a code is shown, against 2^52 codes.
     const SLOT_COOLDOWN: Duration = Duration::from_secs(10);
-    /// Time limit for the joiner's nonce, which follows the commitment at once.
+    /// Timeout for the joiner's nonce, which follows the commitment at once.
     const REVEAL_TIMEOUT: Duration = Duration::from_secs(10);
     const MIN_BACK_OFF: Duration = Duration::from_mins(1);
     const MAX_BACK_OFF: Duration = Duration::from_hours(1);

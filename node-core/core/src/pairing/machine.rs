@@ -71,13 +71,13 @@ pub(super) enum PendingRequestKind {
 }
 
 impl Pairing {
-    /// Time limit for the decision of a user about a request.
+    /// Timeout for the decision of a user about a request.
     pub const REQUEST_TIMEOUT: Duration = Duration::from_mins(2);
     /// Time for which a lone node observes the lobby before it acts without a user.
     pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(2);
-    /// Time after its start for which a lone node admits no node by join key: longer than the three
-    /// seconds in which nodes on a LAN discover each other, so that the eldest of the nodes that
-    /// start together is known to the rest by then.
+    /// Time after its start in which a lone node admits no node by join key. Nodes on a LAN
+    /// discover each other within three seconds, so nodes that start together know the oldest of
+    /// them by then.
     pub const HOST_SETTLE_TIMEOUT: Duration = Duration::from_secs(4);
     /// Minimum interval of membership proofs to the same node.
     const PROVE_INTERVAL: Duration = Duration::from_secs(5);

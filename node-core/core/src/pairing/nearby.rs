@@ -159,8 +159,8 @@ impl Nearby {
 }
 
 impl NearbyNode {
-    /// Number of consecutive failures after which this node no longer defers to a node that claims
-    /// the same join key: some thirty seconds, long enough for a working host.
+    /// Number of consecutive failures after which this node stops deferring to a node that claims
+    /// the same join key. They take about 30 seconds, which is enough for a working host.
     const MAX_DEFERRALS: u32 = 5;
 
     fn is_greeted(&self, cluster: ClusterId) -> bool {

@@ -25,8 +25,8 @@ pub enum PairingSettingsError {
 }
 
 impl PairingSettings {
-    /// Minimum length of a join key: 16 hexadecimal digits are 64 bits, out of reach for guessing
-    /// at the price of a hash per attempt.
+    /// Minimum length of a join key. 16 hexadecimal digits are 64 bits, which cannot be guessed at
+    /// one hash per attempt.
     pub const MIN_JOIN_KEY_LEN: usize = 16;
 
     /// Validates the settings; to be called before [`Pairing::new`](super::Pairing::new).

@@ -22,7 +22,7 @@ pub struct PairingView {
     pub invites: Vec<InviteView>,
 }
 
-/// Nearby node that is no member.
+/// Nearby node that is not a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct NearbyView {
     pub node: NodeId,
@@ -83,7 +83,7 @@ pub enum OwnRequestPhase {
     Waiting,
     /// Refused by the host.
     Refused { reason: Refusal },
-    /// The host does not answer.
+    /// The host does not respond.
     Unreachable,
 }
 

@@ -23,6 +23,6 @@ pub struct DataAtStake {
     pub agent: Name,
     /// Sentence that names the data and the cause, without a full stop.
     pub text: String,
-    /// `false` if a copy that is under way may end the danger.
+    /// `false` if a replication in progress may remove the risk.
     pub is_lasting: bool,
 }

@@ -48,7 +48,7 @@ impl ProblemView {
         }
     }
 
-    /// Creates the problem of an active alert about a threshold; `name` is that of its subject.
+    /// Creates the problem of an active alert about a threshold; `name` is the name of its subject.
     /// The problem of an acknowledged or muted alert is a notice.
     pub(crate) fn of_threshold(alert: &AlertView, name: &str) -> Self {
         let severity = match alert.severity {

@@ -31,8 +31,8 @@ pub struct ProblemWatch {
 }
 
 impl ProblemWatch {
-    /// Interval between evaluations, each of which visits every agent: a tenth of the default of
-    /// `alerts.after`.
+    /// Interval between evaluations, each of which visits every agent. It is a tenth of the default
+    /// of `alerts.after`.
     const INTERVAL: Duration = Duration::from_secs(3);
 
     /// Returns `true` if the next evaluation is due.

@@ -27,8 +27,9 @@ impl Breach {
 /// Latest alert of a rule and a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alert {
-    /// Identifies the alert among those of the same rule and subject, regardless of the steward:
-    /// start of the breach by the clock of the measuring node, or incarnation of the lost node.
+    /// Identifies the alert among those of the same rule and subject, regardless of the steward. It
+    /// is the start of the breach by the measuring node's clock, or the incarnation of the lost
+    /// node.
     pub episode: u64,
     pub severity: Severity,
     /// Value in whole units of the rule; `None` for a rule without a value.
@@ -80,7 +81,8 @@ pub struct Acknowledged {
 }
 
 impl Alert {
-    /// Period within which alerts count as repeated: a daily check reveals all repetitions.
+    /// Period within which alerts count as repeated. A person who checks once a day then sees all
+    /// repetitions.
     const REPEATS_WITHIN_MS: u64 = 24 * 3_600_000;
 
     /// Returns the number of times raised, including `episode`, which is raised at `now`.

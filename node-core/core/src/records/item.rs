@@ -116,8 +116,8 @@ pub struct StartFailure {
 }
 
 impl StartFailure {
-    /// Time for which the node is excluded: a program installed meanwhile is then found
-    /// automatically.
+    /// Time for which the node is excluded. A program that is installed meanwhile is found
+    /// afterwards.
     pub const LIFETIME: Duration = Duration::from_mins(10);
 }
 
@@ -131,7 +131,7 @@ pub struct ForwardingRecord {
 }
 
 impl ForwardingRecord {
-    /// Duration of publication: a node without any sync session for so long is down.
+    /// Duration of the publication. A node that has no sync session in this time is down.
     pub const LIFETIME: Duration = Duration::from_secs(30);
 }
 

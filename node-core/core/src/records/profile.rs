@@ -13,8 +13,8 @@ pub struct Profile {
     /// Name of the node, chosen by a user.
     pub name: String,
     pub labels: BTreeMap<String, String>,
-    /// Permitted programs of remote users. `None` until set by the owner: then programs of the
-    /// cluster, which the owner chose to join or to found.
+    /// Programs of remote users that this node may run. `None` until the owner sets it. Until then,
+    /// programs of the cluster are permitted, since the owner chose to join or found it.
     pub programs: Option<ProgramPolicy>,
     /// Proof of membership.
     pub certificate: Certificate,

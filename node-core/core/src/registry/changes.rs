@@ -35,7 +35,8 @@ pub struct RecentChanges {
 }
 
 impl RecentChanges {
-    /// Changes kept: 2 MiB, and more than two of the largest bulk commands while a watcher is busy.
+    /// Number of retained changes, about 2 MiB. A busy watcher may fall behind by two of the
+    /// largest bulk commands.
     pub const CAPACITY: usize = 16_384;
 
     pub(super) fn push(&mut self, name: &Name, what: ChangedItem) {

@@ -37,8 +37,8 @@ struct NodeLease {
 }
 
 impl NameGrants {
-    /// Safety margin before the end of a lease, at which a node stops using its names: a client
-    /// that has read the owner has that long to act, and two clocks drift by far less.
+    /// Time before the end of a lease at which a node stops using its names. A client that has read
+    /// the owner has this long to act. Clock drift is far smaller.
     pub(super) const MARGIN: Duration = Duration::from_secs(1);
     /// Duration of the lease.
     pub(super) const LEASE: Duration = RENEWAL_TIMEOUT.saturating_add(Self::MARGIN);
@@ -128,7 +128,7 @@ impl NameGrants {
         true
     }
 
-    /// Invalidates the lease until its next renewal, because it expired or the clock stood still.
+    /// Invalidates the lease until its next renewal, because it expired or the clock was paused.
     /// Returns `true` if the lease was valid.
     pub(super) fn invalidate(&mut self) -> bool {
         self.lease.granted.take().is_some()

@@ -205,8 +205,8 @@ impl Registry {
         }
     }
 
-    /// Stops trusting the grants of this node until the lease is renewed, because the clock stood
-    /// still.
+    /// Stops trusting the grants of this node until the lease is renewed, because the clock was
+    /// paused.
     pub(super) fn invalidate_grants(&mut self, gossip: &GossipState, out: &mut Outbox) {
         if self.grants.invalidate() {
             self.resolve_own_names(gossip, out);
@@ -247,8 +247,8 @@ impl Registry {
                     None
                 }
                 Ok(NameStep::Release(token)) => {
-                    // Release locally before consensus does: another node may then get the name at
-                    // once.
+                    // The name is released locally first, because another node may get it as soon
+                    // as the release is committed.
                     self.grants.release(&name);
                     LocalClaims.write(&name, None, out);
                     releases.push((place, (name.clone(), token)));

@@ -60,8 +60,8 @@ impl Registry {
     }
 
     /// Returns the owner of `name`, with its fencing token if consensus granted the name. The agent
-    /// of that name comes first, then, in a namespace of the backend `consensus`, the holder of the
-    /// grant; without a grant, and in other namespaces, the claim that ranks highest.
+    /// of that name takes precedence. Next is the holder of the grant, in a namespace with the
+    /// backend `consensus`. Otherwise the highest-ranking claim wins.
     fn winner(&self, name: &Name) -> Option<(Claimant, Option<u64>)> {
         let present = |node| self.present.contains(&node);
         let plain = self.claims.get(name).and_then(|claims| claims.owner(present)).cloned();

@@ -102,7 +102,7 @@ pub(super) fn wrapped_keys<'a>(
     })
 }
 
-/// Returns `true` if `node` left the cluster for good, or was removed.
+/// Returns `true` if `node` left the cluster permanently, or was removed.
 pub(super) fn was_removed(node: NodeId, gossip: &GossipState) -> bool {
     let membership = gossip.shared().entry(&SharedKey::Member(node));
     matches!(membership, Some((_, SharedValue::Deleted)))

@@ -122,7 +122,7 @@ impl AgentLeases {
         self.claims.remove(name).map(|lease| lease.claim)
     }
 
-    /// Invalidates all grants: the clock stood still for an unknown time.
+    /// Invalidates all grants: the clock was paused for an unknown time.
     pub(super) fn invalidate(&mut self) {
         for (_, until) in self.claims.values_mut().filter_map(|lease| lease.granted.as_mut()) {
             *until = Instant::default();

@@ -318,7 +318,7 @@ fn remove_assignments(spec: &AgentSpec, gossip: &GossipState, out: &mut Outbox) 
     delete(spec.instances().map(SharedKey::Assignment), gossip, out);
 }
 
-/// Deletes those of the values that exist.
+/// Deletes the values that exist among `keys`.
 fn delete(keys: impl Iterator<Item = SharedKey>, gossip: &GossipState, out: &mut Outbox) {
     for key in keys {
         if gossip.shared().get(&key).is_some() {

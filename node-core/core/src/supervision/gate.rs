@@ -188,7 +188,7 @@ impl DecisionInputs<'_> {
             return HostedDecision::Restart;
         }
         if grouped && self.has_sibling_failed(desired, epoch) {
-            // An agent that has to wait gives up its node meanwhile.
+            // An agent that has to wait releases its node meanwhile.
             let waits = !self.hold_reasons(desired).is_empty();
             return if waits { HostedDecision::Stop } else { HostedDecision::Restart };
         }

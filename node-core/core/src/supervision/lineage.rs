@@ -176,10 +176,11 @@ impl<'a> Lineage<'a> {
         }
         let may_continue = match state {
             HolderState::Released(last) => self.latest_from(last).is_some(),
-            // A later snapshot shows that the holder has run again since it was given up.
+            // A later snapshot shows that the holder has run again since it was declared lost.
             HolderState::Lost(last) => self.latest_from(last).as_ref() == Some(last),
             HolderState::Closed(last) => !is_member && self.latest_from(last).is_some(),
-            // The person who removed the holder has given it up; no absent member has more.
+            // Removing the holder implies that a person accepted its loss, and no absent member has
+            // newer data.
             HolderState::Open => {
                 let all_present = roster.iter().all(|(member, _)| membership.is_present(member));
                 !is_member && all_present && self.head.is_some()

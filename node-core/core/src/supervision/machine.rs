@@ -85,8 +85,8 @@ pub struct Supervision {
 impl Supervision {
     /// Interval at which waiting agents are evaluated without a known change.
     const SWEEP_INTERVAL: Duration = Duration::from_millis(1_000);
-    /// Time for which a service continues after its replacement on a remote node runs: gossip needs
-    /// some milliseconds to change the routes of all nodes, and most requests end within a second.
+    /// Time for which a service keeps running after its replacement runs on another node. Gossip
+    /// updates the routes of all nodes within milliseconds, and most requests end within a second.
     const FINISH_TIME: Duration = Duration::from_millis(1_000);
 
     /// Creates an empty state; the node waits for the members before it places agents, unless it is

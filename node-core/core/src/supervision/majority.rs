@@ -52,8 +52,8 @@ enum MajorityState {
 }
 
 impl PartitionTracker {
-    /// Time between the end of the grace period and the end of the agent: a second from SIGTERM to
-    /// SIGKILL, and a second for a late report.
+    /// Time between the end of the grace period and the end of the agent. It covers one second from
+    /// SIGTERM to SIGKILL, and one for a late report.
     pub(super) const KILL: Duration = Duration::from_millis(2_000);
     /// Maximum time from the connection of a member to its second heartbeat, which makes it
     /// present.

@@ -66,7 +66,7 @@ impl PlacementCandidate<'_> {
         intent.owner != self.node && self.summary.is_some_and(|summary| summary.portable)
     }
 
-    /// Returns the idle processor time of the latest sample, in percent of one processor.
+    /// Returns the idle CPU time of the latest sample, in percent of one CPU.
     #[must_use]
     pub fn idle_percent(&self) -> u32 {
         self.summary.map_or(0, |summary| {

@@ -33,8 +33,8 @@ pub struct PendingAssignments {
 }
 
 impl PendingAssignments {
-    /// Assumed processor time of an agent until the next sample, in percent of one processor: the
-    /// least change of load that a node publishes.
+    /// Assumed CPU time of an agent until the next sample, in percent of one CPU: the least change
+    /// of load that a node publishes.
     const GUESS_PERCENT: u32 = 10;
 
     /// Records the assignment of an agent to a node.

@@ -42,8 +42,8 @@ impl DecisionInputs<'_> {
         }
     }
 
-    /// Returns the wait for a member that this node has not heard since its start, and whose agents
-    /// it therefore does not know.
+    /// Returns the wait for a member that this node has not heard from since its start, and whose
+    /// agents it therefore does not know.
     #[must_use]
     pub fn unheard_member(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
         let membership = self.view.membership;

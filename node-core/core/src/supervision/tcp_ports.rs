@@ -26,8 +26,8 @@ use crate::{
     },
 };
 
-/// First number of the range from which numbers are chosen: above the ports of most known services,
-/// and below those that systems give to outgoing connections.
+/// Lowest port number that is chosen automatically. The range lies above the ports of most known
+/// services, and below the ephemeral ports.
 const FIRST: u16 = 20_000;
 /// Size of the range from which numbers are chosen.
 const COUNT: u16 = 10_000;
@@ -104,7 +104,7 @@ impl TcpPorts {
         let own: BTreeSet<u16> = own.map(|(number, _)| number).collect();
         let should_run =
             |name: Name| desired_state(gossip, &name).is_some_and(|desired| desired.intent.run);
-        // Two partitions may have given away the same number: the first name wins on every node.
+        // Two partitions may have assigned the same number. The first name then wins on every node.
         let specs = self.specs.iter().rev().filter_map(|name| spec_of(gossip, name));
         let open: BTreeMap<u16, Name> = specs
             .filter(|spec| spec.instances().any(should_run) && spec.instances().all(is_elsewhere))
@@ -129,8 +129,8 @@ impl TcpPorts {
         }
     }
 
-    /// Serves the agents of this node whose specification opens them to the local network. A name
-    /// has one address there, so one node serves all replicas: that of the first.
+    /// Serves the agents of this node that are open to the local network. A name has one address
+    /// there, so the node of the first replica serves all replicas.
     fn update_lan(
         &mut self,
         me: NodeId,
@@ -188,15 +188,16 @@ pub(crate) fn moves_by_hand_off(
     }
 }
 
-/// Returns the other present nodes on the computer of `me`: those with the same addresses.
-/// Different computers may share some, such as those of bridges.
+/// Returns the other present nodes on the computer of `me`, which have exactly the same addresses.
+/// Different computers may share single addresses, such as those of bridges.
 fn neighbours(me: NodeId, view: LocalView<'_>) -> BTreeSet<NodeId> {
     let hosts = |node| hosts_of(summary_of(view.gossip, node));
     let own: BTreeSet<&str> = hosts(me).collect();
     if own.is_empty() {
         return BTreeSet::new();
     }
-    // Without a set per node: a cluster with waiting agents gets here with each load sample.
+    // Avoids building a set per node, because a cluster with waiting agents runs this for each load
+    // sample.
     let is_equal = |node: &NodeId| {
         hosts(*node).all(|host| own.contains(host))
             && own.iter().all(|address| hosts(*node).any(|host| host == *address))

@@ -19,11 +19,12 @@ pub struct AgentMeasure {
     pub failed: u64,
     /// Unexpected exits of the agent on this node since the node started.
     pub ended: u64,
-    /// Processor time of its processes, in milliseconds.
+    /// CPU time of its processes, in milliseconds.
     pub cpu_ms: Option<u64>,
     /// Resident memory of its processes, in KiB.
     pub memory_kib: Option<u64>,
-    /// Latencies of answers since the last measurement; `None` if not requested or without answers.
+    /// Latencies of responses since the last measurement; `None` if not requested or without
+    /// responses.
     pub latency: Option<Histogram>,
 }
 

@@ -43,7 +43,7 @@ impl LogFiles {
     pub(super) const MAX_LEN: u64 = 256 << 20;
     /// Free space in bytes that logs leave to the database and the Raft store.
     const RESERVE: u64 = 4 * volume::ROOM;
-    /// Retention of a removed agent's log: time to find out about its end.
+    /// Retention of a removed agent's log, long enough to investigate its end.
     const RETENTION: Duration = Duration::from_hours(24);
 
     pub(super) fn new(folder: PathBuf) -> Self {

@@ -43,7 +43,7 @@ pub(super) struct LineRing {
     open: Option<LogStream>,
     /// `true` if the last line changed since it was queued for the disk.
     is_unsaved: bool,
-    /// Lines that found the queue to the disk full, since the last one that did not.
+    /// Number of consecutive lines that were dropped because the queue to the disk was full.
     dropped: u64,
 }
 

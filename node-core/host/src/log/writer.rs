@@ -36,8 +36,8 @@ enum WriterOrder {
 }
 
 impl LogWriter {
-    /// Capacity in lines, for a burst within the milliseconds that a write takes: 1 MiB of usual
-    /// lines, and 16 MiB of the longest.
+    /// Capacity in lines, for a burst during one write. It takes 1 MiB with typical lines, and 16
+    /// MiB with the longest.
     const CAPACITY: usize = 4_096;
     /// Lines per batch, so that a batch is short beside a segment.
     const BATCH: usize = 256;

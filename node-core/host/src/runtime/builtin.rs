@@ -148,8 +148,8 @@ impl Builtins {
     }
 }
 
-/// Answers after the requested time. A sleep beyond the agent's time limit ends the instance, as
-/// with any other agent.
+/// Answers after the requested time. A sleep beyond the agent's timeout ends the instance, as with
+/// any other agent.
 pub(crate) async fn sleep(
     instance: &Arc<Instance>,
     slot: Option<MailboxSlot>,

@@ -40,10 +40,10 @@ use crate::log::InstanceLog;
 
 /// Capacity of the queue of signals: a start, and an end.
 const SIGNALS: usize = 2;
-/// Time between two questions about the end of a container whose output is open: Podman 4 misses the
-/// end of one that ends at once.
+/// Interval at which a container with open output is polled for its exit. Podman 4 misses the exit
+/// of a container that ends at once.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// Time between two requests to an engine that does not answer, or whose output broke off.
+/// Time between two requests to an engine that does not respond, or whose output broke off.
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// Time that an engine takes for a restart, such as during an update.
 const RESTART_TIME: Duration = Duration::from_secs(30);
@@ -219,11 +219,11 @@ impl InstanceContainer {
         !self.engine.state(&self.name).await.is_ok_and(|state| state.exit_code == KILLED)
     }
 
-    /// Lets the container stand still. Some engines without root cannot do that.
+    /// Pauses the container. Some engines without root cannot do that.
     pub(crate) async fn pause(&self) -> Result<(), String> {
         let paused = self.engine.pause(&self.name).await;
         if matches!(paused, Err(EngineError::Silent(_))) {
-            // Only the answer may be lost.
+            // Only the response may be lost.
             self.resume().await;
         }
         paused.map_err(|error| error.to_string())

@@ -207,9 +207,9 @@ impl InstanceFolder {
         host.report_data(name, DataOutcome::SnapshotFailed(error.to_string())).await;
     }
 
-    /// Stores all changed files while the program runs, and the rest while it stands still: the snapshot
-    /// is that of one instant, as after a power failure. Returns `false` if the folder has changed while
-    /// no program can be paused.
+    /// Stores all changed files while the program runs, and the rest while it is paused: the
+    /// snapshot is that of one instant, as after a power failure. Returns `false` if the folder has
+    /// changed while no program can be paused.
     async fn snapshot(&self, host: &HostInner, name: &Name) -> io::Result<bool> {
         let agent = name.clone();
         let _guard = host.programs.folders.guard();
@@ -238,8 +238,7 @@ impl InstanceFolder {
         Occasion { cause, pause, has_served: self.has_served.load(Ordering::Acquire) }
     }
 
-    /// Lets the program stand still. Returns its processes outside of its group; `None` if no program
-    /// runs.
+    /// Pauses the program. Returns its processes outside of its group; `None` if no program runs.
     async fn pause(&self) -> io::Result<Option<StoppedProcesses>> {
         match self.user() {
             Some(FolderUser::Container(container)) => {

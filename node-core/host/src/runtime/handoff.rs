@@ -36,7 +36,7 @@ enum CallIntake {
     Open,
     /// The instance is suspended; calls are held back.
     Held,
-    /// Calls are rejected for good.
+    /// Calls are rejected permanently.
     Closed,
 }
 
@@ -280,8 +280,8 @@ pub(crate) async fn suspend(host: Arc<HostInner>, instance: Arc<Instance>) {
     }
 }
 
-/// Offers an instance the state of one that lost to it, delivered like a call: the next exported
-/// state contains the merge, unless a suspension held it back.
+/// Offers an instance the state of a duplicate that lost the name, delivered like a call. The next
+/// exported state contains the merge, unless a suspension held it back.
 pub(crate) async fn merge(instance: Arc<Instance>, state: AgentState) {
     let Some(handoff) = &instance.handoff else { return };
     let deadline = Instant::now() + Duration::from_millis(instance.limits.handle_ms);

@@ -72,8 +72,8 @@ impl HostInner {
 pub(crate) struct ExitCounts(Mutex<BTreeMap<Name, (u64, Instant)>>);
 
 impl ExitCounts {
-    /// Retention of the count after the last exit: the next instance may run elsewhere and come
-    /// back.
+    /// Retention of the count after the last exit. The next instance may run elsewhere and then
+    /// return.
     const MEMORY: Duration = Duration::from_mins(10);
 
     pub(crate) fn note(&self, name: &Name, reason: &ExitReason) {

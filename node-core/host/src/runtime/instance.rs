@@ -84,7 +84,8 @@ pub(crate) fn ended_by(order: Option<TerminateOrder>) -> ExitReason {
     }
 }
 
-/// Queued orders: a stop and each reason to kill may arrive together. The first kill counts.
+/// Capacity of the queue of orders. A stop and each reason to kill may arrive together, and the
+/// first kill counts.
 const ORDER_CAPACITY: usize = 8;
 
 impl Instance {
@@ -161,7 +162,7 @@ impl Instance {
         let _already_ordered = self.orders.try_send(TerminateOrder::Kill(reason));
     }
 
-    /// Marks the instance as ended; pending calls get no answer.
+    /// Marks the instance as ended; pending calls get no response.
     pub(crate) fn end(&self) {
         self.refuse_calls();
         self.ended.send_replace(true);

@@ -28,7 +28,7 @@ pub(crate) struct LocalPort {
     health: HealthCheck,
 }
 
-/// Maximum length of the first line of an HTTP answer that is read, in bytes.
+/// Maximum length of the first line of an HTTP response that is read, in bytes.
 const STATUS_LEN: usize = 64;
 /// Time in which the proxy of a container engine closes a connection to a port at which nothing in
 /// the container listens.
@@ -142,7 +142,7 @@ impl LocalPort {
     }
 }
 
-/// Sends a GET request, and returns the status of the answer (RFC 9112, section 4).
+/// Sends a GET request, and returns the status of the response (RFC 9112, section 4).
 async fn status(stream: &mut TcpStream, path: &str) -> io::Result<u16> {
     let request = format!(
         "GET {path} HTTP/1.1\r\nHost: localhost\r\nUser-Agent: covey\r\nConnection: close\r\n\r\n"

@@ -90,7 +90,7 @@ impl McpServer {
         }
     }
 
-    /// Sends a request, and waits for the answer. Dropping the future cancels the request.
+    /// Sends a request, and waits for the response. Dropping the future cancels the request.
     async fn request(&self, instance: &Instance, request: McpRequest<'_>) -> NodeApiResult {
         match (&self.transport, &instance.body) {
             (McpTransport::Stdio(session), InstanceRuntime::Process(mailbox)) => {
@@ -104,10 +104,10 @@ impl McpServer {
 
 /// Serves a client until either side closes the connection.
 ///
-/// Messages are lines. The client first gets the answer to `initialize`, and then the notifications
-/// that concern no request. It may write one request, and gets the notifications about the progress,
-/// and the answer. The connection ends without an answer if the server does; an error without an id
-/// states that the server did not get the request.
+/// Messages are lines. The client first gets the response to `initialize`, and then the
+/// notifications that concern no request. It may write one request, and gets the notifications
+/// about the progress, and the response. The connection ends without a response if the server does;
+/// an error without an id states that the server did not get the request.
 pub(crate) async fn serve(instance: Arc<Instance>, client: impl AsyncRead + AsyncWrite) {
     // Either end may close at any time.
     let _closed = serve_client(&instance, client).await;
@@ -152,7 +152,8 @@ async fn serve_client(instance: &Instance, client: impl AsyncRead + AsyncWrite) 
         }
     };
     if answer.as_ref().is_err_and(|error| is_loss(error, instance.is_stopping())) {
-        // The client learns that the server is lost, and repeats what it may.
+        // The client learns that the server is lost, and retries the requests that are safe to
+        // repeat.
         return Ok(());
     }
     to.write_all(&message::answer(&id, answer)).await?;
@@ -270,7 +271,7 @@ fn starting() -> NodeApiError {
     failure("the server is starting")
 }
 
-/// Creates the error of a request that the server did not answer.
+/// Creates the error of a request that the server did not respond.
 fn failure(message: &str) -> NodeApiError {
     NodeApiError { code: NodeApiError::FAILED, message: message.to_owned(), data: Bytes::new() }
 }

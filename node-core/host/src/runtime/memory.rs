@@ -1,4 +1,4 @@
-//! Resource usage of process groups: resident memory and processor time.
+//! Resource usage of process groups: resident memory and CPU time.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,8 +23,7 @@ pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct GroupUsage {
     /// Resident KiB; shared pages count once per process.
     pub(crate) kib: u64,
-    /// Processor time of the processes and of the children that they waited for; `None` if
-    /// unavailable.
+    /// CPU time of the processes and of the children that they waited for; `None` if unavailable.
     pub(crate) cpu: Option<Duration>,
 }
 
@@ -51,7 +50,7 @@ pub(crate) fn used(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsag
     Ok(used)
 }
 
-/// Returns the same by means of `ps`, except for processor time, which `ps` rounds to seconds.
+/// Returns the same by means of `ps`, except for CPU time, which `ps` rounds to seconds.
 #[cfg(not(target_os = "linux"))]
 pub(crate) fn used(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
     let output =

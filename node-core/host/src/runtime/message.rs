@@ -31,9 +31,9 @@ pub(crate) const MERGE: &str = "covey/merge";
 /// Parsed line of a program's output.
 #[derive(Debug)]
 pub(crate) enum ProgramMessage {
-    /// Answer to a call. `None` for an id that no call can have.
+    /// Response to a call. `None` for an id that no call can have.
     Answer { id: Option<u64>, result: Result<Bytes, LocalCallError> },
-    /// Text for the agent's log: a `log` notification, or a line that is no message.
+    /// Text for the agent's log: a `log` notification, or a line that is not a message.
     Log(String),
     /// Request to the node; the id is JSON as written by the program, the parameters are JSON text.
     Request { id: String, method: String, params: Bytes },
@@ -81,8 +81,8 @@ impl<'a> MessageMembers<'a> {
         serde_json::Deserializer::from_str(text).deserialize_map(self)
     }
 
-    /// Distinguishes answers from other objects, such as structured log lines. Languages that omit
-    /// members without a value send no result.
+    /// Distinguishes responses from other objects, such as structured log lines. Languages that
+    /// omit members without a value send no result.
     fn is_answer(&self) -> bool {
         self.id.is_some() && self.jsonrpc.or(self.result).or(self.error).is_some()
     }
@@ -157,7 +157,7 @@ pub(crate) fn parse(line: &OutputLine) -> ProgramMessage {
         (Some(_), Some(id), Some(reason)) => {
             ProgramMessage::Unreadable { id: id.get().to_owned(), why: reason }
         }
-        // A program that wrote half an answer to `initialize` has not started.
+        // A program that wrote half a response to `initialize` has not started.
         (None, Some(id), Some(_)) if !line.is_truncated() && number(id) == Some(INITIALIZE) => {
             ProgramMessage::Log(text.to_owned())
         }
@@ -234,7 +234,7 @@ fn parse_error(error: &RawValue) -> LocalCallError {
     }
 }
 
-/// Creates the error of a call with an unusable answer.
+/// Creates the error of a call with an unusable response.
 fn unusable(reason: String) -> LocalCallError {
     LocalCallError::agent(LocalCallError::INTERNAL_ERROR, reason)
 }
@@ -328,7 +328,7 @@ pub(crate) fn shutdown() -> Vec<u8> {
     finish_notice(begin("shutdown", b""))
 }
 
-/// Encodes the answer to a program's request; `id` is JSON as written by the program.
+/// Encodes the response to a program's request; `id` is JSON as written by the program.
 pub(crate) fn answer(id: &str, asked: NodeApiResult) -> Vec<u8> {
     let (kind, body) = match asked {
         Ok(result) => ("result", Vec::from(result)),

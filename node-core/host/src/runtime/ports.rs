@@ -27,12 +27,12 @@ pub(crate) struct AssignedPort {
     in_container: Option<u16>,
 }
 
-/// Time after which a program without ports counts as started: programs that cannot work end at
-/// once.
+/// Time after which a program without ports counts as started. A program that cannot work usually
+/// exits at once.
 const SETTLE_TIME: Duration = Duration::from_millis(200);
 /// Longest interval between the checks of a starting program.
 const START_INTERVAL: Duration = Duration::from_millis(200);
-/// Time for which a stated port may still be in use: killed processes of the last instance close
+/// Time for which a stated port may still be in use. Killed processes of the last instance close
 /// their sockets a moment after its end.
 const RELEASE_TIME: Duration = Duration::from_millis(500);
 /// Interval between attempts to use a port that is in use.
@@ -82,9 +82,9 @@ async fn bind(number: u16) -> io::Result<TcpListener> {
     }
 }
 
-/// Selects the numbers at which the ports of a container are published: that of a TCP port is the
-/// same on every node, and HTTP ports get free ones. A port without a stated number has the same one
-/// in the container.
+/// Selects the numbers at which the ports of a container are published. A TCP port has the same
+/// number on every node, and HTTP ports get free numbers. A port without a stated number has the
+/// same one in the container.
 pub(crate) async fn publish(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramStartError> {
     let published = ports.iter().map(|port| Port { number: port.tcp_number(), ..port.clone() });
     let mut assigned = assign(&published.collect::<Vec<_>>()).await?;

@@ -258,7 +258,7 @@ impl Programs {
 
 /// Kills instances that exceed their memory limit; ends with the host.
 async fn watch(groups: Weak<ProcessGroups>) {
-    /// Pause after a count of shared pages, as a multiple of its duration: 5 % of a processor.
+    /// Pause after a count of shared pages, as a multiple of its duration: 5 % of a CPU.
     const PAUSE: u32 = 20;
 
     // Groups that are below their limits only without duplicates.

@@ -16,10 +16,10 @@ use tokio::time::Instant;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PendingStarts(Arc<AtomicU32>);
 
-/// Start of a program, until the answer to `initialize`.
+/// Start of a program, until the response to `initialize`.
 ///
-/// Time counts in full only while each starting program has a processor to itself: interpreters and
-/// their imports take a second of processor time, so a hundred simultaneous starts take minutes.
+/// Time counts in full only while each starting program has a CPU to itself. Interpreters and their
+/// imports take a second of CPU time, so a hundred simultaneous starts take minutes.
 #[derive(Debug)]
 pub(crate) struct ProgramStart {
     starts: PendingStarts,

@@ -115,8 +115,8 @@ pub(crate) async fn killed(orders: &mut mpsc::Receiver<TerminateOrder>) -> ExitR
     }
 }
 
-/// Returns the exit reason of an instance that was stopped for `reason`; `kill` is the reason why it
-/// did not end by itself, if any. A fault that led to the stop remains the reason.
+/// Returns the exit reason of an instance that was stopped for `reason`; `kill` is the reason why
+/// it had to be killed, if it was. A fault that led to the stop remains the reason.
 pub(crate) fn stop_reason(
     reason: ExitReason,
     kill: Option<ExitReason>,

@@ -2,12 +2,12 @@
 
 use std::{fs, time::Duration};
 
-/// Clock tick of processor times in `/proc`: `USER_HZ` is 100 on every supported machine.
+/// Clock tick of CPU times in `/proc`: `USER_HZ` is 100 on every supported machine.
 const TICK: Duration = Duration::from_millis(10);
 /// Sector size in `/proc/diskstats`, independent of the disk.
 const SECTOR: u64 = 512;
 
-/// Returns the processor time of a process and of the children that it waited for.
+/// Returns the CPU time of a process and of the children that it waited for.
 pub(crate) fn cpu_in_stat(stat: &str) -> Option<Duration> {
     let (_, fields) = stat.rsplit_once(')')?;
     // utime, stime, cutime, cstime: fields 14 to 17, of which the first two are cut off.
@@ -26,7 +26,7 @@ pub(crate) fn kib_in(text: &str, field: &str) -> Option<u64> {
     text.lines().find_map(|line| line.strip_prefix(field)?.split_whitespace().next()?.parse().ok())
 }
 
-/// Returns the processor time and resident KiB of this process.
+/// Returns the CPU time and resident KiB of this process.
 pub(super) fn own_usage() -> Option<(Duration, u64)> {
     let cpu = cpu_in_stat(&fs::read_to_string("/proc/self/stat").ok()?)?;
     Some((cpu, resident_in_status(&fs::read_to_string("/proc/self/status").ok()?)))

@@ -39,7 +39,7 @@ struct LinkState {
     /// start costs one second.
     pause: Duration,
     sent: Option<Instant>,
-    /// Makes the next beacon ask for answers, even if other nodes are known.
+    /// Makes the next beacon ask for responses, even if other nodes are known.
     is_query: bool,
     /// Time at which the last own beacon came back.
     last_own_beacon: Option<Instant>,
@@ -127,7 +127,7 @@ impl BeaconState {
         }
     }
 
-    /// Records the receive state of a link; a recovered link asks for answers.
+    /// Records the receive state of a link; a recovered link asks for responses.
     pub(super) fn set_receive_state(
         &mut self,
         link: &MulticastLink,
@@ -144,7 +144,7 @@ impl BeaconState {
     }
 
     /// Returns the due beacons and records them as sent: link, lobby port on the link, and request
-    /// for answers.
+    /// for responses.
     pub(super) fn due(&mut self, now: Instant) -> Vec<(MulticastLink, u16, bool)> {
         if self.listening.is_empty() {
             return Vec::new();
@@ -235,7 +235,7 @@ impl BeaconState {
         heard.filter(|(_, sources)| !sources.is_empty()).collect()
     }
 
-    /// Schedules a beacon that asks for answers on every link.
+    /// Schedules a beacon that asks for responses on every link.
     pub(super) fn schedule_queries(&mut self, now: Instant) {
         for state in self.links.values_mut() {
             state.is_query = true;
@@ -243,7 +243,7 @@ impl BeaconState {
         }
     }
 
-    /// Returns `true` if other nodes are known and no further answer is expected.
+    /// Returns `true` if other nodes are known and no further response is expected.
     pub(super) fn all_answered(&self, since: Instant) -> bool {
         !self.others.is_empty() && self.is_complete_since(since)
     }

@@ -41,7 +41,7 @@ impl PendingDial {
 
     /// Returns the addresses that are left to dial after a failure.
     ///
-    /// A former address of the member may belong to another node now. The first answer ends the
+    /// A former address of the member may belong to another node now. The first response ends the
     /// attempts at all other addresses, and the other node may always be the fastest.
     pub(super) fn remaining_addresses(mut self, error: &DialError) -> Vec<Multiaddr> {
         let DialError::WrongPeerId { address, .. } = error else { return Vec::new() };
@@ -54,7 +54,8 @@ impl PendingDial {
 }
 
 impl Dials {
-    /// Concurrent dials to a member: a dial hangs if the path closes again during its handshake.
+    /// Maximum number of concurrent dials to a member. One is not enough, because a dial hangs if
+    /// the path closes again during its handshake.
     const MAX_CONCURRENT: usize = 2;
     /// Minimum time between two dials to a member.
     const INTERVAL: Duration = Duration::from_millis(1_000);

@@ -35,9 +35,9 @@ pub(super) fn behaviour(
         .unsubscribe_backoff(Duration::from_secs(1))
         // In a cluster on a LAN all members are one hop away; the mesh repairs losses.
         .flood_publish(true)
-        // Anti-entropy repairs losses of both, so that few announcements suffice: by default a
-        // quarter of all peers receive announcements of every message from every peer, a cost
-        // quadratic in the number of peers.
+        // Few announcements suffice, because anti-entropy repairs lost messages. By default, each
+        // peer announces every message to a quarter of all peers, at a cost quadratic in their
+        // number.
         .gossip_factor(0.0)
         .gossip_lazy(ANNOUNCED_TO)
         .max_transmit_size(MAX_PUBLICATION + ENVELOPE)

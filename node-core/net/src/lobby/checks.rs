@@ -34,7 +34,7 @@ use crate::{
 /// Protocol of the checks.
 pub(super) const PROTOCOL: StreamProtocol = StreamProtocol::new("/covey/check/1");
 
-/// Nodes asked per check: the failures of further nodes would have no common cause in this machine.
+/// Maximum number of nodes asked per check. They suffice to reveal a cause on this machine.
 const MAX_PEERS: usize = 24;
 /// Timeout of a check; a dial to a dead address takes two seconds.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(4);
@@ -58,7 +58,7 @@ pub(crate) struct CheckQuestion {
     up_ms: u64,
 }
 
-/// Answer to a [`CheckQuestion`].
+/// Response to a [`CheckQuestion`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CheckReply {
     /// Process instance of the answering node.
@@ -184,7 +184,7 @@ impl PeerChecks {
         }
     }
 
-    /// Ends checks after their timeout; missing answers count as [`CheckFailure::Silent`].
+    /// Ends checks after their timeout; missing responses count as [`CheckFailure::Silent`].
     pub(super) fn sweep(&mut self) {
         let now = Instant::now();
         let late: Vec<u64> =

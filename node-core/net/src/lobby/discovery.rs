@@ -125,8 +125,8 @@ impl Discovery {
         true
     }
 
-    /// Brings the next report of a node forward after a failed request: its address, or that of this
-    /// node, may be a moment old.
+    /// Reports a node again soon after a failed request. Its address, or this node's, may have
+    /// changed a moment ago.
     pub(super) fn report_soon(&mut self, node: NodeId, now: Instant) {
         if let Some(next) = self.next.get_mut(&node) {
             *next = (*next).min(now + UNREACHED_INTERVAL);

@@ -148,7 +148,7 @@ impl Lobby {
                     }
                     let result = result.or_else(|error| match error {
                         Version(_) | Unknown => Ok(LobbyAnswer::Refused(Refusal::Version)),
-                        // The peer closed the stream without an answer, as after a timeout.
+                        // The peer closed the stream without a response, as after a timeout.
                         wire::DecodeError::Empty => Err(LobbyFailure::Timeout),
                         wire::DecodeError::Garbled => Err(LobbyFailure::Garbled),
                     });

@@ -59,7 +59,7 @@ impl Lobby {
         }
         let here = |target: &&Target| matches!(target.place, SearchPlace::SameMachine { .. });
         let targets: Vec<_> = self.dials.targets.targets.values().filter(here).collect();
-        // The folder is polled continuously, and an empty folder is no failure.
+        // The folder is polled continuously, and an empty folder is not a failure.
         let report = summary(SourceKind::SameMachine, folder, &targets);
         let empty = report.state == SourceState::Searching && targets.is_empty();
         let state = if empty { SourceState::NoneFound } else { report.state };

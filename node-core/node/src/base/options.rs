@@ -86,8 +86,8 @@ pub struct UnusableSetting {
 }
 
 impl StartOptions {
-    /// Discovery settings, which are ignored if invalid: a node that is not discovered can still be
-    /// diagnosed, a node that does not start cannot.
+    /// Discovery settings, which are ignored if invalid. A node that runs undiscovered can be
+    /// diagnosed, but a node that fails to start cannot.
     const IGNORED_IF_INVALID: [&str; 5] = ["mdns", "same_machine", "peers", "dns", "dns_servers"];
     /// Name of the settings file in the data folder.
     pub const FILE: &str = "covey.toml";

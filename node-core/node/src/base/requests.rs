@@ -106,7 +106,7 @@ impl RequestQueue {
         self.request(|reply| DriverRequest::Read(look(reply))).await
     }
 
-    /// Sends a request, and waits for the answer.
+    /// Sends a request, and waits for the response.
     pub(crate) async fn request<T>(
         &self,
         request: impl FnOnce(oneshot::Sender<T>) -> DriverRequest + Send,

@@ -1,7 +1,7 @@
 //! Supervision of the node's long-lived tasks.
 //!
 //! A task that panics is created again after a pause, and the node lists the panic as a problem. A
-//! node whose steward tasks stood still would keep its stewardships, and look healthy.
+//! node whose steward tasks was paused would keep its stewardships, and look healthy.
 //!
 //! # Invariants
 //!

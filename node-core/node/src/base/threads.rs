@@ -4,10 +4,10 @@ use std::{io, thread::available_parallelism};
 
 use tokio::runtime::{Builder, Runtime};
 
-/// Creates a runtime with one thread per two processors, at least one.
+/// Creates a runtime with one thread per two CPUs, at least one.
 ///
 /// Waking another thread costs a task more than waiting for its turn. Agent processes, the database
-/// and slow disks have separate threads, which use the remaining processors.
+/// and slow disks have separate threads, which use the remaining CPUs.
 ///
 /// # Errors
 ///

@@ -29,7 +29,7 @@ pub(crate) struct Tunnels(Arc<Handlers<TunnelHandler>>);
 /// Decodes a request of a member, and returns the future that serves its tunnel.
 type TunnelHandler = dyn Fn(NodeId, &[u8], Tunnel) -> Option<BoxFuture<'static, ()>> + Send + Sync;
 
-/// Time limit for the first message, which the opener writes at once: a round trip.
+/// Timeout for the first message, which the opener writes at once: a round trip.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Tunnels {

@@ -1,4 +1,4 @@
-//! Copies of the files with which agents start.
+//! Replicas of the files with which agents start.
 //!
 //! Two live members keep the files of each agent, selected by rendezvous hashing, so that the agent
 //! can start elsewhere after the loss of a node.
@@ -18,8 +18,8 @@ use covey_types::{
 use super::Content;
 use crate::base::{Base, ticks::Ticks};
 
-/// Interval between two comparisons with the specifications: the files of a new agent have a second
-/// copy after so much time.
+/// Interval between two comparisons with the specifications. The files of a new agent are
+/// replicated within this time.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// Beginning of the names under which agents own content.
 const OWNER: &str = "agent/";

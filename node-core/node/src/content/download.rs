@@ -25,15 +25,16 @@ use tokio::{
 use super::{Content, ContentFetchError, ContentRequest, run};
 use crate::base::tunnel;
 
-/// Objects that a holder sends for one request: one to four megabytes on average, so that the round trip
-/// between two requests costs little.
+/// Number of objects that a holder sends for one request. They average one to four megabytes, so
+/// the round trip between requests costs little.
 const BATCH: usize = 64;
-/// Number of missing objects up to which a download involves no further members, unless its holders fail: a
-/// megabyte on average.
+/// Number of missing objects, about a megabyte, up to which a download uses only the known holders.
+/// It searches for further members if these fail.
 const SMALL_DOWNLOAD_OBJECTS: usize = 16;
-/// Time for which known holders are asked for few objects before a search begins: some round trips.
+/// Time for which a small download uses only the known holders before it searches. It covers a few
+/// round trips.
 const HEAD_START: Duration = Duration::from_millis(500);
-/// Time limit for each object.
+/// Timeout for each object.
 const OBJECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval between searches for members that have begun to fetch the tree as well: a search takes three
 /// seconds.

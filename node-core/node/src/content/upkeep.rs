@@ -10,11 +10,11 @@ use tokio::time::{Instant, sleep};
 use super::{Content, ContentFetchError};
 use crate::base::{Base, ticks::Ticks};
 
-/// Interval between two looks at the index in memory, for unused and for lost objects: half of that between
-/// two snapshots.
+/// Interval between two scans of the in-memory index for unused and lost objects. It is half the
+/// interval between two snapshots.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// Time for which new files stay whatever their size, unless their room is needed: a person may fetch the
-/// result of a job the next morning.
+/// Time for which new files are kept regardless of their size, unless their space is needed. A
+/// person may fetch the result of a job the next morning.
 const CACHE_TIME: Duration = Duration::from_hours(24);
 /// Time between the start and the first verification: the agents start first.
 const FIRST_VERIFICATION: Duration = Duration::from_secs(15);

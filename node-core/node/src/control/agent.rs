@@ -45,9 +45,9 @@ pub struct StartAgent {
 }
 
 impl StartAgent {
-    /// Longest wait for a quorum: a person has given up by then.
+    /// Longest wait for a quorum. A person would not wait longer.
     pub const MAX_WAIT: Duration = Duration::from_mins(10);
-    /// Interval between attempts: the node checks the voters as often.
+    /// Interval between attempts. The node checks the voters at the same interval.
     const TRY_INTERVAL: Duration = Duration::from_millis(100);
 }
 
@@ -184,8 +184,8 @@ pub(super) async fn resume(control: &Control, request: ResumeAgent) -> ApiResult
     control.done(Command::ResumeAgent { name: request.name }).await
 }
 
-/// Removes an agent after its account is closed in favour of its owner: a later agent of the same
-/// name gets no credits.
+/// Removes an agent after its credits are transferred to its owner. A later agent of the same name
+/// thus starts without credits.
 pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult<()> {
     precondition::check(control, Operation::Remove(request.name.clone()), request.force).await?;
     let views = control.view_now().await?;

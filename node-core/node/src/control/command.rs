@@ -127,8 +127,8 @@ pub(super) type Execution<'a, T> = BoxFuture<'a, ApiResult<T>>;
 
 /// Checks the role, parses the arguments, executes the command and serialises the reply.
 ///
-/// A function of its own, which returns a pointer: a debug build gives the variables of each command a
-/// place on the stack of the function that selects the command.
+/// A separate function that returns a boxed future. If it were inlined, a debug build would reserve
+/// stack space for the variables of every command in the dispatching function.
 pub(super) fn execute<'a, R: CommandRequest + Send + 'a>(
     control: &'a Control,
     role: Role,

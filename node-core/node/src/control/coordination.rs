@@ -63,7 +63,7 @@ pub struct Settled {
 #[serde(deny_unknown_fields)]
 pub struct ReadDecision {
     pub question: Name,
-    /// Allows a stale answer from the local copy, without a quorum; default `false`.
+    /// Allows a stale read from the local replica, without a quorum; default `false`.
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub stale: bool,

@@ -200,7 +200,7 @@ pub enum ErrorCode {
     BadEvent { reason: String },
     /// This node does not know the parent of an event.
     UnknownParent { parent: EventId },
-    /// The events are on this node's disk, but no other member confirmed a copy in time.
+    /// The events are on this node's disk, but no other member confirmed a replica in time.
     Unconfirmed {
         /// Sequence number of the first event.
         first: u64,

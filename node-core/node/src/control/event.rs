@@ -297,8 +297,8 @@ fn links(event: &EventView) -> (EventId, Option<EventId>) {
     (event.id(), event.report().and_then(|report| report.parent))
 }
 
-/// Orders parents before children. Timestamps do not suffice: a clock that is far ahead may stamp a
-/// parent later than a child from another node. `links` returns an id, and that of the parent.
+/// Orders parents before children. Timestamps do not suffice, because a clock that is far ahead may
+/// stamp a parent later than its child. `links` returns the id of an item and the id of its parent.
 pub(super) fn causal<T, I: Copy + Ord>(
     items: Vec<T>,
     links: impl Fn(&T) -> (I, Option<I>),

@@ -278,7 +278,7 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
         // An error means that the endpoint was dropped.
         let _dropped = close.wait_for(|close| *close).await.is_err();
     };
-    // Without the option, the parts of a streamed answer wait for acknowledgements.
+    // Without the option, the parts of a streamed response wait for acknowledgements.
     let listener = listener.tap_io(|stream| {
         let _gone_already = stream.set_nodelay(true);
     });

@@ -24,7 +24,7 @@ pub struct RunJobs {
     pub name: Option<Name>,
     /// Number of attempts that may end with the loss of the computer: default 1, at most 100.
     pub attempts: Option<u32>,
-    /// Job whose program submits these jobs: they do not wait for its processor.
+    /// Job whose program submits these jobs: they do not wait for its CPU.
     pub parent: Option<u64>,
 }
 
@@ -132,7 +132,7 @@ pub(super) async fn list(control: &Control, request: ListJobs) -> ApiResult<Vec<
     Ok(jobs)
 }
 
-/// Returns a job; one that waits for a computer with the reason.
+/// Returns a job, with the reason if it waits for a computer.
 pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView> {
     let mut view = control.caller.task_client.job(request.job).await?;
     if view.state == TaskPhase::Queued

@@ -43,7 +43,8 @@ pub struct ToolView {
     pub title: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// JSON Schema of the arguments, as text: the order of its members is that of a form.
+    /// JSON Schema of the arguments. It is kept as text, because forms follow the order of its
+    /// members.
     pub schema: String,
 }
 
@@ -83,7 +84,7 @@ pub struct McpMessage {
     /// Absent in a notification.
     #[serde(default)]
     pub id: Option<Box<RawValue>>,
-    /// Absent in an answer.
+    /// Absent in a response.
     #[serde(default)]
     pub method: Option<String>,
     /// Some clients write `null` instead of none.
@@ -94,15 +95,15 @@ pub struct McpMessage {
 impl McpMessage {
     /// Notification of a client that wants to learn about changes.
     pub const INITIALIZED: &str = "notifications/initialized";
-    /// Notification of a client that needs no answer any more.
+    /// Notification of a client that needs no response any more.
     pub const CANCELLED: &str = "notifications/cancelled";
 
     /// Parses a message.
     ///
     /// # Errors
     ///
-    /// The message is no JSON, or no request; the answer has the id `null`. Lists of messages, which only
-    /// the revision 2025-03-26 has, are refused.
+    /// The message is no JSON, or no request; the response has the id `null`. Lists of messages,
+    /// which only the revision 2025-03-26 has, are refused.
     pub fn read(text: &[u8]) -> Result<Self, McpError> {
         // The parser would take the entries of a list for the members of one message.
         if text.trim_ascii_start().starts_with(b"[") {
@@ -139,7 +140,7 @@ pub(super) async fn tools(control: &Control, request: ListTools) -> ApiResult<Ve
     Ok(found.into_iter().map(view).collect())
 }
 
-/// Encodes the answer to the request `id`.
+/// Encodes the response to the request `id`.
 pub fn answer(id: Box<RawValue>, result: McpResult) -> String {
     let outcome = match result {
         Ok(result) => ("result", result),

@@ -28,7 +28,7 @@ pub struct CallAgent {
     #[serde(default)]
     #[ts(type = "unknown")]
     pub params: serde_json::Value,
-    /// Time limit in milliseconds: default `calls.timeout`, at most 600,000.
+    /// Timeout in milliseconds: default `calls.timeout`, at most 600,000.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u64>,
     /// Caller to whose rate limits the call counts; default `operator`.
@@ -38,13 +38,13 @@ pub struct CallAgent {
     /// minutes, so that a retry does not repeat the call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// Trace context of W3C; default: that of the call that the calling agent handles.
+    /// W3C trace context; default: the context of the call that the calling agent handles.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traceparent: Option<TraceContext>,
 }
 
 impl CallAgent {
-    /// Longest time limit: a person has given up by then.
+    /// Longest timeout. A person would not wait longer.
     pub const MAX_TIMEOUT: Duration = Duration::from_mins(10);
 
     /// Returns the call that `caller` makes.
@@ -69,7 +69,7 @@ pub struct CallAnswer {
     pub duration_us: u64,
 }
 
-/// Sends an agent a notification, which has no reply: the time limit is for the delivery to the
+/// Sends an agent a notification, which has no reply: the timeout is for the delivery to the
 /// agent's mailbox.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
 pub struct NotifyAgent(pub CallAgent);
@@ -96,7 +96,7 @@ pub struct Broadcast {
     #[serde(default)]
     #[ts(type = "unknown")]
     pub params: serde_json::Value,
-    /// Time limit for all replies, in milliseconds: default `calls.timeout`, at most 600,000.
+    /// Timeout for all replies, in milliseconds: default `calls.timeout`, at most 600,000.
     pub timeout_ms: Option<u64>,
     /// Caller to whose rate limits the calls count; default `operator`.
     pub session: Option<Name>,
@@ -227,7 +227,7 @@ async fn send(
     Ok(names.into_iter().zip(results).map(outcome).collect())
 }
 
-/// Returns the answer or the error of a call that has ended.
+/// Returns the response or the error of a call that has ended.
 fn split_result(
     ended: Result<CallReply, AgentCallError>,
 ) -> (Option<CallAnswer>, Option<ApiError>) {
@@ -248,7 +248,7 @@ fn answer(reply: &CallReply) -> ApiResult<CallAnswer> {
     Ok(CallAnswer { value, node: reply.node, duration_us: micros(reply.took) })
 }
 
-/// Returns the time limit of a call; rejects values out of range.
+/// Returns the timeout of a call; rejects values out of range.
 fn timeout(stated_ms: Option<u64>, caller: &Caller) -> ApiResult<Duration> {
     let default = caller.settings.values().call_timeout;
     let timeout = stated_ms.map_or(default, Duration::from_millis);

@@ -39,7 +39,7 @@ pub struct ModelRow {
     pub node: Option<NodeId>,
     /// Requests in flight.
     pub in_flight: u32,
-    /// Average speed of the answers; `None` without a measurement.
+    /// Average speed of the responses; `None` without a measurement.
     pub tokens_per_s: Option<u64>,
     /// `true` if the server has used up its tokens of today.
     pub is_used_up: bool,
@@ -64,7 +64,7 @@ pub struct ModelOffer {
     pub spec: AgentSpec,
 }
 
-/// Sends a chat to a model, and waits for the whole answer.
+/// Sends a chat to a model, and waits for the whole response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct ChatWithModel {
@@ -82,7 +82,7 @@ pub struct ChatMessage {
     pub content: String,
 }
 
-/// Maximum length of the answer to a chat, in bytes: a book.
+/// Maximum length of the response to a chat in bytes, enough for a book.
 const MAX_ANSWER_LEN: usize = 1 << 20;
 
 pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCatalog> {

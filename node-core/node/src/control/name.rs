@@ -109,7 +109,7 @@ pub struct Revision {
 #[serde(deny_unknown_fields)]
 pub struct WaitForName {
     pub name: Name,
-    /// Time limit in milliseconds, at most one hour.
+    /// Timeout in milliseconds, at most one hour.
     pub timeout_ms: u64,
 }
 

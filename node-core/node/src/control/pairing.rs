@@ -109,7 +109,7 @@ pub struct Join {
     pub link: String,
 }
 
-/// Time limit for the handshake of a dialled node.
+/// Timeout for the handshake of a dialled node.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn request(control: &Control, request: RequestJoin) -> ApiResult<()> {

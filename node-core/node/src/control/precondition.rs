@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{ApiResult, Control, ErrorCode};
 
-/// Time for a copy that is under way: a snapshot follows a change within ten seconds.
+/// Time to wait for a replication in progress. A snapshot follows a change within ten seconds.
 const COPY_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval between two checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

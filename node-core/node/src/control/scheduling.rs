@@ -29,7 +29,7 @@ pub struct CordonNode {
 #[serde(deny_unknown_fields)]
 pub struct DrainNode {
     pub node: NodeId,
-    /// Time limit of the hand-over in milliseconds; default `drains.deadline`. The remaining agents
+    /// Timeout of the hand-over in milliseconds; default `drains.deadline`. The remaining agents
     /// are then stopped, and started elsewhere.
     #[ts(optional)]
     pub deadline_ms: Option<u64>,

@@ -41,11 +41,11 @@ pub struct StartSession {
     #[serde(default)]
     #[ts(optional, type = "string[]")]
     pub spares: Vec<Name>,
-    /// Time limit for an answer in milliseconds; default 10,000.
+    /// Timeout for a response in milliseconds; default 10,000.
     pub answer_timeout_ms: Option<u64>,
-    /// Time limit for the session in milliseconds; default 60,000.
+    /// Timeout for the session in milliseconds; default 60,000.
     pub timeout_ms: Option<u64>,
-    /// Percentage of participants that must answer for a result; default: that of the protocol.
+    /// Percentage of participants that must respond for a result; default: that of the protocol.
     pub quorum_percent: Option<u8>,
     /// Reaction to a failed participant; default `continue`.
     pub on_failure: Option<FailurePolicy>,
@@ -103,17 +103,17 @@ pub struct CancelSession {
     pub reason: String,
 }
 
-/// Submits an answer of an agent of this node to a session.
+/// Submits a response of an agent of this node to a session.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct AnswerInSession {
     pub session: u64,
-    /// Round of the answer; default: the current round.
+    /// Round of the response; default: the current round.
     pub round: Option<u32>,
     /// Name of the agent; agents that answer for themselves may omit the name.
     pub agent: Option<Name>,
-    /// Answer in the format of the protocol.
+    /// Response in the format of the protocol.
     #[ts(type = "unknown")]
     pub answer: serde_json::Value,
 }
@@ -231,7 +231,7 @@ async fn plan(sessions: &SessionClient, request: StartSession) -> ApiResult<Sess
     plan.options = options;
     plan.spares = request.spares;
     plan.timeout_ms = request.timeout_ms.unwrap_or(plan.timeout_ms);
-    // The limit for an answer must not exceed the limit for the session.
+    // The limit for a response must not exceed the limit for the session.
     plan.answer_timeout_ms =
         request.answer_timeout_ms.unwrap_or_else(|| plan.answer_timeout_ms.min(plan.timeout_ms));
     plan.quorum_percent = request.quorum_percent;

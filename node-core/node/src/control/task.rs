@@ -35,7 +35,7 @@ pub struct SubmitTasks {
     /// Submitting client; agents that submit for themselves may omit the name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session: Option<Name>,
-    /// Trace context of W3C; default: that of the call that the submitting agent handles.
+    /// W3C trace context; default: the context of the call that the submitting agent handles.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traceparent: Option<TraceContext>,
 }
@@ -58,11 +58,11 @@ pub struct NewTaskRequest {
     pub priority: TaskPriority,
     /// Time until an unfinished task expires, in milliseconds; default: never.
     pub ttl_ms: Option<u64>,
-    /// Time limit for an attempt, from its start by the agent, in milliseconds: default 120,000, at
+    /// Timeout for an attempt, from its start by the agent, in milliseconds: default 120,000, at
     /// most 2,592,000,000.
     pub timeout_ms: Option<u64>,
-    /// Number of attempts that may fail by the loss of the agent or a missing answer: default 5, at
-    /// most 100.
+    /// Number of attempts that may fail by the loss of the agent or a missing response: default 5,
+    /// at most 100.
     pub attempts: Option<u32>,
     /// Idempotency key, at most 64 bytes: within ten minutes, or while the task is open, a repeated
     /// submission by the same caller returns the same task.
@@ -72,8 +72,8 @@ pub struct NewTaskRequest {
     /// default: none. The amount is held from the submission on, and the price is set by auction,
     /// so the queue requires the strategy `auction`.
     pub pay: Option<Credits>,
-    /// JSON Schema for the answer, without references, at most 32 KiB. An invalid answer fails the
-    /// attempt.
+    /// JSON Schema for the response, without references, at most 32 KiB. An invalid response fails
+    /// the attempt.
     #[ts(optional, type = "unknown")]
     pub check: Option<serde_json::Value>,
 }

@@ -37,7 +37,7 @@ pub struct StartWorkflow {
     pub steps: BTreeMap<String, Value>,
     /// Idempotency key: a repeated request starts no other workflow.
     pub key: Option<String>,
-    /// Job whose program starts the workflow: the commands do not wait for its processor.
+    /// Job whose program starts the workflow: the commands do not wait for its CPU.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<u64>,
 }

@@ -135,7 +135,7 @@ impl Driver {
     const ADDRESSES_INTERVAL: Duration = Duration::from_secs(10);
     /// Interval for checking pending route requests.
     const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(50);
-    /// Time limit of a graceful leave: hand-offs, and the last exchange with the members. The longest
+    /// Timeout of a graceful leave: hand-offs, and the last exchange with the members. The longest
     /// stop timeout of the agents adds to it.
     const LEAVE_TIMEOUT: Duration = Migration::LEAVE_TIMEOUT.saturating_add(Duration::from_secs(6));
     /// Time for the last messages to reach the network.
@@ -319,7 +319,7 @@ impl Driver {
         self.drain().await;
     }
 
-    /// Releases names with an expired lease, even if the monotonic clock stood still.
+    /// Releases names with an expired lease, even if the monotonic clock was paused.
     async fn release_expired_names(&mut self) {
         if let Some(claim) = self.parts.name_lease.take_expired() {
             self.lease_tasks.release(claim);

@@ -129,12 +129,12 @@ impl LeaseTasks {
 impl LeaseTask {
     /// Interval that allows four renewals before the lease is lost, so that two may fail.
     const RENEW_INTERVAL: Duration = Duration::from_millis(1_250);
-    /// Time limit of one proposal: longer than a leader election takes.
+    /// Timeout of one proposal: longer than a leader election takes.
     const TRY_TIMEOUT: Duration = Duration::from_millis(1_000);
     /// Pause after a failed attempt.
     const PAUSE: Duration = Duration::from_millis(100);
-    /// Time limit for acquiring the lease. An earlier lease that a dead leader still tracked
-    /// expires meanwhile.
+    /// Timeout for acquiring the lease. An earlier lease that a dead leader still tracked expires
+    /// meanwhile.
     const ASK_TIMEOUT: Duration = Duration::from_secs(3);
     /// Margin before the end of a lease at which the guard kills a program that could not be
     /// stopped.

@@ -27,9 +27,9 @@ pub(super) struct NameLeaseFollower {
 type NameLeaseNews = (u64, bool, Vec<(Name, Option<NameLease>)>);
 
 impl NameLeaseFollower {
-    /// Time limit for ending an earlier lease, which has expired by then.
+    /// Timeout for ending an earlier lease, which has expired by then.
     const END_TIMEOUT: Duration = Duration::from_secs(6);
-    /// Time limit of one attempt, and the pause between two: a starting node sees no majority at
+    /// Timeout of one attempt, and the pause between two: a starting node sees no majority at
     /// first.
     const TRY_TIMEOUT: Duration = Duration::from_secs(1);
     const PAUSE: Duration = Duration::from_millis(100);

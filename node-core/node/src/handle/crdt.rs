@@ -68,7 +68,7 @@ impl ScopedPrimitives {
         Ok(done)
     }
 
-    /// Returns this node's copy of a counter with scope `global`; `None` if no change is known.
+    /// Returns this node's replica of a counter with scope `global`; `None` if no change is known.
     ///
     /// # Errors
     ///
@@ -77,7 +77,7 @@ impl ScopedPrimitives {
         self.requests.read(move |node| node.crdt_counter(&counter)).await
     }
 
-    /// Returns this node's copy of a variable with scope `global` or `local`.
+    /// Returns this node's replica of a variable with scope `global` or `local`.
     ///
     /// # Errors
     ///

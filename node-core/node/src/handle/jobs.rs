@@ -39,7 +39,7 @@ impl TaskClient {
         parent.map_or(Ok(0), |job| self.read_tasks(|tasks, _| tasks.level_within(job)))
     }
 
-    /// Returns those of `jobs` that have ended, each with its view unless it was evicted.
+    /// Returns the finished jobs among `jobs`, each with its view unless it was evicted.
     pub(crate) fn ended_jobs(
         &self,
         jobs: &BTreeSet<u64>,

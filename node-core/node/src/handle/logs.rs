@@ -15,7 +15,7 @@ impl NodeHandle {
     /// Timeout for reading an agent's output from another node.
     pub const LOGS_TIMEOUT: Duration = Duration::from_secs(5);
     /// Timeout for collecting the lines of all nodes: a node that was lost a moment ago does not
-    /// answer, and a person waits for the others.
+    /// respond, and a person waits for the others.
     const COLLECT_TIMEOUT: Duration = Duration::from_secs(2);
 
     /// Returns the latest log lines of an agent, oldest first, from the memory of the node that
@@ -37,7 +37,8 @@ impl NodeHandle {
     }
 
     /// Returns the newest selected log lines of an agent, oldest first, from all nodes that have
-    /// lines or copies; at most [`MAX_LOG_LINES`]. Also returns the live nodes that did not answer.
+    /// original or replicated lines; at most [`MAX_LOG_LINES`]. Also returns the live nodes that
+    /// did not respond.
     ///
     /// # Errors
     ///

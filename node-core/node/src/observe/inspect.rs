@@ -137,9 +137,9 @@ pub struct MethodProfile {
     pub calls: u64,
     /// Failed calls: answered with an error, timed out, or unanswered.
     pub failed: u64,
-    /// Median response time in microseconds; `None` without answers.
+    /// Median response time in microseconds; `None` without responses.
     pub p50_us: Option<u64>,
-    /// 95th percentile of the response time in microseconds; `None` without answers.
+    /// 95th percentile of the response time in microseconds; `None` without responses.
     pub p95_us: Option<u64>,
 }
 
@@ -207,7 +207,7 @@ fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
 
 /// Returns the state of an agent on this node; `None` if the agent exports none, or not in time.
 async fn state(host: &Host, name: &Name) -> Option<AgentStateText> {
-    /// A person waits; an agent answers after the message in progress.
+    /// Short enough for a waiting person. An agent responds after the message in progress.
     const TIMEOUT: Duration = Duration::from_secs(1);
     let state = timeout(TIMEOUT, host.state(name)).await.ok()??.ok()?;
     Some(AgentStateText::new(&state))

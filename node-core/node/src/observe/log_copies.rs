@@ -1,7 +1,7 @@
-//! Copies of agents' logs: once a second, new lines go to one other member.
+//! Replication of agents' logs: once a second, new lines go to one other member.
 //!
 //! After the loss of a node, the last lines of its agents can therefore still be read. Rendezvous
-//! hashing selects the member per agent, as for copies of states.
+//! hashing selects the member per agent, as for snapshots.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,24 +19,24 @@ use crate::{
     rpc::NodeRpc,
 };
 
-/// Interval between copies: the loss of a node costs so much of its logs.
+/// Replication interval. The loss of a node loses at most the lines of one interval.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum length of an agent's lines per interval, in bytes: hundreds of lines. Earlier lines are
 /// skipped.
 const MAX_AGENT_LEN: usize = 64 << 10;
-/// Maximum length of all lines per interval, in bytes: a part of the queue, which carries calls to
-/// agents as well.
+/// Maximum length of all lines per interval, in bytes. It leaves room in the queue for calls to
+/// agents.
 const MAX_LEN: usize = 4 << 20;
 /// Intervals between two searches for logs of removed agents: an hour.
 const CLEANUP_INTERVALS: u32 = 3_600;
 
-/// Sender of log copies.
+/// Sender of replicated log lines.
 #[derive(Debug)]
 struct LogCopier {
     host: Host,
     rpc: NodeRpc,
     membership: watch::Receiver<Option<(ClusterId, MembershipSnapshot)>>,
-    /// Live members that can store copies.
+    /// Live members that can store replicas.
     others: BTreeSet<NodeId>,
     /// Sequence number and count of the last copied line per agent.
     copied: BTreeMap<Name, (u64, u32)>,
@@ -47,7 +47,7 @@ pub(crate) fn start(base: &Base, rpc: NodeRpc) {
     base.supervise_with("log copies", rpc, run);
 }
 
-/// Copies new log lines, and deletes logs of removed agents, until the node stops.
+/// Replicates new log lines, and deletes logs of removed agents, until the node stops.
 async fn run(base: Base, rpc: NodeRpc) {
     let mut copier = LogCopier::new(&base, rpc);
     let Base { requests, inputs, .. } = base;
@@ -77,11 +77,11 @@ impl LogCopier {
         }
     }
 
-    /// Sends the new lines of each agent to the member that stores its copies.
+    /// Sends the new lines of each agent to the member that stores its replica.
     fn copy(&mut self) {
         let others = self.able_members();
         if others != self.others {
-            // A member that stores copies of an agent from now on begins with the lines in memory.
+            // A member that newly stores an agent's log first gets the lines in memory.
             let is_same = |name: &Name| target(name, &others) == target(name, &self.others);
             self.copied.retain(|name, _| is_same(name));
             self.others = others;
@@ -121,7 +121,7 @@ impl LogCopier {
     }
 }
 
-/// Returns the member that stores copies of an agent's log.
+/// Returns the member that stores the replica of an agent's log.
 fn target(name: &Name, others: &BTreeSet<NodeId>) -> Option<NodeId> {
     steward(name.as_str(), others.iter().copied())
 }

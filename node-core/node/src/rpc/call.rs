@@ -14,23 +14,23 @@ pub struct RpcCall {
     pub method: Arc<str>,
     /// Parameters as JSON.
     pub params: Bytes,
-    /// Time limit of the caller, fail-overs included; with `handling`, until the agent begins the
+    /// Timeout of the caller, fail-overs included; with `handling`, until the agent begins the
     /// call.
     pub timeout: Duration,
-    /// Time limit for the agent from the moment it begins the call. Requires a `key`, under which
-    /// the call continues even without a waiting caller.
+    /// Timeout for the agent from the moment it begins the call. Requires a `key`, under which the
+    /// call continues even without a waiting caller.
     pub handling: Option<Duration>,
     /// Priority in the agent's mailbox.
     pub priority: TaskPriority,
     /// Requester, for rate limits that apply per actor.
     pub actor: Option<Name>,
-    /// Idempotency key: a repeated call gets the first answer, which the agent's node remembers for
-    /// a while. [`RpcCall::MAX_KEY_LEN`] bytes at most.
+    /// Idempotency key: a repeated call gets the first response, which the agent's node remembers
+    /// for a while. [`RpcCall::MAX_KEY_LEN`] bytes at most.
     pub key: Option<Arc<str>>,
     /// `false` for a notification, which completes with an empty value once the agent's mailbox has
     /// accepted the message.
     pub answered: bool,
-    /// `true` if a remote node has to sign the answer of its agent; requires a `key`.
+    /// `true` if a remote node has to sign the response of its agent; requires a `key`.
     pub signed: bool,
     /// Trace context, which is passed to the agent.
     pub trace: Option<TraceContext>,
@@ -43,7 +43,7 @@ impl RpcCall {
     /// Maximum length of a key, in bytes: a UUID with some room.
     pub const MAX_KEY_LEN: usize = 64;
 
-    /// Creates a call that expects an answer, without a key or an actor.
+    /// Creates a call that expects a response, without a key or an actor.
     #[must_use]
     pub fn new(name: Name, method: impl Into<Arc<str>>, params: Bytes, timeout: Duration) -> Self {
         Self {

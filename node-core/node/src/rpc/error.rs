@@ -15,7 +15,7 @@ pub enum AgentCallError {
     /// No agent has this name.
     #[error("there is no agent {name}")]
     Unknown { name: Name },
-    /// The agent was stopped, or ended for good: start it.
+    /// The agent was stopped, or ended permanently: start it.
     #[error("{name} is stopped")]
     Stopped { name: Name },
     /// The agent runs nowhere, or its node is not connected, and did not become reachable in time.
@@ -31,7 +31,7 @@ pub enum AgentCallError {
     /// The agent ended during the call.
     #[error("{name} ended before it answered")]
     Crashed { name: Name, node: NodeId },
-    /// The answer did not arrive in time.
+    /// The response did not arrive in time.
     #[error("{name} did not answer in time")]
     TimedOut { name: Name, node: NodeId },
     /// Too many calls are pending for the agent or its node: retry later.
@@ -46,7 +46,7 @@ pub enum AgentCallError {
     /// The parameters are too long. The call was not executed.
     #[error("parameters of more than {MAX_BODY_LEN} bytes cannot travel")]
     TooBig,
-    /// The agent executed the call, but the answer is too long.
+    /// The agent executed the call, but the response is too long.
     #[error("an answer of more than {MAX_BODY_LEN} bytes cannot travel")]
     AnswerTooBig,
     /// The agent answered with an error.
@@ -138,13 +138,13 @@ pub(crate) enum RpcFault {
     Busy,
     /// The role of the caller's node does not allow calls; the call was not executed.
     Refused,
-    /// The answer is too long.
+    /// The response is too long.
     TooBig,
     /// The parameters are not JSON; the call was not executed.
     NotJson,
     /// The agent ended during the call.
     Crashed,
-    /// The agent did not answer in time.
+    /// The agent did not respond in time.
     TimedOut,
     /// The agent answered with an error.
     Agent {

@@ -21,18 +21,18 @@ const VERSION: u8 = 2;
 pub(super) enum FrameHead<'a> {
     /// Call; the body holds the parameters.
     Call {
-        /// Request id of the caller, repeated in the answer.
+        /// Request id of the caller, repeated in the response.
         id: u64,
         name: &'a str,
         epoch: Epoch,
         method: &'a str,
-        /// Remaining time limit of the caller, in milliseconds.
+        /// Remaining timeout of the caller, in milliseconds.
         left_ms: u32,
     },
-    /// Answer to a call; the body holds the result.
+    /// Response to a call; the body holds the result.
     Value {
         id: u64,
-        /// Signature of the answer, if requested.
+        /// Signature of the response, if requested.
         seal: Option<NodeSignature>,
     },
     /// Failure of a request.
@@ -46,7 +46,7 @@ pub(super) enum FrameHead<'a> {
         /// Selects lines of all that the node has stored; `None` for the lines in memory.
         stored: Option<LogFilter>,
     },
-    /// Answer to `Logs`; the body holds the lines.
+    /// Response to `Logs`; the body holds the lines.
     Lines { id: u64 },
     /// State change of the sender's circuit breaker for an agent.
     Turn { name: &'a str, turn: BreakerChange },
@@ -57,17 +57,17 @@ pub(super) enum FrameHead<'a> {
         name: &'a str,
         epoch: Epoch,
         method: &'a str,
-        /// Remaining time limit of the caller, in milliseconds.
+        /// Remaining timeout of the caller, in milliseconds.
         left_ms: u32,
         /// Idempotency key.
         key: Option<&'a str>,
         /// `false` for a notification.
         answered: bool,
         priority: TaskPriority,
-        /// Time limit for the agent from the beginning of the call, in milliseconds; `left_ms` then
+        /// Timeout for the agent from the beginning of the call, in milliseconds; `left_ms` then
         /// limits only the wait for the beginning.
         handling_ms: Option<u32>,
-        /// `true` if the answer has to be signed.
+        /// `true` if the response has to be signed.
         signed: bool,
         trace: Option<TraceContext>,
     },

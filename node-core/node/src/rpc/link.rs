@@ -25,7 +25,7 @@ pub const MAX_SERVED_LEN: usize = 64 << 20;
 /// Maximum number of pending requests to one peer.
 pub const MAX_AWAITED_CALLS: usize = 16_384;
 
-/// Answer of a peer.
+/// Response of a peer.
 #[derive(Debug)]
 pub(super) enum PeerAnswerFrame {
     /// Result of a call, with the requested signature.
@@ -65,7 +65,7 @@ impl PeerLink {
         Some(PendingCall { link: Arc::clone(self), id, answer })
     }
 
-    /// Delivers an answer to its request; dropped if nobody waits.
+    /// Delivers a response to its request; dropped if no caller waits.
     pub(super) fn answer(&self, id: u64, answer: PeerAnswerFrame) {
         let waiting = self.pending.lock().remove(&id);
         if let Some(waiting) = waiting {
@@ -91,9 +91,9 @@ impl PeerLink {
 #[derive(Debug)]
 pub(super) struct PendingCall {
     link: Arc<PeerLink>,
-    /// Request id, repeated in the answer.
+    /// Request id, repeated in the response.
     pub(super) id: u64,
-    /// Closed without an answer if the connection is lost.
+    /// Closed without a response if the connection is lost.
     pub(super) answer: oneshot::Receiver<PeerAnswerFrame>,
 }
 

@@ -1,4 +1,4 @@
-//! Logs of agents: requests to the nodes that have lines, and copies for another node.
+//! Logs of agents: requests to the nodes that have lines, and replication to another node.
 
 use std::time::Duration;
 
@@ -56,8 +56,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         }
     }
 
-    /// Sends the newest of `lines`, `max_len` bytes at most, to a node that stores copies. Returns
-    /// `false` if the node is not connected, or its queue is full.
+    /// Sends the newest of `lines`, `max_len` bytes at most, to a node that stores replicas.
+    /// Returns `false` if the node is not connected, or its queue is full.
     pub(crate) fn copy_logs(
         &self,
         to: NodeId,

@@ -49,7 +49,7 @@ impl<A, W> Clone for Rpc<A, W> {
 #[derive(Debug)]
 pub(super) struct RpcShared<A, W> {
     pub(super) id: NodeId,
-    /// Key that signs the answers of local agents.
+    /// Key that signs the responses of local agents.
     pub(super) identity: SigningKey,
     pub(super) agents: A,
     transport: W,
@@ -70,17 +70,17 @@ pub(super) struct RpcShared<A, W> {
 /// Messages sent to and received from each peer since the node started.
 pub(crate) type MessageCounts = BTreeMap<NodeId, (u64, u64)>;
 
-/// Extra time for the transfer of an answer, beyond the agent's time limit.
+/// Extra time for the transfer of a response, beyond the agent's timeout.
 const TRANSFER_MARGIN: Duration = Duration::from_secs(1);
 
-/// Answer, with the signature of its node if requested.
+/// Response, with the signature of its node if requested.
 type Signed = (Bytes, Option<NodeSignature>);
 
 /// Failure of one attempt of a call.
 pub(super) enum FailedAttempt {
     /// No agent received the call.
     Untaken(PreviousAttempt),
-    /// The call has failed for good.
+    /// The call has failed permanently.
     Over(AgentCallError),
 }
 
@@ -150,7 +150,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         Ok(CallReply { value, node, epoch, took: ended.duration_since(started), seal })
     }
 
-    /// Executes a call that passed the guard. Returns the answer and the route.
+    /// Executes a call that passed the guard. Returns the response and the route.
     async fn execute(
         &self,
         call: &RpcCall,
@@ -282,7 +282,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         })
     }
 
-    /// Sends a request to a peer and waits for the answer.
+    /// Sends a request to a peer and waits for the response.
     pub(super) async fn request<'a>(
         &self,
         node: NodeId,

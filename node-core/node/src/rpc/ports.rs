@@ -37,7 +37,7 @@ pub(crate) struct AgentMessage {
 
 /// Agents on this node.
 pub(crate) trait Agents: Clone + Send + Sync + 'static {
-    /// Delivers a message to an instance of an agent, and waits for the answer until `deadline`.
+    /// Delivers a message to an instance of an agent, and waits for the response until `deadline`.
     fn call(
         &self,
         to: (&Name, Epoch),
@@ -49,7 +49,7 @@ pub(crate) trait Agents: Clone + Send + Sync + 'static {
     /// filter the selected lines of all that this node has stored. Blocks while it reads the disk.
     fn logs(&self, name: &Name, lines: usize, stored: Option<&LogFilter>) -> Vec<LogLine>;
 
-    /// Stores copies of log lines that an agent wrote on the node `from`.
+    /// Stores replicated log lines that an agent wrote on the node `from`.
     fn store_log_copies(&self, from: NodeId, name: &Name, lines: Vec<LogLine>);
 }
 
@@ -104,7 +104,7 @@ pub(crate) enum PreviousAttempt {
 pub(crate) enum RouteError {
     /// No agent has the name.
     Unknown,
-    /// The agent is stopped, or has ended for good.
+    /// The agent is stopped, or has ended permanently.
     Stopped,
     /// Too many route requests are pending.
     Busy,

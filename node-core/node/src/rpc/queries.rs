@@ -23,7 +23,7 @@ use crate::base::handlers;
 pub(crate) trait PeerQuery: Serialize + DeserializeOwned + Sync {
     /// Name by which the other member finds the handler.
     const NAME: &'static str;
-    /// Time limit for the response of another member.
+    /// Timeout for the response of another member.
     const TIMEOUT: Duration;
 
     type Response: Serialize + DeserializeOwned + Send;

@@ -45,12 +45,12 @@ struct ServedCall {
     _admitted: AdmittedCall,
 }
 
-/// Time limits of a call.
+/// Timeouts of a call.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct CallLimits {
-    /// Deadline for the answer; with `handling`, for the beginning.
+    /// Deadline for the response; with `handling`, for the beginning.
     pub(super) until: Instant,
-    /// Time limit for the agent from the beginning of the call.
+    /// Timeout for the agent from the beginning of the call.
     pub(super) handling: Option<Duration>,
 }
 
@@ -61,7 +61,7 @@ const KEYED_TIMEOUT: Duration = Duration::from_mins(1);
 /// Pause before another attempt on a full link: roughly the time in which a full queue drains.
 const FULL_PAUSE: Duration = Duration::from_millis(2);
 
-/// Minimum time for sending an answer.
+/// Minimum time for sending a response.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl<A: Agents, W: FrameTransport> Rpc<A, W> {
@@ -126,7 +126,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 self.serve_logs(from, id, name.parse()?, lines, stored);
             }
             (FrameHead::LogCopies { name }, body) => {
-                // Copies are no messages of agents.
+                // Replicated log lines do not count as messages of agents.
                 link.received.fetch_sub(1, Ordering::Relaxed);
                 // An observer runs no agents.
                 if link.may_call.load(Ordering::Relaxed) {
@@ -167,7 +167,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         self.refuse(from, id, fault);
     }
 
-    /// Polls the work once, and spawns a task for the rest, so that immediate answers need no task.
+    /// Polls the work once, and spawns a task for the rest, so that immediate responses need no
+    /// task.
     fn begin(&self, work: impl Future<Output = ()> + Send + 'static) {
         let mut work = Box::pin(work);
         let mut nobody = Context::from_waker(Waker::noop());
@@ -197,7 +198,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         }
     }
 
-    /// Delivers a message to an agent here within the caller's time limits. A message with a key is
+    /// Delivers a message to an agent here within the caller's timeouts. A message with a key is
     /// delivered only once.
     pub(super) async fn deliver_message(
         &self,
@@ -268,7 +269,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         });
     }
 
-    /// Sends an answer; retries on a full link until `until`.
+    /// Sends a response; retries on a full link until `until`.
     pub(super) async fn answer(&self, to: NodeId, frame: Bytes, until: Instant) {
         loop {
             match self.send(to, frame.clone()) {
@@ -306,7 +307,7 @@ fn message(
     }
 }
 
-/// Waits for the result of a call with a key, within the time limits.
+/// Waits for the result of a call with a key, within the timeouts.
 async fn wait_for_result(ending: KeyedProgress, limits: CallLimits) -> Result<Bytes, RpcFault> {
     let KeyedProgress { mut begun, mut result } = ending;
     let until = match limits.handling {

@@ -14,12 +14,12 @@ use tokio::{sync::watch, time::Instant};
 
 use super::{AgentMessage, RpcFault};
 
-/// Maximum number of stored answers: a thousand per second for ten seconds, or one per second for
+/// Maximum number of stored responses: a thousand per second for ten seconds, or one per second for
 /// hours.
 const MAX_KEPT: usize = 10_000;
-/// Maximum total size of stored answers, in bytes.
+/// Maximum total size of stored responses, in bytes.
 const MAX_KEPT_LEN: usize = 64 << 20;
-/// Retention of an answer: callers retry for some minutes at most.
+/// Retention of a response: callers retry for some minutes at most.
 const RESPONSE_TTL: Duration = Duration::from_mins(10);
 
 /// Progress of a call.
@@ -41,9 +41,9 @@ pub(super) struct KeyWindow(Arc<Mutex<KeyState>>);
 #[derive(Debug, Default)]
 struct KeyState {
     calls: HashMap<KeyedCallId, Keyed>,
-    /// Answered calls, oldest first, with the time and the size of each answer.
+    /// Answered calls, oldest first, with the time and the size of each response.
     answered: VecDeque<(KeyedCallId, Instant, usize)>,
-    /// Total size of the answers, in bytes.
+    /// Total size of the responses, in bytes.
     len: usize,
 }
 
@@ -109,7 +109,7 @@ impl KeyWindow {
 }
 
 impl KeyedExecution {
-    /// Publishes the result to all waiting callers, and remembers an answer of the agent itself.
+    /// Publishes the result to all waiting callers, and remembers a response of the agent itself.
     pub(super) fn finish(mut self, result: Result<Bytes, RpcFault>) {
         self.is_finished = match &result {
             Ok(_) | Err(RpcFault::Agent { .. } | RpcFault::TooBig) => true,
@@ -148,7 +148,7 @@ impl Drop for KeyedExecution {
 }
 
 impl KeyState {
-    /// Removes expired answers, and the oldest ones beyond the limits.
+    /// Removes expired responses, and the oldest ones beyond the limits.
     fn forget(&mut self, now: Instant) {
         while let Some((_, at, _)) = self.answered.front()
             && (self.answered.len() > MAX_KEPT

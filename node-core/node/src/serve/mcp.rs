@@ -55,7 +55,7 @@ pub struct McpError {
 /// Result of a request, as JSON.
 pub(crate) type McpResult = Result<Box<RawValue>, McpError>;
 
-/// Members of an answer; both are absent in a notification.
+/// Members of a response; both are absent in a notification.
 #[derive(Deserialize)]
 struct McpAnswer {
     result: Option<Box<RawValue>>,
@@ -125,7 +125,7 @@ impl McpServers {
     }
 }
 
-/// Returns the result in an answer; `None` for a notification.
+/// Returns the result in a response; `None` for a notification.
 pub(crate) fn read_answer(message: &str) -> Option<McpResult> {
     match serde_json::from_str(message) {
         Ok(McpAnswer { error: Some(error), .. }) => Some(Err(error)),

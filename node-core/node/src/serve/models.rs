@@ -50,7 +50,7 @@ pub(crate) struct Models {
 
 #[derive(Debug, Default)]
 struct ModelTable {
-    /// Models of the shared servers on this node, with the time of their last answer.
+    /// Models of the shared servers on this node, with the time of their last response.
     local: BTreeMap<Name, (Vec<ServedModel>, Instant)>,
     /// Last report of each other member, with the time of its arrival. The models of a computer that is
     /// down remain known, as a request wakes it.
@@ -65,12 +65,13 @@ struct ModelTable {
     budgets: BTreeMap<Name, u64>,
 }
 
-/// Time for which models are known without a further answer: a server that restarts, or whose agent
-/// moves, is back by then, and requests wait for it.
+/// Time for which models are known without a further response: a server that restarts, or whose
+/// agent moves, is back by then, and requests wait for it.
 const MEMORY: Duration = Duration::from_mins(1);
 /// Time after which a member without a report is silent: three reports are lost.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
-/// Maximum number of conversations with a known server: more than people have open, and 100 KB.
+/// Maximum number of conversations whose server is remembered. It exceeds what people keep open,
+/// and takes 100 KB.
 const MAX_CONVERSATIONS: usize = 1_024;
 /// Maximum number of programs that are counted apart, as each is a part of every report.
 const MAX_USERS: usize = 256;
@@ -261,7 +262,7 @@ impl ModelRequest {
         self.connection = Some(connection);
     }
 
-    /// Counts the tokens of an answer that took so long.
+    /// Counts the tokens and the duration of a response.
     fn count(&self, input: u64, output: u64, took: Duration) {
         let output_ms = if output == 0 { 0 } else { took.as_millis() };
         let answered = ModelUsage {

@@ -25,7 +25,7 @@ use ts_rs::TS;
 
 use crate::base::requests::RequestQueue;
 
-/// Time after an attempt without a further one: most computers need less to start from their disk.
+/// Minimum time between two wake attempts. Most computers boot faster than that.
 const PAUSE: Duration = Duration::from_mins(1);
 /// UDP port of magic packets. Network cards ignore the port; programs listen at none, as port 9
 /// discards (RFC 863).

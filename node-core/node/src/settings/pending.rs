@@ -28,8 +28,8 @@ pub struct PendingChange {
 }
 
 impl PendingChange {
-    /// Maximum age of a pending change: long enough for a restart of the other nodes, short enough
-    /// that a forgotten change surprises no user.
+    /// Maximum age of a pending change. It covers a restart of the other nodes, but a forgotten
+    /// change does not surprise a user later.
     pub const MAX_AGE: Duration = Duration::from_mins(10);
     /// Maximum number of pending changes.
     pub const CAPACITY: usize = 100;

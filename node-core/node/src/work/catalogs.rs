@@ -15,7 +15,8 @@ use crate::base::{
     tunnel::{self, TunnelRequest},
 };
 
-/// Time limit for the answer of a member, which it has in memory: some round trips on a slow network.
+/// Timeout for the response of a member, which it has in memory: some round trips on a slow
+/// network.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Request for the snapshots of an agent. Each follows as `Some`, and then `None`.
@@ -42,7 +43,7 @@ pub(crate) fn start(base: &Base) {
 ///
 /// # Errors
 ///
-/// `node` is unreachable, or does not answer in time.
+/// `node` is unreachable, or does not respond in time.
 pub(crate) async fn snapshots_on(
     net: &Net,
     host: &Host,

@@ -59,7 +59,7 @@ impl EventFeed {
     const MESSAGE: &str = "event.message";
     /// Maximum number of events per read.
     const BATCH: u32 = 100;
-    /// Time limit of one attempt, and the pause after it while the mailbox is full.
+    /// Timeout of one attempt, and the pause after it while the mailbox is full.
     const RETRY: Duration = Duration::from_millis(200);
 
     async fn run(self, position: FollowPosition) {

@@ -131,7 +131,7 @@ impl Messages {
     }
 
     /// Submits a call whose result is available through [`Self::wait_for_result`] for ten minutes
-    /// after the answer.
+    /// after the response.
     ///
     /// # Errors
     ///

@@ -30,8 +30,8 @@ use crate::{
 /// Readable formats, from the oldest to the one that is written. A version with data that an older
 /// one must not read, such as a new kind of entry, adds a format.
 const FORMATS: RangeInclusive<u32> = 16..=16;
-/// Memory for unsorted data, and for blocks that were read: the content is read once, when the
-/// store opens.
+/// Memory for unsorted data and for cached blocks. It can be small, because the content is read
+/// only once, when the store opens.
 const MEMTABLE: u64 = 4 * 1024 * 1024;
 const CACHE: u64 = 1024 * 1024;
 /// Minimum that fjall allows.
@@ -94,7 +94,7 @@ async fn open_as(
 }
 
 impl RaftStore {
-    /// Opens the store in the last of `formats`, after a copy of a store in an earlier format.
+    /// Opens the store in the last of `formats`, and first backs up a store in an earlier format.
     fn open(
         path: &Path,
         formats: &RangeInclusive<u32>,
@@ -322,9 +322,9 @@ impl RaftTables {
 }
 
 impl Medium for RaftStore {
-    /// Commits a short batch of a follower on the current thread: waking another thread takes as
-    /// long. Other batches would block the runtime: those of a leader, which has followers to
-    /// serve, those as large as a snapshot, and all on a disk that recently stalled.
+    /// Commits a short batch of a follower on the current thread, since waking another thread would
+    /// take as long. All other batches would block the runtime for too long: those of a leader,
+    /// those as large as a snapshot, and any on a disk that recently stalled.
     async fn commit(&mut self, batch: &[LogJob]) -> io::Result<()> {
         let changes = self.changes(batch).map_err(io::Error::other)?;
         let large = changes.meta.values().map(Vec::len).sum::<usize>() > LARGE;
@@ -363,7 +363,7 @@ fn distrust_time(took: Duration) -> Duration {
     took.saturating_mul(u32::try_from(took.as_millis()).unwrap_or(u32::MAX))
 }
 
-/// Path of the copy of a store in an earlier format, which an earlier version can open.
+/// Path of the backup of a store in an earlier format, which an earlier version can open.
 fn copy_of(path: &Path, format: u32) -> PathBuf {
     path.with_extension(format!("format-{format}"))
 }

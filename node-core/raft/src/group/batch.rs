@@ -25,9 +25,9 @@ use crate::{
 const QUEUE: usize = 4_096;
 /// Size in bytes that ends a batch.
 const MAX_BYTES: usize = 128 * 1024;
-/// Maximum size of a proposal in bytes: a thousand tasks with their parameters take half. A batch
-/// with the largest proposal on top fits into a message of the fabric; a larger entry would reach no
-/// follower, and block all later ones.
+/// Maximum size of a proposal in bytes. A thousand tasks with their parameters take half of it. A
+/// full batch plus the largest proposal must fit into a fabric message, since a larger entry would
+/// reach no follower and block all later ones.
 const MAX_PROPOSAL: usize = 512 * 1024;
 
 type WriteResult = Result<ApplyResponse, ProposeError>;

@@ -1,4 +1,4 @@
-//! Second copy of entries that a single voter commits.
+//! Second replica of entries that a single voter commits.
 //!
 //! A cluster of two has one voter, so that the other node may be away. Entries acknowledged while
 //! both nodes were up must survive the loss of the voter, or a forced recovery would lose them.
@@ -23,8 +23,8 @@ pub(crate) struct LearnerAcks {
 }
 
 impl LearnerAcks {
-    /// Time that a reachable learner has to write an entry: several times the latency of a slow
-    /// disk, and less than the detection of a dead machine.
+    /// Timeout for a reachable learner to write an entry. It is several times the latency of a slow
+    /// disk, and shorter than the detection of a dead machine.
     const PATIENCE: Duration = Duration::from_secs(1);
 
     pub(super) fn new(raft: &Raft, membership: watch::Receiver<MembershipSnapshot>) -> Self {

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::{RaftGroup, voters::MembershipSnapshot};
 use crate::error::ProposeError;
 
-/// Time that a former steward may continue: it learns of its successor a little later, and has
+/// Time for which a former steward may continue. It learns of its successor with a delay, and has
 /// responses in transit.
 const GRACE: Duration = Duration::from_secs(10);
 
@@ -74,7 +74,7 @@ impl RaftGroup {
         self.calls.host_of(agent).is_some_and(|(there, _)| there == node)
     }
 
-    /// Returns `true` if the forwarded answers come from the nodes that ran the agents.
+    /// Returns `true` if the forwarded responses come from the nodes that ran the agents.
     fn verifies_answers(&self, entry: &ProposalEntry) -> bool {
         let Proposal::Sessions(sessions::SessionCommand::Hear { session, round, heard }) =
             &entry.proposal
@@ -85,11 +85,11 @@ impl RaftGroup {
             let session = state.sessions().get(*session)?;
             Some((session.call_key(round), session.places.clone()))
         };
-        // The cluster state rejects answers to an unknown session.
+        // The cluster state rejects responses to an unknown session.
         let Some((key, places)) = self.state.read(known) else { return true };
         heard.iter().all(|heard| {
-            let ParticipantAnswer::Word { node, epoch, .. } = heard.said else { return true };
-            // A participant may have stopped or moved since its answer.
+            let ParticipantAnswer::Word { node, epoch, .. } = heard.answer else { return true };
+            // A participant may have stopped or moved since its response.
             let instance = Some(AgentInstance { node, epoch });
             let took_part = |participant: &Participant| {
                 participant.agent == heard.agent && participant.seat == instance

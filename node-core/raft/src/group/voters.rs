@@ -135,15 +135,15 @@ pub(crate) fn voters_for(members: usize) -> usize {
 
 impl VoterReconciler {
     const INTERVAL: Duration = Duration::from_millis(100);
-    /// Intervals of the requests to nodes outside the Raft group, and to all nodes: a node without
-    /// its old store reports a new Raft id.
+    /// Intervals at which nodes outside the Raft group, and all nodes, are asked for their Raft id.
+    /// A node that lost its store reports a new id.
     const ASK_INTERVAL: Duration = Duration::from_millis(500);
     const ASK_ALL_INTERVAL: Duration = Duration::from_secs(5);
     const ASK_TIMEOUT: Duration = Duration::from_secs(1);
     /// Entries in transit, which a member with a complete log may lack.
     pub(crate) const BEHIND: u64 = 100;
-    /// Downtime after which a node's queued requests are withdrawn: a new leader may not have seen
-    /// every member yet.
+    /// Downtime after which a node's queued requests are withdrawn. The delay gives a new leader
+    /// time to see every member.
     const GONE: Duration = Duration::from_secs(2);
     /// Timeout of a membership change.
     const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -227,8 +227,8 @@ impl VoterReconciler {
         }
     }
 
-    /// Asks the reachable voters for their Raft ids: a voter with an emptied disk has a new id, and
-    /// counts for no majority. The leader detects such voters by itself.
+    /// Asks the reachable voters for their Raft ids. A voter with an emptied disk has a new id, and
+    /// does not count towards a majority. The leader detects such voters by itself.
     async fn probe_voters(&mut self, group: &RaftGroup, metrics: &Metrics) {
         let doubtful = metrics.current_leader.is_none() || group.calls.any_replaced();
         let all = self.query_at.1 <= Instant::now();
@@ -377,7 +377,8 @@ impl VoterReconciler {
             (Some(lost), None) if gone(&lost) && voters.len() > 1 => {
                 chosen.remove(&lost);
             }
-            // Of four members, three vote: an even number tolerates no more failures.
+            // Only three of four members vote, because an even number of voters tolerates no
+            // additional failure.
             (None, Some(_)) if voters.len() < wanted && voters.len() + spares.len() >= wanted => {
                 chosen.extend(spares.iter().take(wanted - voters.len()));
             }
@@ -478,7 +479,8 @@ impl VoterReconciler {
         };
         let over: Vec<ActiveLease> =
             group.leases().iter().filter(ended).map(|(lease, _)| lease.clone()).collect();
-        // A lost node may have had a thousand exclusive agents: one commit ends all their leases.
+        // A lost node may have had a thousand exclusive agents, so one commit ends all their
+        // leases.
         let ends = over.into_iter().map(|ActiveLease { lock, token, renewed }| async move {
             let command = CoordinationCommand::Expire { lock, token, renewed };
             if let Err(error) = group.propose(command, None, Self::ASK_TIMEOUT).await {

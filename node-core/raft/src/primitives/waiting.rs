@@ -60,8 +60,8 @@ pub struct VariableWrites {
     pub index: u64,
 }
 
-/// Minimum interval between two checks of a waiting request: thousands of requests may wait while
-/// thousands of entries are applied per second, and a hand-over may take 10 ms.
+/// Minimum interval between two checks of a waiting request. Thousands of requests may wait while
+/// thousands of entries are applied per second, and a hand-over of 10 ms is acceptable.
 const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 impl Primitives {
@@ -247,7 +247,7 @@ struct WithdrawOnDrop<'a> {
 }
 
 impl<'a> WithdrawOnDrop<'a> {
-    /// Time limit for retries of the withdrawal: other requests wait in the queue behind this one.
+    /// Timeout for retries of the withdrawal: other requests wait in the queue behind this one.
     const WITHDRAW_TIMEOUT: Duration = Duration::from_mins(1);
     const PAUSE: Duration = Duration::from_millis(500);
 

@@ -49,7 +49,7 @@ pub struct TaskCall {
     pub check: Option<String>,
     /// Priority in the mailbox of the agent.
     pub priority: TaskPriority,
-    /// Time limit from the start of the attempt, in milliseconds.
+    /// Timeout from the start of the attempt, in milliseconds.
     pub timeout_ms: u64,
     /// Trace context of the submission.
     pub trace: Option<TraceContext>,
@@ -252,8 +252,8 @@ fn any(
 /// Combines the statistics of the log with the report of the agent's node.
 #[must_use]
 pub fn worker(tasks: &Tasks, clock: u64, candidates: &TaskCandidate) -> AgentWorker {
-    /// Time horizon of extra tasks at an agent, in microseconds: a fast agent need not wait for the
-    /// Raft group after each task, and no task waits long behind others.
+    /// Amount of extra work that is queued at an agent, in microseconds. A fast agent then need not
+    /// wait for the Raft group after each task, and no task waits long behind others.
     const EXTRA_TASK_HORIZON_US: u64 = 250_000;
     let record = tasks.record(&candidates.agent);
     let soon = record.pace.tasks_within(EXTRA_TASK_HORIZON_US);

@@ -45,8 +45,8 @@ impl Task {
 }
 
 impl Tasks {
-    /// Distance of the ids of an overlay from those of the log. The other node accepts fewer tasks
-    /// in a partition, unless it runs several maps of the greatest size.
+    /// Offset between the task ids of an overlay and those of the log. The other node accepts fewer
+    /// tasks than this during a partition, unless it runs several maps of the maximum size.
     const OVERLAY_GAP: u64 = 100_000;
 
     /// Skips the ids that the other node may assign meanwhile, and returns the last of them.

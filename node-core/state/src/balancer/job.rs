@@ -52,12 +52,12 @@ pub struct JobView {
 }
 
 impl Task {
-    /// Time for which the run of a schedule continues after its node last confirmed the assignment:
-    /// longer than a gap of the Wi-Fi, and short enough that the run continues elsewhere within two
-    /// minutes of a power cut.
+    /// Time for which a scheduled run continues after its node last confirmed the assignment. It
+    /// outlasts a Wi-Fi dropout, and still lets the run restart elsewhere within two minutes of a
+    /// power cut.
     pub const RUN_LEASE: Duration = Duration::from_secs(75);
-    /// Time from the loss of a node until another node may get its run, in nanoseconds: the lease,
-    /// and 15 s in which the node notices the end of the lease and ends the program.
+    /// Time from the loss of a node until another node may get its run, in nanoseconds. It is the
+    /// lease plus 15 s, in which the node notices the expiry and ends the program.
     pub const RUN_HOLD: u64 = (Self::RUN_LEASE.as_secs() + 15) * 1_000_000_000;
 
     /// Returns the result of a completed job, unless evicted.
@@ -113,7 +113,7 @@ impl NewTask {
         })
     }
 
-    /// Returns the time limit of an attempt in milliseconds, unless it is the maximum.
+    /// Returns the timeout of an attempt in milliseconds, unless it is the maximum.
     #[must_use]
     pub fn stated_timeout_ms(&self) -> Option<u64> {
         Some(self.timeout_ms).filter(|timeout| *timeout < Self::MAX_TIMEOUT_MS)
@@ -155,7 +155,7 @@ impl Tasks {
         older.filter_map(|(id, task)| JobView::new(*id, task, clock)).take(limit).collect()
     }
 
-    /// Returns a job at `clock`; `None` if there is none, or none any more.
+    /// Returns a job at `clock`; `None` if it is unknown or was evicted.
     #[must_use]
     pub fn job(&self, id: u64, clock: u64) -> Option<JobView> {
         JobView::new(id, self.get(id)?, clock)

@@ -14,7 +14,7 @@ use ts_rs::TS;
 
 use super::{Queue, QueueError, queue::checked_words};
 
-/// Constraints on the node of a job, and the class of its processor.
+/// Constraints on the node of a job, and the class of its CPU.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct JobQueue {
     class: JobClass,
@@ -25,7 +25,7 @@ pub struct JobQueue {
     pub labels: BTreeMap<String, String>,
 }
 
-/// Class of a job. Each node has a place per processor for every class.
+/// Class of a job. Each node has a place per CPU for every class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum JobClass {
     /// Job that was submitted within this number of other jobs.
@@ -137,8 +137,8 @@ impl JobQueue {
 }
 
 impl Queue {
-    /// Number of levels with their own processors. Jobs within jobs beyond the last level share its
-    /// processors, so that a command that submits itself does not fill the memory.
+    /// Number of levels with their own CPUs. Jobs within jobs beyond the last level share its CPUs,
+    /// so that a command that submits itself does not fill the memory.
     pub const JOB_LEVELS: usize = 8;
     /// Number of job classes: the levels, and the runs of schedules.
     pub const JOB_CLASSES: usize = Self::JOB_LEVELS + 1;
@@ -168,8 +168,8 @@ impl Queue {
 
     /// Returns the number of jobs within which the jobs of this queue were submitted.
     ///
-    /// Each node has a place per processor for every level. A job waits at most for jobs at higher levels,
-    /// so those at the highest level always end, and no two jobs wait for each other.
+    /// Each node has a place per CPU for every level. A job waits at most for jobs at higher
+    /// levels, so those at the highest level always end, and no two jobs wait for each other.
     #[must_use]
     pub fn job_level(&self) -> usize {
         match self.job().map(|jobs| jobs.class) {

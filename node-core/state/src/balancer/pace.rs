@@ -20,14 +20,14 @@ pub struct CompletionInterval {
 }
 
 impl CompletionInterval {
-    /// Number of completed tasks at which both sums are halved: the mean covers at least 16 tasks,
-    /// and follows a change of speed after about 32.
+    /// Number of completed tasks at which both sums are halved. The mean thus covers at least 16
+    /// tasks, and follows a change of speed after about 32.
     const DECAY_SAMPLES: u32 = 32;
     /// Minimum number of completed tasks for a forecast: a single short task says little about the
     /// next.
     const MIN_SAMPLES: u32 = 8;
-    /// Idle time after which an agent counts as twice as fast, in nanoseconds: a formerly slow
-    /// agent is tried again after about a minute without tasks.
+    /// Idle time after which an agent counts as twice as fast, in nanoseconds. A formerly slow
+    /// agent is thus tried again after about a minute without tasks.
     const IDLE_HALF_LIFE: u64 = 60_000_000_000;
 
     /// Records the completion of a task that started at `since`.

@@ -149,8 +149,8 @@ impl Pool {
         Some(if full { Err(NoCandidate::AllOverloaded { agents: 1 }) } else { self.assign(slot) })
     }
 
-    /// Selects with `choose` among the agents outside `unable`, or among all if there are none.
-    /// Leaves out `last`, too, unless no other agent could take a task, now or once less busy.
+    /// Selects with `choose` among the agents outside `unable`, or among all if none is left. Also
+    /// skips `last`, unless no other agent could take a task now or later.
     ///
     /// # Errors
     ///

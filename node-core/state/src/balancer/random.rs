@@ -20,8 +20,7 @@ impl RandomSource {
         mixed ^ (mixed >> 31)
     }
 
-    /// Returns a number below `bound`, uniform but for one part in 2⁶⁴ / `bound`; 0 if `bound` is
-    /// 0.
+    /// Returns a number below `bound`, with a bias of at most `bound` / 2⁶⁴; 0 if `bound` is 0.
     pub fn below(&mut self, bound: usize) -> usize {
         // High half of a product (Lemire, 2019, section 3), without the rejection.
         let product = u128::from(self.draw()) * (bound as u128);

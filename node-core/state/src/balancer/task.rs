@@ -26,7 +26,7 @@ pub struct NewTask {
     pub priority: TaskPriority,
     /// Time to live in milliseconds, from the commit of the submission; `None`: unlimited.
     pub ttl_ms: Option<u64>,
-    /// Time limit of one attempt in milliseconds, from its start at the agent.
+    /// Timeout of one attempt in milliseconds, from its start at the agent.
     pub timeout_ms: u64,
     /// Number of attempts that may be lost, late or invalid before the task fails.
     pub attempts: u32,
@@ -43,10 +43,10 @@ pub struct NewTask {
 }
 
 impl NewTask {
-    /// Default time limit of an attempt: two minutes. By default a hanging agent is stopped after
-    /// one minute, so another attempt may start.
+    /// Default timeout of an attempt: two minutes. By default a hanging agent is stopped after one
+    /// minute, so another attempt may start.
     pub const TIMEOUT_MS: u64 = 120_000;
-    /// Maximum time limit of an attempt: 30 days, as long as a job may run.
+    /// Maximum timeout of an attempt: 30 days, as long as a job may run.
     pub const MAX_TIMEOUT_MS: u64 = 30 * 24 * 60 * 60 * 1_000;
     /// Maximum time to live: a year.
     pub const MAX_TTL_MS: u64 = 365 * 24 * 60 * 60 * 1_000;

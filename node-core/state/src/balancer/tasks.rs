@@ -90,8 +90,8 @@ impl Tasks {
     pub const MAX_CHOSEN: usize = 1_000;
     /// Delay before the second attempt, in nanoseconds; doubles with each attempt.
     pub const BACK_OFF: u64 = 100_000_000;
-    /// Same delay after an attempt whose agent may still handle the task: long enough for the other
-    /// nodes to detect the failure of a killed node.
+    /// Delay after an attempt whose agent may still handle the task. It lets the other nodes detect
+    /// the failure of a killed node.
     pub const LATE_BACK_OFF: u64 = 1_000_000_000;
     /// Maximum delay between two attempts, in nanoseconds.
     pub const MAX_BACK_OFF: u64 = 10_000_000_000;

@@ -28,7 +28,7 @@ pub enum TaskPhase {
     Running,
     /// Completed.
     Done,
-    /// Failed for good.
+    /// Failed permanently.
     Failed,
     /// Expired before completion.
     Expired,

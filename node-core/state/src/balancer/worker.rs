@@ -40,7 +40,7 @@ pub struct Bid {
 /// Load of a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeLoad {
-    /// CPU usage in percent of all processors.
+    /// CPU usage in percent of all CPUs.
     pub cpu_percent: u32,
     /// Memory usage in percent.
     pub memory_percent: u32,
@@ -64,7 +64,7 @@ impl AgentWorker {
 }
 
 impl NodeLoad {
-    /// Converts a load to percentages of a machine with these processors and this memory in MiB.
+    /// Converts a load to percentages of a machine with these CPUs and this memory in MiB.
     #[must_use]
     pub fn of(load: MachineLoad, cpus: u16, memory_mib: u32) -> Self {
         let used = u64::from(load.used_mib) * 100 / u64::from(memory_mib.max(1));
@@ -87,7 +87,7 @@ pub struct LoadLimits {
 }
 
 impl LoadLimits {
-    /// Returns the limits for a queue: a node takes as many jobs as it has processors.
+    /// Returns the limits for a queue: a node takes as many jobs as it has CPUs.
     #[must_use]
     pub fn of(self, queue: &Queue) -> Self {
         let in_flight = if queue.is_job() { u32::MAX } else { self.in_flight };

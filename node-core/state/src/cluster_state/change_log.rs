@@ -37,8 +37,8 @@ struct LoggedChange {
 }
 
 impl ChangeLog {
-    /// Number of retained changes, for nodes that miss them: those of the last minute at the
-    /// highest rate. With their values they take a megabyte at most.
+    /// Number of changes retained for nodes that miss them. It covers one minute at the highest
+    /// rate, and takes at most a megabyte.
     pub const MAX_CHANGES: usize = 1_000;
 
     /// Returns the origin of the changes of a Raft group; no node has this id.

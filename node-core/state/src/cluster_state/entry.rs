@@ -28,7 +28,7 @@ pub struct ProposalEntry {
     pub agent: Option<Name>,
     /// Time of the proposal, by the clock of the proposing node.
     pub at: Wall,
-    /// Identifies copies of one proposal; `None` if the proposal is never repeated.
+    /// Identifies duplicates of one proposal; `None` if the proposal is never repeated.
     pub id: Option<ProposalId>,
     /// Idempotency key, if the caller gave one.
     pub key: Option<RequestKey>,
@@ -155,7 +155,7 @@ pub enum ApplyError {
     /// Error of an idempotency key.
     #[error(transparent)]
     Key(#[from] KeyError),
-    /// The proposing process no longer waits: a copy of the proposal arrived too late to be
+    /// The proposing process no longer waits: a duplicate of the proposal arrived too late to be
     /// applied.
     #[error("nobody waits for this proposal any more")]
     Abandoned,

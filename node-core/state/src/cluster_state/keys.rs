@@ -117,7 +117,7 @@ impl RequestKey {
 }
 
 impl KeyedResponses {
-    /// Retention time of a key in nanoseconds of the Raft clock: ten minutes, longer than a program
+    /// Retention of a key in nanoseconds of the Raft clock. Ten minutes is longer than a program
     /// takes to restart and repeat its requests.
     pub(super) const KEY_TTL: u64 = 600_000_000_000;
     /// Maximum number of retained keys. With their responses they take about 15 MB of each Raft

@@ -6,8 +6,8 @@ use covey_types::{ids::NodeId, time::Instant};
 
 use crate::name_leases;
 
-/// Time for which renewals of a lease may fail before the holder must stop: longer than the election
-/// of a leader.
+/// Time for which renewals of a lease may fail before the holder must stop. It outlasts a leader
+/// election.
 pub const RENEWAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reachable voters of the Raft group, and the size of a majority. Unknown by default.

@@ -85,8 +85,8 @@ impl ClusterState {
                 else {
                     return Ok(granted);
                 };
-                // A repetition renews a granted lease, since the holder measures the lease from the
-                // last response; otherwise the lease is requested again.
+                // A retry renews a granted lease, because the holder measures the lease from the
+                // last response. If the lease is not granted, it is requested again.
                 if let ApplyResponse::Coordination(CoordinationResponse::Held { token }) = granted {
                     entry.proposal =
                         CoordinationCommand::Renew { lock: lock.clone(), token }.into();

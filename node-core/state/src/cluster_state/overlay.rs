@@ -143,7 +143,7 @@ impl Overlay {
         let inherited = self.inherited.iter().filter_map(|id| Some((*id, tasks.get(*id)?)));
         proposals
             .extend(self.batches(inherited.filter(|(_, task)| self.has_handled(task)).collect()));
-        // Results that were evicted here: without an end, these jobs would run again.
+        // These results were evicted here. Without an end in the log, their jobs would run again.
         let evicted = self.inherited.iter().copied().filter(|id| tasks.get(*id).is_none());
         let evicted: Vec<u64> = evicted.collect();
         let cancel = |ids: &[u64]| Proposal::from(TaskCommand::Cancel(ids.to_vec()));
@@ -156,7 +156,7 @@ impl Overlay {
     }
 
     /// Returns `true` if this node runs an inherited task, or has ended it. The other node reports
-    /// its own attempts: it may have completed one that counts as lost here.
+    /// its own attempts, since it may have completed one that counts as lost here.
     fn has_handled(&self, task: &Task) -> bool {
         let TaskState::Over { ending, agent, .. } = &task.state else {
             return task.runs_on(self.node);

@@ -1,8 +1,8 @@
 //! Outcomes of proposals, for repetitions by the proposing process.
 //!
 //! A process that does not learn the outcome of a proposal repeats the proposal, possibly to
-//! another leader, so the log may contain copies. Each proposal has a number, and states the number
-//! below which all outcomes are known: only outcomes of proposals in flight are retained,
+//! another leader, so the log may contain duplicates. Each proposal has a number, and states the
+//! number below which all outcomes are known: only outcomes of proposals in flight are retained,
 //! regardless of the load (Ongaro, 2014, section 6.3).
 
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster_state::{ApplyError, ApplyResult};
 
-/// Identifies a proposal, so that all copies are applied once.
+/// Identifies a proposal, so that it is applied once despite duplicates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProposalId {
     /// Random id of the proposing process.
@@ -35,8 +35,8 @@ struct ProposerProcess {
 }
 
 impl AppliedProposals {
-    /// Time without proposals after which a process counts as ended, in nanoseconds: ten minutes; a
-    /// waiting process repeats its proposal within seconds.
+    /// Time without proposals after which a process counts as ended, in nanoseconds. Ten minutes is
+    /// ample, since a waiting process retries within seconds.
     const PROCESS_TTL: u64 = 600_000_000_000;
 
     /// Returns the outcome of an applied or abandoned proposal; `None` if the proposal is to be

@@ -126,7 +126,7 @@ pub enum NameLeaseError {
 pub type NameLeaseResult = Result<NameLeaseResponse, NameLeaseError>;
 
 impl NameLeaseCommand {
-    /// Maximum number of names in a command: a response that refuses all of them takes about 5 KiB
+    /// Maximum number of names in a command. A response that refuses all of them takes about 5 KiB,
     /// and is stored for a while.
     pub const MAX_NAMES: usize = 128;
     /// Size in bytes at which a batch of names is closed: even with the longest metadata, the

@@ -22,13 +22,13 @@ pub struct Questions {
 }
 
 impl Questions {
-    /// Maximum number of open questions: people cannot oversee more.
+    /// Maximum number of open questions. People cannot keep track of more.
     pub const CAPACITY: usize = 100;
-    /// Maximum number of open questions of one agent, or of the programs on one node: an agent that
-    /// asks again after each crash leaves room for others.
+    /// Maximum number of open questions of one agent, or of the programs on one node. An agent that
+    /// asks again after each crash thus leaves room for others.
     pub const MAX_OPEN_PER_ASKER: usize = 20;
-    /// Maximum number of ended questions: a restarted agent finds its answer there. With the open
-    /// questions they take at most 4 MB of a Raft snapshot.
+    /// Maximum number of ended questions, which are kept so that a restarted agent finds its
+    /// answer. With the open questions they take at most 4 MB of a Raft snapshot.
     pub const MAX_ENDED: usize = 200;
     /// Key that determines the steward.
     pub const STEWARD_KEY: &str = "questions";

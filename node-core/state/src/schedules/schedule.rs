@@ -126,7 +126,7 @@ impl Schedule {
         let held_until = previous.map_or(0, |task| task.held_until);
         let id =
             tasks.submit_one(ApplyContext { by: self.owner, ..context }, self.plan.task.clone())?;
-        // The previous run was given up, and may continue on a lost node until its lease ends.
+        // The previous run was abandoned, and may continue on a lost node until its lease ends.
         if held_until > context.clock {
             tasks.postpone(id, held_until);
         }

@@ -14,17 +14,17 @@ use crate::sessions::{ParticipantFailure, SessionError, SessionFeedback, Session
 pub enum SessionCommand {
     /// Starts a session.
     Start(Box<SessionPlan>),
-    /// Submits the answer of an agent, through the node of the agent.
+    /// Submits the response of an agent, through the node of the agent.
     Answer {
         session: u64,
-        /// Round of the answer; `None`: the current round.
+        /// Round of the response; `None`: the current round.
         round: Option<u32>,
         agent: Name,
         epoch: Epoch,
-        /// Answer as JSON.
+        /// Response as JSON.
         word: String,
     },
-    /// Submits answers and failures collected by the steward; outdated entries are ignored.
+    /// Submits responses and failures collected by the steward; outdated entries are ignored.
     Hear { session: u64, round: u32, heard: Vec<ParticipantResponse> },
     /// Ends a round whose deadline has passed.
     Time { session: u64, round: u32 },
@@ -50,7 +50,7 @@ pub struct ParticipantResponse {
 }
 
 impl ParticipantResponse {
-    /// Returns `true` if the node of the agent is `reporter`, or signed the answer to the call
+    /// Returns `true` if the node of the agent is `reporter`, or signed the response to the call
     /// under `key`.
     #[must_use]
     pub fn is_attested(&self, reporter: NodeId, key: &str) -> bool {
@@ -65,16 +65,16 @@ impl ParticipantResponse {
     }
 }
 
-/// Answer or failure of a participant.
+/// Response or failure of a participant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ParticipantAnswer {
     /// The participant answered.
     Word {
         epoch: Epoch,
         node: NodeId,
-        /// Answer as JSON.
+        /// Response as JSON.
         word: String,
-        /// Signature of that node; `None` if the node itself reports the answer.
+        /// Signature of that node; `None` if the node itself reports the response.
         seal: Option<NodeSignature>,
     },
     /// The participant failed.
@@ -86,9 +86,9 @@ pub enum ParticipantAnswer {
 pub enum SessionResponse {
     /// The session has started.
     Started { session: u64 },
-    /// Answers and failures were accepted.
+    /// Responses and failures were accepted.
     Heard {
-        /// Number of accepted answers and failures.
+        /// Number of accepted responses and failures.
         taken: u32,
     },
     /// The round has ended.

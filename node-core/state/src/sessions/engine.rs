@@ -1,4 +1,4 @@
-//! Session engine, common to all protocols: rounds, answers, failures, deadlines and results.
+//! Session engine, common to all protocols: rounds, responses, failures, deadlines and results.
 
 use covey_types::{
     ids::{Epoch, Name, NodeId},
@@ -15,7 +15,7 @@ use crate::sessions::{
 
 const MS: u64 = 1_000_000;
 
-/// Submitted answer.
+/// Submitted response.
 pub(super) struct SubmittedAnswer<'a> {
     pub(super) agent: &'a Name,
     pub(super) instance: AgentInstance,
@@ -85,14 +85,14 @@ impl Session {
         (question.method, params)
     }
 
-    /// Returns the participants with pending answers.
+    /// Returns the participants with pending responses.
     pub fn pending_participants(&self) -> impl Iterator<Item = &Participant> {
         let awaited =
             |place: &&Participant| self.end.is_none() && place.state == ParticipantState::Awaited;
         self.places.iter().filter(awaited)
     }
 
-    /// Returns the number of participants that must answer for a result.
+    /// Returns the number of participants that must respond for a result.
     #[must_use]
     pub fn quorum(&self) -> usize {
         let percent = usize::from(self.plan.quorum_percent.unwrap_or_default());
@@ -105,21 +105,22 @@ impl Session {
         self.places.iter().filter(|place| place.answered).count()
     }
 
-    /// Returns the number of participants that were asked: of the others, no answer can be missing.
+    /// Returns the number of participants that were asked: of the others, no response can be
+    /// missing.
     fn asked(&self) -> usize {
         let is_asked =
             |place: &&Participant| place.answered || place.state != ParticipantState::Idle;
         self.places.iter().filter(is_asked).count()
     }
 
-    /// Returns the maximum length of an answer in bytes.
+    /// Returns the maximum length of a response in bytes.
     #[must_use]
     pub fn max_answer(&self) -> usize {
         let described = protocol::protocol(&self.plan.protocol);
         described.map_or(Self::MAX_WORD, |described| described.max_answer)
     }
 
-    /// Applies an answer submitted by the node of the agent.
+    /// Applies a response submitted by the node of the agent.
     pub(super) fn apply_submission(
         &mut self,
         context: SessionContext,
@@ -132,7 +133,7 @@ impl Session {
         Ok(())
     }
 
-    /// Applies the answers and failures collected by the steward; returns the number accepted.
+    /// Applies the responses and failures collected by the steward; returns the number accepted.
     pub(super) fn apply_responses(
         &mut self,
         context: SessionContext,
@@ -210,7 +211,7 @@ impl Session {
         }
     }
 
-    /// Validates and records an answer.
+    /// Validates and records a response.
     fn record_answer(
         &mut self,
         context: SessionContext,
@@ -275,7 +276,7 @@ impl Session {
         self.places.iter().enumerate().find(|(_, place)| place.agent == *agent)
     }
 
-    /// Records the failure of a pending participant; returns `false` if no answer was pending.
+    /// Records the failure of a pending participant; returns `false` if no response was pending.
     fn fail(&mut self, context: SessionContext, agent: &Name, failure: ParticipantFailure) -> bool {
         let found = self.places.iter_mut().find(|place| place.agent == *agent);
         let Some(place) = found.filter(|place| place.state == ParticipantState::Awaited) else {
@@ -305,7 +306,7 @@ impl Session {
         true
     }
 
-    /// Advances the session as far as possible without further answers.
+    /// Advances the session as far as possible without further responses.
     fn advance(&mut self, context: SessionContext) {
         while self.end.is_none() {
             let places = self.places.iter().enumerate();
@@ -389,7 +390,7 @@ impl Session {
     }
 }
 
-/// Returns an error if the answer comes from an outdated instance, or from another node than that
+/// Returns an error if the response comes from an outdated instance, or from another node than that
 /// of the known instance.
 fn check_instance(
     participant: &Participant,

@@ -44,7 +44,7 @@ pub enum SessionError {
     /// The subject, the options or the tags are too long.
     #[error("the subject, the options or the tags are too long")]
     TooLong,
-    /// A time limit is out of range, or the limit for an answer exceeds that for the session.
+    /// A timeout is out of range, or the limit for a response exceeds that for the session.
     #[error("timeouts are {min_ms} to {max_ms} ms, and that of an answer is not the longer one")]
     Timeouts {
         /// Minimum duration.
@@ -58,22 +58,22 @@ pub enum SessionError {
     /// The agent is not a participant.
     #[error("the agent {agent} is not a participant of session {session}")]
     NotParticipant { agent: Name, session: u64 },
-    /// The participant has already answered in this round: the first answer counts.
+    /// The participant has already answered in this round: the first response counts.
     #[error("the agent {agent} has already answered in this round")]
     AlreadyAnswered { agent: Name },
-    /// The answer is for a past or future round.
+    /// The response is for a past or future round.
     #[error("round {round} is not open: the session is in round {current}")]
     WrongRound { round: u32, current: u32 },
     /// The participant is not asked in this round.
     #[error("the agent {agent} is not asked in this round")]
     NotAsked { agent: Name },
-    /// The answer arrived after the deadline of the round.
+    /// The response arrived after the deadline of the round.
     #[error("the answer of {agent} arrived after the deadline")]
     TooLate { agent: Name },
     /// The participant has failed, and the session continued without it.
     #[error("the session continued without {agent}")]
     ParticipantFailed { agent: Name },
-    /// The agent runs on another node, and only that node may submit its answers.
+    /// The agent runs on another node, and only that node may submit its responses.
     #[error("the agent {agent} runs on another node, and only that node can answer for it")]
     WrongNode {
         agent: Name,
@@ -83,7 +83,7 @@ pub enum SessionError {
     /// A later instance of the agent is known.
     #[error("the answer is from an earlier instance of {agent}")]
     StaleInstance { agent: Name },
-    /// The answer has the wrong format.
+    /// The response has the wrong format.
     #[error("the answer of {agent} is invalid: {problem}")]
     Malformed { agent: Name, problem: InvalidOption },
     /// The deadline of the round has not passed yet: retry later.
@@ -97,7 +97,7 @@ pub enum SessionError {
     AlreadyAssessed { agent: Name, session: u64 },
 }
 
-/// Reason why an option or an answer is invalid.
+/// Reason why an option or a response is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum InvalidOption {

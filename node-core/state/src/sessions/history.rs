@@ -10,9 +10,9 @@ use ts_rs::TS;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct SessionFeedback {
-    /// Correctness of the answer, 0 to 100.
+    /// Correctness of the response, 0 to 100.
     pub accuracy: u8,
-    /// Efficiency of the answer, 0 to 100.
+    /// Efficiency of the response, 0 to 100.
     pub efficiency: u8,
 }
 

@@ -20,11 +20,11 @@ pub struct SessionPlan {
     pub participants: Vec<(Name, Option<AgentInstance>)>,
     /// Substitutes for failed participants, in order of use.
     pub spares: Vec<Name>,
-    /// Time limit for an answer in milliseconds.
+    /// Timeout for a response in milliseconds.
     pub answer_timeout_ms: u64,
-    /// Time limit for the session in milliseconds.
+    /// Timeout for the session in milliseconds.
     pub timeout_ms: u64,
-    /// Percentage of participants that must answer for a result; `None`: default of the protocol.
+    /// Percentage of participants that must respond for a result; `None`: default of the protocol.
     pub quorum_percent: Option<u8>,
     /// Reaction to a failed participant.
     pub on_failure: FailurePolicy,
@@ -39,7 +39,7 @@ pub struct SessionPlan {
     pub domain: Name,
 }
 
-/// Reaction to a participant that is lost, silent, or gives an invalid answer.
+/// Reaction to a participant that is lost, silent, or gives an invalid response.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum FailurePolicy {
@@ -89,11 +89,11 @@ impl SessionPlan {
     pub const MAX_TAGS: (usize, usize) = (8, 32);
     /// Maximum size of all options in bytes.
     pub const MAX_OPTIONS: usize = 4_096;
-    /// Minimum and maximum of the time limits in milliseconds.
+    /// Minimum and maximum of the timeouts in milliseconds.
     pub const TIMEOUT_RANGE_MS: (u64, u64) = (10, 24 * 60 * 60 * 1_000);
-    /// Default time limit for an answer in milliseconds.
+    /// Default timeout for a response in milliseconds.
     pub const ANSWER_MS: u64 = 10_000;
-    /// Default time limit for the session in milliseconds.
+    /// Default timeout for the session in milliseconds.
     pub const TIME_MS: u64 = 60_000;
     /// Default domain.
     pub const DOMAIN: &str = "general";

@@ -22,10 +22,10 @@ use crate::sessions::{
     InvalidOption, ParticipantHistory, ProtocolOption, Session, SessionError, SessionOptions,
 };
 
-/// State machine of a protocol: asks questions, accepts answers, and computes a result.
+/// State machine of a protocol: asks questions, accepts responses, and computes a result.
 ///
-/// Participants are identified by index, from 0. The engine handles names, time limits and
-/// failures. A protocol is deterministic and never panics.
+/// Participants are identified by index, from 0. The engine handles names, timeouts and failures. A
+/// protocol is deterministic and never panics.
 pub(super) trait Protocol: Sized {
     /// Name in commands and messages.
     const NAME: &'static str;
@@ -37,11 +37,11 @@ pub(super) trait Protocol: Sized {
     const OPTIONS: &'static [ProtocolOption];
     /// Minimum and maximum number of participants.
     const PARTICIPANT_RANGE: (usize, usize);
-    /// Default percentage of participants that must answer for a result.
+    /// Default percentage of participants that must respond for a result.
     const QUORUM: u8;
     /// `true` if participants are notified of the result.
     const NOTIFIES: bool;
-    /// Maximum length of an answer in bytes.
+    /// Maximum length of a response in bytes.
     const MAX_ANSWER: usize = Session::MAX_WORD;
 
     /// Starts a run.
@@ -54,11 +54,11 @@ pub(super) trait Protocol: Sized {
     /// Returns the question of the current round.
     fn question(&self) -> Question;
 
-    /// Accepts the first answer of a participant that is asked in this round.
+    /// Accepts the first response of a participant that is asked in this round.
     ///
     /// # Errors
     ///
-    /// [`InvalidOption`] if the answer has the wrong format; nothing changes.
+    /// [`InvalidOption`] if the response has the wrong format; nothing changes.
     fn accept_answer(&mut self, place: usize, answer: &str) -> Result<(), InvalidOption>;
 
     /// Returns the next step, while the participants `awaited` may still answer in this round.
@@ -72,7 +72,7 @@ pub(super) trait Protocol: Sized {
     /// Returns a note on a participant for display; may be empty.
     fn participant_note(&self, place: usize) -> String;
 
-    /// Returns `true` if the answer agreed with the result; `None` if the comparison has no
+    /// Returns `true` if the response agreed with the result; `None` if the comparison has no
     /// meaning.
     fn matches_result(&self, place: usize) -> Option<bool>;
 }
@@ -104,7 +104,7 @@ pub(super) struct Question {
 /// Next step of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum RunStep {
-    /// Waits for more answers.
+    /// Waits for more responses.
     Wait,
     /// Starts another round.
     Ask,
@@ -224,11 +224,11 @@ pub struct ProtocolDescription {
     pub options: &'static [ProtocolOption],
     /// Minimum and maximum number of participants.
     pub places: (usize, usize),
-    /// Default percentage of participants that must answer for a result.
+    /// Default percentage of participants that must respond for a result.
     pub quorum: u8,
     /// `true` if participants are notified of the result.
     pub tells: bool,
-    /// Maximum length of an answer in bytes.
+    /// Maximum length of a response in bytes.
     pub max_answer: usize,
     /// See [`Protocol::begin`].
     pub(super) begin: fn(&SessionOptions, &ParticipantTable<'_>) -> Result<Run, SessionError>,
@@ -240,7 +240,7 @@ pub fn protocol(name: &str) -> Option<&'static ProtocolDescription> {
     PROTOCOLS.iter().find(|protocol| protocol.name == name)
 }
 
-/// Parses an answer.
+/// Parses a response.
 fn read<'a, T: Deserialize<'a>>(answer: &'a str) -> Result<T, InvalidOption> {
     serde_json::from_str(answer).map_err(|error| InvalidOption::form(&error))
 }

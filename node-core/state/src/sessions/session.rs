@@ -79,7 +79,7 @@ pub struct AgentInstance {
 pub enum ParticipantState {
     /// Not asked.
     Idle,
-    /// Asked, with a pending answer.
+    /// Asked, with a pending response.
     Awaited,
     /// Answered.
     Answered,
@@ -91,7 +91,7 @@ pub enum ParticipantState {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum ParticipantFailure {
-    /// No answer arrived in time.
+    /// No response arrived in time.
     #[error("did not answer in time")]
     Silent,
     /// No agent has this name, or the agent is stopped.
@@ -100,7 +100,7 @@ pub enum ParticipantFailure {
     /// The agent returned an error.
     #[error("answered with an error: {message}")]
     Declined { message: String },
-    /// The answer was invalid.
+    /// The response was invalid.
     #[error("answered what the protocol cannot take: {problem}")]
     Malformed { problem: InvalidOption },
 }
@@ -129,9 +129,9 @@ pub enum JournalEvent {
     Said {
         agent: Name,
         seat: AgentInstance,
-        /// Node that submitted the answer: the steward, or the node of the agent.
+        /// Node that submitted the response: the steward, or the node of the agent.
         submitted_by: NodeId,
-        /// Answer as JSON.
+        /// Response as JSON.
         word: String,
     },
     /// A participant failed.
@@ -173,7 +173,7 @@ pub enum SessionEnd {
 impl Session {
     /// Maximum number of participants.
     pub const MAX_PLACES: usize = 50;
-    /// Maximum length of an answer in bytes, unless the protocol has another one.
+    /// Maximum length of a response in bytes, unless the protocol has another one.
     pub const MAX_WORD: usize = 1_024;
 
     /// Returns the idempotency key for the calls of a round or another step, unique to the session.

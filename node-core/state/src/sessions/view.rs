@@ -60,7 +60,7 @@ pub struct SessionRow {
     /// Result in one sentence; empty while running.
     pub summary: String,
     pub tags: Vec<String>,
-    /// Number of participants that must answer for a result.
+    /// Number of participants that must respond for a result.
     pub quorum: u32,
 }
 
@@ -128,9 +128,9 @@ pub struct NoteView {
     pub node: Option<NodeId>,
     /// Epoch of the agent instance.
     pub epoch: Option<Epoch>,
-    /// Node that submitted the answer.
+    /// Node that submitted the response.
     pub submitted_by: Option<NodeId>,
-    /// Answer, phase, or reason of a failure.
+    /// Response, phase, or reason of a failure.
     pub text: String,
     /// Asked participants.
     pub participants: Vec<Name>,
@@ -164,7 +164,7 @@ pub struct ProtocolView {
     pub min_participants: u32,
     /// Maximum number of participants.
     pub max_participants: u32,
-    /// Default percentage of participants that must answer for a result.
+    /// Default percentage of participants that must respond for a result.
     pub quorum_percent: u8,
     pub options: Vec<FieldView>,
 }

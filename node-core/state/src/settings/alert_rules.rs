@@ -59,7 +59,7 @@ pub enum MetricRuleError {
 impl Eq for MetricRule {}
 
 impl MetricRule {
-    /// Minimum length of the beginning of an id: as long as ids are shown.
+    /// Minimum length of an id prefix, which is the length that screens show.
     const MIN_ID_LEN: usize = 8;
 
     /// Returns the kind of the subjects.

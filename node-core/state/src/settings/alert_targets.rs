@@ -17,7 +17,7 @@ pub enum AlertTarget {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AlertTargets(Vec<AlertTarget>);
 
-/// Error: a word is no destination.
+/// Error: a word is not a destination.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "expected addresses like https://example.org/hook, ntfy:https://ntfy.sh/topic or \

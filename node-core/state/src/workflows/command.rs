@@ -24,7 +24,7 @@ pub enum WorkflowError {
     /// A workflow with the name runs: wait for its end, or choose another name.
     #[error("a workflow named {name} runs already")]
     Running { name: Name },
-    /// There is no workflow with the name, or none any more.
+    /// The workflow is unknown, or was evicted.
     #[error("there is no workflow {name}")]
     Unknown { name: Name },
     /// The workflow has ended: there is nothing to cancel.

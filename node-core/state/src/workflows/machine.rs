@@ -22,8 +22,8 @@ impl Workflows {
     /// Maximum number of running workflows: with their plans and values, they take 10 MB of a Raft
     /// snapshot.
     pub const CAPACITY: usize = 50;
-    /// Maximum number of running workflows that one node started: half of all, so that a program which
-    /// starts too many leaves room for other nodes.
+    /// Maximum number of running workflows that one node started. It is half of the total, so that
+    /// a runaway program leaves room for other nodes.
     pub const OWNER_CAPACITY: usize = Self::CAPACITY / 2;
     /// Maximum number of ended workflows, without plans and values.
     pub const MAX_ENDED: usize = 100;

@@ -53,7 +53,7 @@ impl WorkflowPlan {
     pub const MAX_STEPS: usize = 200;
     /// Maximum size in bytes: an eighth of the largest proposal.
     pub const MAX_SIZE: usize = 64 << 10;
-    /// Maximum number of tasks after a failed one: with their delays, they take an hour.
+    /// Maximum number of retries of a step. With their delays, they take an hour.
     pub const MAX_RETRIES: u32 = 60;
     /// Maximum length of the name of a step, in bytes: a column of a table.
     const MAX_NAME: usize = 32;
@@ -224,7 +224,7 @@ impl StepCondition {
     }
 }
 
-/// Error: the text is no condition.
+/// Error: the text is not a condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "a condition is `STEP.succeeded`, `STEP.failed`, `STEP.FIELD == VALUE` or `STEP.FIELD != VALUE`"

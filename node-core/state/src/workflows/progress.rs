@@ -37,10 +37,10 @@ struct PartEnd {
     files: Option<ContentId>,
 }
 
-/// Delay before the first retry, in nanoseconds: a failed service needs some time. Doubles with each
-/// retry.
+/// Delay before the first retry in nanoseconds, which gives a failed service time to recover. It
+/// doubles with each retry.
 const RETRY_DELAY: u64 = 1_000_000_000;
-/// Maximum delay before a retry, in nanoseconds: a person waits no longer for a sign of life.
+/// Maximum delay before a retry, in nanoseconds. A person would not wait longer for progress.
 const MAX_RETRY_DELAY: u64 = 60_000_000_000;
 /// Delay before the first undo after tasks were stopped, in nanoseconds. A node kills the processes
 /// of a cancelled job within two seconds.
@@ -72,8 +72,8 @@ impl PartEnd {
         Self { failure, has_effect: false, may_repeat: false, value, files }
     }
 
-    /// Returns the end of an ended task. A program or agent that reports a failure has had no
-    /// effect; one that was lost or killed may have.
+    /// Returns the outcome of a finished task. A program or agent that reports a failure has had no
+    /// effect. One that was lost or killed may have had one.
     fn of(task: &Task) -> Self {
         let (value, files) = result(task);
         let has_lost_attempts = task.failures > 0;
@@ -118,8 +118,8 @@ impl Workflow {
     /// Maximum number of parts of all steps: as many tasks as a submission contains.
     pub const MAX_PARTS: usize = Tasks::MAX_SUBMISSION;
 
-    /// Does all that follows without the end of a task. Returns `false` if there was no room for a
-    /// task.
+    /// Advances the workflow until it has to wait for a task. Returns `false` if there was no room
+    /// for a task.
     pub(super) fn advance(&mut self, tasks: &mut TaskWriter<'_>) -> bool {
         loop {
             let phase = self.phase;

@@ -59,7 +59,7 @@ pub struct Capture {
     pub files: SnapshotFiles,
     pub taken: Wall,
     pub cause: SnapshotCause,
-    /// Time for which the program stood still.
+    /// Time for which the program was paused.
     pub pause: Option<Duration>,
     /// `true` if the instance has served a client.
     pub has_served: bool,

@@ -120,7 +120,7 @@ pub struct SnapshotFiles {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum SnapshotCause {
-    /// The program ran, and stood still for a moment.
+    /// The program ran, and was paused for a moment.
     Running,
     /// The program had ended.
     Stopped,
@@ -148,7 +148,7 @@ pub struct DataSnapshot {
     /// Time by the clock of that node; for people, and for the spacing of the history.
     pub taken: Wall,
     pub cause: SnapshotCause,
-    /// Time for which the program stood still, in microseconds; `None` if none ran.
+    /// Time for which the program was paused, in microseconds; `None` if none ran.
     pub pause_us: Option<u64>,
     /// Term of the holder that took the snapshot.
     pub term: u64,
@@ -165,9 +165,9 @@ impl DataSnapshot {
 
     /// Returns `true` if an agent continues from this snapshot rather than from `other`.
     ///
-    /// A descendant replaces its ancestor. In a conflict, the side that served clients since the
-    /// fork wins over one that did not, and else the successor. A side only gains by further
-    /// snapshots, so two running instances never both give way.
+    /// A descendant replaces its ancestor. In a conflict, a side that served clients since the fork
+    /// wins over one that did not. Otherwise the successor wins. Further snapshots only strengthen
+    /// a side, so two running instances never both yield.
     #[must_use]
     pub fn prevails_over(&self, other: &Self) -> bool {
         let rank = |own: &Self, competitor: &Self| {
@@ -200,7 +200,7 @@ pub enum HolderState {
     Closed(Version),
     /// The folder equals this version, and another node may continue from it.
     Released(Version),
-    /// The holder is given up, by evidence or by a person: another node may continue from this
+    /// The holder is declared lost, by evidence or by a person: another node may continue from this
     /// version.
     Lost(Version),
 }

@@ -29,7 +29,7 @@ pub struct LogLine {
 pub enum LogStream {
     /// Standard error of the agent.
     Stderr,
-    /// `log` notification, or output that is no message.
+    /// `log` notification, or output that is not a message.
     Log,
     /// Remark of the host, such as a start or an end.
     Host,

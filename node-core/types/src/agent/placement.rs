@@ -23,8 +23,7 @@ pub struct Placement {
     pub capabilities: Vec<String>,
     /// Free memory required on the node at the start of the agent, in MiB.
     pub free_memory_mib: u32,
-    /// Idle processor time required on the node at the start of the agent, in percent of one
-    /// processor.
+    /// Idle CPU time required on the node at the start of the agent, in percent of one CPU.
     pub free_cpu_percent: u32,
     /// Agents that must run on the same node; the agent waits while any of them is down.
     pub near: Vec<Name>,
@@ -48,7 +47,7 @@ pub enum PlacementStrategy {
     Rendezvous,
     /// Node chosen by a user, without fail-over: the agent waits while the node is down.
     Pinned,
-    /// Node with the most idle processor time in its latest sample, less the placements since.
+    /// Node with the most idle CPU time in its latest sample, less the placements since.
     LeastLoaded,
     /// Node with the fewest agents relative to its weight; separates replicas first.
     Spread,

@@ -14,7 +14,7 @@ pub struct Port {
     pub name: String,
     pub speaks: PortProtocol,
     /// Port number, which the program gets as `PORT` and `PORT_NAME`; `None`: a free port. A TCP
-    /// port gets its number once, for good.
+    /// port keeps its first number permanently.
     pub number: Option<u16>,
     pub health: HealthCheck,
     #[ts(as = "Option<PortReach>", optional)]
@@ -122,7 +122,7 @@ pub struct HealthCheck {
     pub every_ms: u64,
     /// Failed checks in a row until the agent is restarted.
     pub failures: u32,
-    /// Time limit for the answer to the request, in milliseconds; `None`: the interval.
+    /// Timeout for the response to the request, in milliseconds; `None`: the interval.
     #[ts(optional = nullable)]
     pub timeout_ms: Option<u64>,
 }

@@ -35,8 +35,8 @@ pub struct Handoff {
     /// `true` if the agent can export its state and start from an export. Otherwise only a user or
     /// a leaving node moves the agent, which then starts without its state.
     pub state: bool,
-    /// Interval of copies of a changed state to a second node, in milliseconds; after a crash the
-    /// agent resumes from the latest copy.
+    /// Interval of snapshots of a changed state, which a second node stores, in milliseconds. After
+    /// a crash the agent resumes from the latest snapshot.
     pub checkpoint_ms: u64,
 }
 

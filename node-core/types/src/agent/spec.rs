@@ -75,7 +75,7 @@ pub struct AgentLimits {
     /// Maximum time per message, in milliseconds.
     pub handle_ms: u64,
     /// Maximum time from the start of a program to its response to `initialize`, in milliseconds.
-    /// Time counts in full only while every starting program on the node has a processor to itself.
+    /// Time counts in full only while every starting program on the node has a CPU to itself.
     pub start_ms: u64,
     /// Maximum number of queued messages; further messages are rejected as busy.
     pub mailbox: u32,
@@ -93,12 +93,12 @@ pub struct AgentLimits {
 impl AgentLimits {
     /// Maximum of `memory_mib`, above the memory of any machine.
     pub const MAX_MEMORY_MIB: u32 = 1 << 20;
-    /// Maximum of `stop_ms`: a year is longer than any stop, and no deadline overflows.
+    /// Maximum of `stop_ms`. A year is longer than any stop, and overflows no deadline.
     pub const MAX_STOP_MS: u64 = 365 * 86_400_000;
     /// Default stop timeout, as in Kubernetes.
     pub const STOP_TIMEOUT: Duration = Duration::from_secs(30);
-    /// Default stop timeout of an agent that must have ended before it starts in another partition:
-    /// each takeover waits for this time.
+    /// Default stop timeout of an agent that must end before it starts in another partition. It is
+    /// short, because each takeover waits for it.
     pub const FENCED_STOP_TIMEOUT: Duration = Duration::from_secs(5);
 }
 
@@ -452,8 +452,8 @@ impl AgentSpec {
     /// Returns `true` if the agent moves by a hand-off of its state: an exported one, or the data folder.
     ///
     /// With a data folder, the program ends before the hand-off, which may fail. An exclusive agent
-    /// therefore releases its lease first, and continues elsewhere from the last copy. So does an agent
-    /// that does not restart after every exit.
+    /// therefore releases its lease first, and continues elsewhere from the last snapshot. So does
+    /// an agent that does not restart after every exit.
     #[must_use]
     pub fn hands_over_state(&self) -> bool {
         let is_permanent = self.restart.policy == RestartPolicy::Permanent;

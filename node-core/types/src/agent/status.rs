@@ -20,8 +20,8 @@ pub struct AgentStatus {
     pub restarts: u32,
     /// Exits within the window of the restart rule, oldest first.
     pub ends: Vec<Wall>,
-    /// Latest unexpected exit, as an epoch between those of the instances before and after; zero if
-    /// the agent never failed. Read by the siblings of its group.
+    /// Latest unexpected exit, as an epoch between the instance before and the one after; zero if
+    /// the agent never failed. The siblings in its group read it.
     pub fell: Epoch,
     pub last_exit: Option<AgentExit>,
 }
@@ -98,7 +98,7 @@ pub enum ExitReason {
     Unhealthy { port: String, error: String },
     /// Memory limit exceeded.
     OverMemory { used_mib: u32, limit_mib: u32 },
-    /// Time limit of a message exceeded.
+    /// Timeout of a message exceeded.
     OverTime {
         /// Limit, in milliseconds.
         limit_ms: u64,

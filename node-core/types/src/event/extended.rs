@@ -26,7 +26,7 @@ pub struct Repeats {
     pub names: Vec<Name>,
 }
 
-/// Fact with its repeats, as one JSON object.
+/// Payload with its repeats, as one JSON object.
 #[derive(Serialize)]
 struct Repeated<'a> {
     #[serde(flatten)]
@@ -36,7 +36,7 @@ struct Repeated<'a> {
 }
 
 impl ExtendedFact {
-    /// Parses the text of a fact; `known` is the part that this version understands.
+    /// Parses the text of a payload; `known` is the part that this version understands.
     pub(super) fn read(text: &str, known: Option<EventKind>) -> serde_json::Result<Self> {
         #[derive(Deserialize)]
         struct Kind {
@@ -56,7 +56,7 @@ impl ExtendedFact {
 }
 
 impl EventKind {
-    /// Returns the fact as far as this version knows its kind.
+    /// Returns the payload as far as this version knows its kind.
     #[must_use]
     pub fn known(&self) -> &Self {
         self.extended().and_then(|kind| kind.known.as_deref()).unwrap_or(self)
@@ -68,7 +68,7 @@ impl EventKind {
         serde_json::from_str(self.extended()?.text()).ok()
     }
 
-    /// Returns the fact with these repeats.
+    /// Returns the payload with these repeats.
     #[must_use]
     pub fn repeated(self, repeats: &Repeats) -> Self {
         let text = serde_json::to_string(&Repeated { fact: &self, repeats }).unwrap_or_default();
@@ -79,7 +79,7 @@ impl EventKind {
         if let Self::Extended(kind) = self { Some(kind) } else { None }
     }
 
-    /// Returns `true` if `text`, the JSON source of this fact, has no further fields.
+    /// Returns `true` if `text`, the JSON source of this payload, has no further fields.
     pub(super) fn is_all_of(&self, text: &str) -> bool {
         let ours = serde_json::to_string(self).unwrap_or_default();
         let value = |text| serde_json::from_str::<Value>(text).unwrap_or_default();
@@ -109,7 +109,7 @@ impl Serialize for EventKind {
     }
 }
 
-/// Reads only facts of this version; [`EventKind::from_json`] reads those of all versions.
+/// Reads only payloads of this version; [`EventKind::from_json`] reads those of all versions.
 impl<'de> Deserialize<'de> for EventKind {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Self::deserialize(deserializer)

@@ -1,4 +1,4 @@
-//! JSON text of facts, in messages and in the store; the body of an application event is not
+//! JSON text of payloads, in messages and in the store; the body of an application event is not
 //! parsed.
 
 use std::fmt;
@@ -40,7 +40,7 @@ struct EncodedReport {
 }
 
 impl EventKind {
-    /// Parses the JSON text of a fact of any version.
+    /// Parses the JSON text of a payload of any version.
     ///
     /// # Errors
     ///

@@ -29,10 +29,10 @@ pub(crate) struct CallArgs {
     /// Caller, for rate limits that count per caller
     #[arg(long, value_name = "NAME")]
     pub(crate) session: Option<Name>,
-    /// Idempotency key: a repeated call gets the same answer and is not executed again
+    /// Idempotency key: a repeated call gets the same response and is not executed again
     #[arg(long)]
     pub(crate) key: Option<String>,
-    /// Expect no answer: return once the message is in the agent's mailbox
+    /// Expect no response: return once the message is in the agent's mailbox
     #[arg(long, conflicts_with = "later")]
     pub(crate) notice: bool,
     /// Print a handle for `covey agent result` and do not wait
@@ -60,10 +60,10 @@ pub(crate) struct BroadcastArgs {
     /// All agents with this capability; if repeated, with all of them
     #[arg(long, value_name = "CAPABILITY", conflicts_with = "to")]
     pub(crate) cap: Option<Vec<String>>,
-    /// Time to wait for all answers, at most ten minutes; default: setting `calls.timeout`
+    /// Time to wait for all responses, at most ten minutes; default: setting `calls.timeout`
     #[arg(long, value_name = "SPAN", value_parser = parse_span)]
     pub(crate) timeout: Option<Duration>,
-    /// Expect no answers: return once the message is in every mailbox
+    /// Expect no responses: return once the message is in every mailbox
     #[arg(long)]
     pub(crate) notice: bool,
 }

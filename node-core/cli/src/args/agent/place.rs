@@ -26,7 +26,7 @@ pub(crate) struct PlaceArgs {
     /// Free memory that the node must have
     #[arg(long, value_name = "MIB")]
     free_memory: Option<u32>,
-    /// Idle processor time that the node must have, in percent of one processor
+    /// Idle CPU time that the node must have, in percent of one CPU
     #[arg(long, value_name = "PERCENT")]
     free_cpu: Option<u32>,
     /// Agent that must run on the same node
@@ -35,10 +35,10 @@ pub(crate) struct PlaceArgs {
     /// Agent that must run on another node
     #[arg(long, value_name = "AGENT")]
     apart: Vec<Name>,
-    /// Number of copies, named NAME.1, NAME.2 and so on
+    /// Number of replicas, named NAME.1, NAME.2 and so on
     #[arg(long, value_name = "COUNT")]
     replicas: Option<u32>,
-    /// With `--strategy spread`: label whose values the copies are spread over
+    /// With `--strategy spread`: label whose values the replicas are spread over
     #[arg(long, value_name = "LABEL")]
     spread_by: Option<String>,
     /// Behaviour while the cluster is partitioned

@@ -57,7 +57,7 @@ pub(crate) enum VariableVerb {
         /// `local`, `global` or `cluster`, if the variable exists in several scopes
         #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
         scope: Option<ReplicationScope>,
-        /// Read this node's copy, which may be stale, without asking other nodes
+        /// Read this node's replica, which may be stale, without asking other nodes
         #[arg(long)]
         stale: bool,
     },

@@ -180,7 +180,7 @@ impl ServiceReader<'_> {
             }
             "depends_on" => service.depends_on = dependencies(value)?,
             "healthcheck" => return self.healthcheck(service, value),
-            // Read apart from the other keys.
+            // These keys are read separately.
             "environment" | "env_file" | "links" | "profiles" | "secrets" => {}
             "build" => return Ok(false),
             // Compose ignores extensions, too.
@@ -279,12 +279,12 @@ impl ServiceReader<'_> {
     }
 }
 
-/// Returns a text; an empty one, as of a variable without a value, stands for that of the image.
+/// Returns a text. An empty text, as from an unset variable, selects the default of the image.
 fn stated(value: &Yaml) -> Result<Option<String>, String> {
     Ok(Some(text(value)?.to_owned()).filter(|text| !text.is_empty()))
 }
 
-/// Reads a limit of memory; zero is none.
+/// Reads a memory limit; zero means unlimited.
 fn memory_limit(value: &Yaml) -> Result<u32, String> {
     Ok(match mebibytes(value)? {
         0 => AgentLimits::MAX_MEMORY_MIB,

@@ -43,7 +43,7 @@ impl Node {
         self.out.effect(Effect::Append { ticket, records });
     }
 
-    /// Answers commands that waited for copies of events, and drops expired events.
+    /// Answers commands that waited for replicas of events, and drops expired events.
     fn settle_events(&mut self, now: Now) {
         let me = self.me;
         let roster = &self.roster;

@@ -17,13 +17,13 @@ use crate::{
     supervision::{DecisionInputs, DesiredState, HoldReason, desired_state},
 };
 
-/// Exits within the window of the restart rule that make a crash loop: as many as raise the alert
-/// `restarts` by default.
+/// Number of exits within the restart window that count as a crash loop. It equals the default
+/// threshold of the alert `restarts`.
 const CRASH_LOOP: usize = 3;
 /// Running time after which a restarted agent has recovered: the default window of the restart rule.
 const RECOVERY: Duration = Duration::from_mins(1);
-/// Time after an exit in which a young instance counts as its restart, and not as a move: longer
-/// than any backoff.
+/// Time after an exit in which a new instance counts as a restart rather than a move. It exceeds
+/// every backoff.
 const EXIT_MEMORY: Duration = Duration::from_mins(15);
 
 impl Node {

@@ -19,7 +19,7 @@ impl Node {
             // The agents that this computer left at home may run there.
             let wait = status.wait.as_ref().filter(|_| !self.is_away());
             let wait = wait.map(|wait| self.waiting(&name, wait, nodes));
-            // The wait covers the lack of a second copy.
+            // The wait already reports the missing second replica.
             let is_covered =
                 |risk: &&DataRisk| wait.is_some() && matches!(risk, DataRisk::NoSecondCopy { .. });
             let risk = status.risk.as_ref().filter(|risk| !is_covered(risk));
@@ -81,8 +81,8 @@ impl Node {
                 lost
             }
             Operation::Stop => {
-                // The data stays on the disk, so the last node strands nothing, and a copy that is
-                // under way ends before the node does.
+                // The data stays on the disk, so stopping the last node strands nothing. A
+                // replication in progress completes before the node stops.
                 let mut lost = self.data_lost_with(self.me, &nodes);
                 let should_run =
                     |name: &Name| self.agent(name).is_some_and(|agent| agent.should_run);

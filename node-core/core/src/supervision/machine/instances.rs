@@ -136,8 +136,8 @@ impl Supervision {
             // This is a single attempt, unless it lasts for a window of the restart rule.
             hosted.status.ends.fill(now.wall);
             hosted.status.restarts = hosted.status.restarts.saturating_add(1);
-            // The conditions for running, such as a majority, do not apply to a parked agent: the
-            // reconciliation of this step applies them before the start.
+            // The conditions for running, such as a majority, are not checked for a parked agent
+            // here. The reconciliation of this step checks them before the start.
             set_phase(now, hosted, AgentPhase::BackingOff, out);
             let wait = Duration::from_millis(hosted.spec.restart.backoff_ms);
             self.due.insert((now.at + wait, name.clone()));

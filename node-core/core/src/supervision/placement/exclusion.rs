@@ -47,12 +47,12 @@ pub enum Exclusion {
         /// Required memory, in MiB.
         needed: u32,
     },
-    /// Too little processor time is idle.
+    /// Too little CPU time is idle.
     #[error("not enough CPU: {idle} % idle, {needed} % needed")]
     Cpu {
-        /// Idle processor time of the latest sample, in percent of one processor.
+        /// Idle CPU time of the latest sample, in percent of one CPU.
         idle: u32,
-        /// Required processor time, in percent of one processor.
+        /// Required CPU time, in percent of one CPU.
         needed: u32,
     },
     /// The node takes no auctioned work.

@@ -92,7 +92,7 @@ fn busy_text(busy: u64) -> String {
 }
 
 /// Returns the load of the machine over the last minute, from 0 to 100: programs that ran or waited
-/// for a processor, per processor.
+/// for a CPU, per CPU.
 fn busy_percent() -> Option<u64> {
     let processors = thread::available_parallelism().map_or(1, usize::from);
     let busy = sysinfo::System::load_average().ok()?.one * 100.0;

@@ -46,7 +46,7 @@ pub(super) enum EngineError {
     /// The engine refuses the request.
     #[error("{0}")]
     Reported(String),
-    /// The connection broke, or the answer is unreadable.
+    /// The connection broke, or the response is unreadable.
     #[error("the container engine does not answer: {0}")]
     Silent(String),
 }
@@ -74,7 +74,7 @@ const USER_SOCKETS: [&str; 2] = ["podman/podman.sock", "docker.sock"];
 const SYSTEM_SOCKETS: [&str; 2] = ["/run/podman/podman.sock", "/var/run/docker.sock"];
 /// Timeout of a request that waits for no program: a busy engine takes seconds to create a container.
 const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
-/// Maximum size of an answer in bytes: the description of an image is some 10 KiB.
+/// Maximum size of a response in bytes: the description of an image is some 10 KiB.
 const MAX_ANSWER_LEN: usize = 4 << 20;
 /// Maximum length of an error that keeps an agent from a node, in bytes: every node receives it.
 const MAX_ERROR_LEN: usize = 1 << 10;
@@ -165,7 +165,8 @@ impl Engine {
         Ok(found.state)
     }
 
-    /// Returns `true` if a container has ended or was removed; `false` if the engine does not answer.
+    /// Returns `true` if a container has ended or was removed; `false` if the engine does not
+    /// respond.
     pub(super) async fn has_ended(&self, name: &str) -> bool {
         match self.state(name).await {
             Ok(state) => !state.running,
@@ -194,7 +195,7 @@ impl Engine {
         serde_json::from_slice(&answer).map_err(silent)
     }
 
-    /// Sends a request, and returns the whole answer.
+    /// Sends a request, and returns the whole response.
     pub(super) async fn ask(
         &self,
         method: Method,
@@ -205,7 +206,7 @@ impl Engine {
         timeout(REQUEST_TIMEOUT, answer).await.map_err(silent)?
     }
 
-    /// Sends a request, and returns the beginning of the answer.
+    /// Sends a request, and returns the beginning of the response.
     pub(super) async fn request(
         &self,
         method: Method,

@@ -19,7 +19,8 @@ use crate::runtime::{
 
 /// Label with the id of the node that created a container.
 pub(super) const NODE_LABEL: &str = "covey.node";
-/// Maximum size of the log that the engine keeps: the node reads it at once, and keeps its own.
+/// Maximum size of the log that the engine keeps. It can be small, because the node reads it at
+/// once and keeps its own.
 const LOG_SIZE: &str = "10m";
 /// Name of the node's machine in its containers.
 const NODE_NAME: &str = "host.docker.internal";

@@ -197,7 +197,7 @@ impl DataFolders {
         self.scan_folder(name, &mut self.place(name).folder.lock())
     }
 
-    /// Does the part of a [`scan`](Self::scan) for which a program has to stand still.
+    /// Does the part of a [`scan`](Self::scan) that needs the program to be paused.
     pub(crate) fn freeze(&self, name: &Name) -> io::Result<FrozenFolder> {
         let place = self.place(name);
         let folder = place.folder.lock();

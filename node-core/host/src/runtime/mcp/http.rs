@@ -40,8 +40,8 @@ use crate::{
 
 /// Path of the endpoint, as in the libraries of the protocol.
 const PATH: &str = "/mcp";
-/// Time limit for each request that opens a session, for the schemas of all tools, and for each message
-/// that the server only accepts: the program is running already.
+/// Timeout for each request that opens a session, for the schemas of all tools, and for each
+/// message that the server only accepts: the program is running already.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 
 const REVISION: HeaderName = HeaderName::from_static("mcp-protocol-version");
@@ -83,7 +83,7 @@ struct HttpRequest {
     is_answered: bool,
 }
 
-/// Member of the answer to `initialize` that the node uses.
+/// Member of the response to `initialize` that the node uses.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Initialized {
@@ -118,7 +118,7 @@ impl HttpSession {
         Ok(self.open(port).await?.description.clone())
     }
 
-    /// Sends a request, and waits for the answer; see [`McpServer::request`](super::McpServer).
+    /// Sends a request, and waits for the response; see [`McpServer::request`](super::McpServer).
     pub(super) async fn request(&self, port: u16, request: McpRequest<'_>) -> NodeApiResult {
         let answer = self.attempt(port, &request).await;
         if !matches!(&answer, Err(error) if error.code == headers::MISMATCH) {
@@ -280,8 +280,8 @@ impl OpenSession {
         }
     }
 
-    /// Reads a response until the answer to the request `id`, and passes on the notifications about its
-    /// progress.
+    /// Reads a response until the response to the request `id`, and passes on the notifications
+    /// about its progress.
     async fn read(
         &self,
         response: Response<Body>,
@@ -309,7 +309,7 @@ impl OpenSession {
         })
     }
 
-    /// Handles a message of a response; returns the answer to the request `id`.
+    /// Handles a message of a response; returns the response to the request `id`.
     async fn handle(
         &self,
         message: &[u8],
@@ -335,7 +335,7 @@ impl OpenSession {
                     let _lost = to.try_send(message::finish_notice(line));
                 }
             }
-            // The server may wait for the answer before it continues.
+            // The server may wait for the response before it continues.
             ProgramMessage::Request { id, method, .. } => {
                 let answer = message::answer(&id, answer_as_client(&method));
                 let _program_gone = timeout(OPEN_TIMEOUT, self.post(Vec::new(), answer)).await;

@@ -48,7 +48,7 @@ struct StdioState {
     requests: BTreeMap<u64, OpenRequest>,
 }
 
-/// Request without an answer.
+/// Request without a response.
 #[derive(Debug)]
 struct OpenRequest {
     answer: oneshot::Sender<Result<Bytes, LocalCallError>>,
@@ -118,7 +118,7 @@ pub(crate) async fn read(
                 }
                 method => {
                     let line = message::finish_notice(message::begin(method, &params));
-                    // Nobody may listen.
+                    // There may be no subscriber.
                     let _unheard = notices.send(line.into());
                 }
             },
@@ -149,8 +149,8 @@ fn initialize() -> Vec<u8> {
 }
 
 impl StdioSession {
-    /// Handles the answer to the first request. A server without sessions refuses `initialize`, and is
-    /// asked for its description.
+    /// Handles the response to the first request. A server without sessions refuses `initialize`,
+    /// and is asked for its description.
     fn open(&self, mailbox: &Mailbox, result: Result<Bytes, LocalCallError>) -> Option<Signal> {
         let mut state = self.0.lock();
         match (result, state.lifecycle) {
@@ -181,7 +181,7 @@ impl StdioSession {
         self.0.lock().description.clone().ok_or_else(starting)
     }
 
-    /// Sends a request, and waits for the answer; see [`McpServer::request`].
+    /// Sends a request, and waits for the response; see [`McpServer::request`].
     pub(super) async fn request(
         &self,
         mailbox: &Mailbox,

@@ -15,7 +15,7 @@ const HEAD: u64 = 256;
 /// Returns why the system cannot execute a file, and the remedy; `None` if the file is executable.
 /// `name` appears in the message.
 pub(crate) fn refusal(path: &Path, name: &str) -> Option<String> {
-    // A program that is executable but not readable is no script.
+    // A program that is executable but not readable is not a script.
     let head = head(path).ok()?;
     if let Some(line) = head.strip_prefix(b"#!") {
         let line = line.split(|byte| *byte == b'\n').next().unwrap_or_default();

@@ -31,8 +31,9 @@ use crate::{
 
 /// Buffer size of one read, in bytes: the capacity of a pipe on Linux.
 const READ_SIZE: usize = 64 << 10;
-/// Time for the remaining output to reach the disk, once every process of the group is dead: a busy
-/// disk takes seconds. A process that left its group may hold the pipe open forever.
+/// Time for the remaining output to reach the disk after every process of the group is dead. A busy
+/// disk takes seconds. The wait needs a timeout, because a process that left its group may hold the
+/// pipe open forever.
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Process group of a job, killed on drop.
@@ -92,7 +93,8 @@ pub(crate) async fn run(
         () = stop => {
             let _gone_already = kill_process_group(group.0, Kill::TERM);
             let _late = time::timeout(TERM_GRACE, ended(&mut child, end.as_ref())).await;
-            // Only here: reading the table of all processes takes longer than a short job.
+            // The process tree is killed only in this case, because reading the process table takes
+            // longer than a short job.
             tree::kill(group.0).await;
         }
     }

@@ -26,8 +26,8 @@ use crate::{
     },
 };
 
-/// Pending answer to a delivered call. Dropping it withdraws the call, unless the program has begun
-/// it.
+/// Pending response to a delivered call. Dropping it withdraws the call, unless the program has
+/// begun it.
 #[derive(Debug)]
 pub(crate) struct PendingAnswer {
     result: oneshot::Receiver<Result<Bytes, LocalCallError>>,
@@ -77,7 +77,7 @@ enum QueuedMessage {
     Notice(InputLine),
 }
 
-/// Answers without a usable id, and the calls that were in progress when they came.
+/// Responses without a usable id, and the calls that were in progress when they came.
 #[derive(Debug, Default)]
 struct UnmatchedAnswers {
     results: VecDeque<Result<Bytes, LocalCallError>>,
@@ -94,7 +94,7 @@ struct MailboxWaiter {
     trace: Option<TraceContext>,
 }
 
-/// Additional capacity for lines that are no calls: answers to the program's requests, and
+/// Additional capacity for lines that are no calls: responses to the program's requests, and
 /// rejections.
 const OTHER_LINES: usize = NodeApiError::MAX_CONCURRENT + 16;
 
@@ -161,7 +161,7 @@ impl Mailbox {
         self.queue(call.priority, false, notice).map(drop)
     }
 
-    /// Waits for the answer to a delivered call.
+    /// Waits for the response to a delivered call.
     pub(crate) async fn answer_of(
         answer: Result<PendingAnswer, LocalCallError>,
         call: &LocalCall,
@@ -203,7 +203,7 @@ impl Mailbox {
         self.enqueue_priority(message::MERGE, &params)
     }
 
-    /// Sends a request of the host; the time limit of a message applies.
+    /// Sends a request of the host; the timeout of a message applies.
     async fn request(&self, method: &str, params: &[u8]) -> Result<Bytes, String> {
         let answer = self.enqueue_priority(method, params).map_err(|error| error.to_string())?;
         match answer.await {
@@ -240,21 +240,21 @@ impl Mailbox {
         Ok(rank)
     }
 
-    /// Queues a line that is no call. Returns `false` for a line that is dropped, as the queue is full
-    /// or closed.
+    /// Queues a line that is not a call. Returns `false` for a line that is dropped, as the queue
+    /// is full or closed.
     pub(crate) fn send_line(&self, line: Vec<u8>) -> bool {
         let line = InputLine { bytes: line, place: None };
         self.0.lock().lines.as_ref().is_some_and(|lines| lines.try_send(line).is_ok())
     }
 
-    /// Delivers an answer to its caller; dropped if nobody waits.
+    /// Delivers a response to its caller; dropped if no caller waits.
     pub(crate) fn answer(&self, id: u64, result: Result<Bytes, LocalCallError>) {
         self.deliver(id, result);
         self.match_answers();
     }
 
-    /// Delivers an answer without a usable id to the call that no other answer belongs to, once that
-    /// call is known. Returns `false` if no call is in progress.
+    /// Delivers a response without a usable id to the call that no other response belongs to, once
+    /// that call is known. Returns `false` if no call is in progress.
     pub(crate) fn answer_without_id(&self, result: Result<Bytes, LocalCallError>) -> bool {
         let mut state = self.0.lock();
         let calls: Vec<_> = state.in_progress.keys().copied().collect();
@@ -268,7 +268,7 @@ impl Mailbox {
         true
     }
 
-    /// Delivers the answers without a usable id whose calls are known.
+    /// Delivers the responses without a usable id whose calls are known.
     fn match_answers(&self) {
         loop {
             let next = self.0.lock().unmatched.next();
@@ -358,7 +358,7 @@ impl Mailbox {
 }
 
 impl UnmatchedAnswers {
-    /// Returns the next answer whose call is known: at most as many calls are left as answers.
+    /// Returns the next response whose call is known: at most as many calls are left as responses.
     fn next(&mut self) -> Option<(u64, Result<Bytes, LocalCallError>)> {
         if self.calls.len() > self.results.len() {
             return None;

@@ -31,7 +31,7 @@ impl NodeRequests {
         }
     }
 
-    /// Handles a request and sends the answer; `id` is JSON as written by the program.
+    /// Handles a request and sends the response; `id` is JSON as written by the program.
     pub(crate) fn serve(&mut self, id: String, method: String, params: Bytes) {
         while self.served.try_join_next().is_some() {}
         let instance = Arc::clone(&self.instance);

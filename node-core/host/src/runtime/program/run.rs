@@ -41,7 +41,8 @@ use crate::{
 
 /// Time between `SIGTERM` and `SIGKILL`.
 pub(crate) const TERM_GRACE: Duration = Duration::from_secs(1);
-/// Time between the end of an MCP server's input and `SIGTERM`: many servers ignore the former.
+/// Time between closing an MCP server's input and `SIGTERM`. It is short, because many servers
+/// ignore the closed input.
 const MCP_GRACE: Duration = Duration::from_secs(5);
 /// Capacity of the queue of signals: a start, and an end.
 const SIGNALS: usize = 2;
@@ -237,8 +238,8 @@ fn command(
     command
 }
 
-/// Creates the command that runs a program in its folder and in a process group of its own, with
-/// the inherited variables and the folder of the node alone.
+/// Creates the command that runs a program in its folder and in a separate process group. Its
+/// environment has only the inherited variables and the folder of the node.
 pub(crate) fn isolated(programs: &Programs, prepared: &PreparedProgram) -> Command {
     let mut command: Command = programs.guard.run(&prepared.program).into();
     command
@@ -255,8 +256,8 @@ pub(crate) fn isolated(programs: &Programs, prepared: &PreparedProgram) -> Comma
     command
 }
 
-/// Returns the search path of programs: that of the node, and the folder of the node's own program at the
-/// end, so that they find the command line `covey`.
+/// Returns the search path of programs: the node's own path, followed by the folder of the node's
+/// executable. Programs thus find the command line `covey`.
 fn search_path() -> Option<OsString> {
     let inherited = env::var_os("PATH")?;
     let mut folders: Vec<PathBuf> = env::split_paths(&inherited).collect();

@@ -36,18 +36,19 @@ struct ProcessEntry {
 
 /// Table of the system that was read last, with the time at which the reading began.
 ///
-/// All programs of a stopping node end at the same time, and each table takes two reads per process of
-/// the machine: without a common one, a thousand programs would take half a minute of processor time.
+/// All programs of a stopping node end at the same time, and each table takes two reads per process
+/// of the machine. Without a shared table, a thousand programs would take half a minute of CPU
+/// time.
 #[derive(Debug)]
 struct ProcessTable(Mutex<Option<(Instant, Arc<[ProcessEntry]>)>>);
 
-/// Time limit until all processes stand still: a write to a busy disk takes some hundred milliseconds.
+/// Timeout until all processes are paused: a write to a busy disk takes some hundred milliseconds.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// Interval of the checks; a signal takes effect within a fraction of it.
 const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 
-/// Stops the processes that a stopped `group` has started in other groups. Returns once they and the
-/// group stand still.
+/// Stops the processes that a stopped `group` has started in other groups. Returns once they and
+/// the group are paused.
 pub(crate) async fn stop_others(group: Pid) -> io::Result<StoppedProcesses> {
     let stop = move || {
         let mut others = StoppedProcesses::default();
@@ -86,7 +87,7 @@ pub(crate) async fn group_ended(group: Pid) {
     }
 }
 
-/// Continues the processes below `folder` that stood still for a copy when the node was killed.
+/// Continues the processes below `folder` that were paused for a snapshot when the node was killed.
 /// Servers then notice the loss of their parent, and end.
 #[cfg(target_os = "linux")]
 pub(crate) fn resume_below(folder: &Path) {

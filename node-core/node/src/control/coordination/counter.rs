@@ -40,7 +40,7 @@ pub struct ReadCounter {
     /// Scope of the counter; default: the scope in which the counter exists, or `cluster`.
     #[ts(optional)]
     pub scope: Option<ReplicationScope>,
-    /// Allows a stale answer from the local copy, without a quorum; default `false`.
+    /// Allows a stale read from the local replica, without a quorum; default `false`.
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub stale: bool,
@@ -57,7 +57,8 @@ pub struct Counted {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct CounterRead {
     pub found: CounterView,
-    /// Log index of the read; `null` for scope `global`, where the value is this node's copy.
+    /// Log index of the read; `null` for scope `global`, where the value comes from this node's
+    /// replica.
     pub index: Option<u64>,
 }
 

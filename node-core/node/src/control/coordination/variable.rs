@@ -84,7 +84,7 @@ pub struct ReadVariable {
     /// Scope of the variable; default: the scope in which the variable exists, or `cluster`.
     #[ts(optional)]
     pub scope: Option<ReplicationScope>,
-    /// Allows a stale answer from the local copy, without a quorum; default `false`.
+    /// Allows a stale read from the local replica, without a quorum; default `false`.
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub stale: bool,
@@ -95,8 +95,8 @@ pub struct ReadVariable {
 pub struct VariableRead {
     /// State of the variable; `None` if the variable does not exist.
     pub found: Option<VariableView>,
-    /// Log index of the read; `null` for the scopes `global` and `local`, where the value is this
-    /// node's copy.
+    /// Log index of the read; `null` for the scopes `global` and `local`, where the value comes
+    /// from this node's replica.
     pub index: Option<u64>,
 }
 

@@ -46,13 +46,13 @@ const SPEC: &str = "agent.json";
 const RECORD: &str = "export.json";
 const FILES: &str = "files";
 const PROGRAM: &str = "program";
-/// File whose lock excludes a second export. Its presence marks the folder as that of an export.
+/// Lock file that excludes a second export. Its presence also marks the folder as an export.
 const LOCK: &str = "covey-export.lock";
 
 /// Description of an exported snapshot.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct ExportRecord {
-    /// Name of the agent, or of its copy.
+    /// Name of the agent, or of its replica.
     name: Name,
     set: DataSetId,
     taken: Wall,
@@ -216,7 +216,8 @@ async fn start_exports(node: NodeHandle, found: Vec<FoundExport>) -> ApiResult<(
     replace::start_agents(&node, agents.into_values().collect()).await
 }
 
-/// Returns the exports in a folder: that of all agents, that of one agent, or one export itself.
+/// Returns the exports in a folder. The folder may hold the exports of all agents, those of one
+/// agent, or a single export.
 fn find_all(folder: &Path) -> io::Result<Vec<FoundExport>> {
     if folder.join(RECORD).exists() && !folder.ends_with(PARTIAL) {
         return Ok(vec![read(folder.to_owned())?]);

@@ -26,12 +26,12 @@ use crate::{
     work::data::{self, PutError},
 };
 
-/// Time limit for the last snapshot, beyond the stop timeout: tens of gigabytes on a slow disk.
+/// Timeout for the last snapshot, beyond the stop timeout: tens of gigabytes on a slow disk.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_mins(10);
-/// Interval between two looks at a stopping agent, which stands still meanwhile.
+/// Polling interval for a stopping agent. The agent is down meanwhile.
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Agent to start, with the stored files of each of its copies.
+/// Agent to start, with the stored files of each of its replicas.
 #[derive(Debug)]
 pub(super) struct NewAgent {
     pub(super) spec: AgentSpec,
@@ -160,7 +160,7 @@ pub(super) async fn start_agents(node: &NodeHandle, agents: Vec<NewAgent>) -> Ap
     prepared
 }
 
-/// Returns the specification of an agent, or of a copy, with a data folder.
+/// Returns the specification of an agent, or of a replica, with a data folder.
 pub(super) async fn data_spec(node: &NodeHandle, name: &Name) -> ApiResult<AgentSpec> {
     let agent = name.clone();
     let spec = node.read(move |node| node.spec(&agent).cloned()).await?;

@@ -19,7 +19,8 @@ pub(super) enum SnapshotSelector {
     At(Wall),
 }
 
-/// Length from which hexadecimal digits are an id although they end in `d`: no age has 10,000 days.
+/// Length from which hexadecimal digits that end in `d` are an id rather than an age in days. No
+/// age has 10,000 days.
 const MIN_ID_ONLY_LEN: usize = 6;
 
 impl SnapshotSelector {

@@ -30,15 +30,15 @@ use super::{
 };
 use crate::content::ContentFetchError;
 
-/// Least role that exchanges files: the data folders of agents are among the content.
+/// Minimum role for exchanging files. The content includes the data folders of agents.
 const ROLE: Role = Role::Operator;
 /// Bytes of an archive that wait for a slow reader: a chunk of average size.
 const PIPE_LEN: usize = 64 << 10;
-/// Time for which new files are kept without an owner: a client submits their jobs meanwhile, and the node
-/// compares the owners with the open jobs twice.
+/// Time for which new files are kept without an owner. Meanwhile the client submits their jobs, and
+/// the node compares the owners with the open jobs twice.
 const UNOWNED_TTL: Duration = Duration::from_secs(10);
-/// Time without progress that ends a transfer: nothing that it has used is evicted meanwhile, and a person
-/// may have suspended the client for hours.
+/// Timeout of a transfer without progress. An open transfer blocks the eviction of its content, and
+/// a person may have suspended the client for hours.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Files that a client has sent.
@@ -119,7 +119,7 @@ pub(super) async fn get(
     Ok(([(header::CONTENT_TYPE, "application/x-tar")], body).into_response())
 }
 
-/// Returns the parts of an archive, and an error once they stand still.
+/// Returns the parts of an archive, and an error if the transfer stalls.
 fn moving<E: Into<axum::BoxError>>(
     parts: impl Stream<Item = Result<Bytes, E>> + Unpin,
 ) -> impl Stream<Item = io::Result<Bytes>> {

@@ -30,11 +30,11 @@ use crate::{base::json::to_json, work::jobs::OutputPart};
 const MAX_MESSAGE_LEN: usize = 256 << 10;
 /// Minimum interval between two searches for jobs that have ended: thousands may end in a second.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
-/// Maximum number of jobs in one message: with 64 KiB for each, it has half the size that the client
-/// accepts.
+/// Maximum number of jobs in one message. At 64 KiB per job, the message has half the size that the
+/// client accepts.
 const MAX_ENDED: usize = 128;
-/// Number of attempts to cancel the jobs of a client that has gone, and the pause between them: a
-/// change of the leader takes a second, and a reboot of a voter a minute.
+/// Number of attempts to cancel the jobs of a disconnected client, and the pause between them. A
+/// leader change takes a second, and the reboot of a voter a minute.
 const CANCEL_ATTEMPTS: (u32, Duration) = (60, Duration::from_secs(1));
 
 /// Jobs of a connected client.

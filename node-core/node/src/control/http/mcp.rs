@@ -47,13 +47,15 @@ const REVISION: &str = "mcp-protocol-version";
 const SESSION: &str = "mcp-session-id";
 /// Messages that wait for a slow client, which slows down its own requests alone.
 const MESSAGE_CAPACITY: usize = 16;
-/// Requests of one socket at a time: more than an assistant makes. Further ones are refused, as the socket
-/// must be read: it reports cancellations, and the end of the client.
+/// Maximum number of concurrent requests of one socket, which exceeds what an assistant makes.
+/// Further requests are refused instead of blocked, because the socket must still be read for
+/// cancellations and disconnects.
 const MAX_CALLS: usize = 256;
-/// Time in which the first message of a response determines its status: servers refuse at once what
-/// has a status of its own. Later, the response begins without a message, which keeps it open.
+/// Time in which the first message of a response may still determine its HTTP status. Servers send
+/// errors with a specific status at once. After this time, the response begins without a message,
+/// which keeps it open.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
-/// Answer to a client without a key.
+/// Response to a client without a key.
 const NO_KEY: &str = "The key is missing or wrong. `covey mcp --key` prints the address and the key; \
                       clients that start `covey mcp` need none.\n";
 const NO_AGENT: &str = "No agent can have this name.\n";
@@ -186,8 +188,8 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name).and_then(|value| value.to_str().ok())
 }
 
-/// Opens a socket for `covey mcp`, which shows the token of the node. Messages have no headers there, and
-/// the query selects what a key and an address do over HTTP.
+/// Opens a socket for `covey mcp`, which presents the token of the node. Messages have no headers
+/// there, so the query replaces the key and the path of an HTTP request.
 pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiResult<Response> {
     let query = request.uri().query().unwrap_or_default();
     let parts = || query.split('&');
@@ -233,7 +235,7 @@ async fn serve_socket(server: ClusterServer, mut socket: WebSocket) {
     }
 }
 
-/// Begins to handle a message; returns the answer to a request that is refused.
+/// Begins to handle a message; returns the response to a request that is refused.
 fn on_message(
     server: &ClusterServer,
     McpMessage { id, method, params }: McpMessage,
@@ -256,13 +258,13 @@ fn on_message(
             calls.tasks.spawn(async move { server.notify_changes(None, &[], &to).await });
         }
         (None, Some(McpMessage::CANCELLED)) => calls.open.cancel(String::new(), &params),
-        // Covey has no questions to clients, so answers are none.
+        // Covey sends no requests to clients, so it expects no responses.
         _ => {}
     }
     None
 }
 
-/// Handles a request, and sends the answer behind the notifications about its progress.
+/// Handles a request, and sends the response behind the notifications about its progress.
 async fn run(
     server: ClusterServer,
     lifecycle: McpLifecycle,
@@ -324,7 +326,7 @@ impl SocketCalls {
         self.tasks.len() < MAX_CALLS
     }
 
-    /// Begins to handle the request `id`; returns the answer if there are too many.
+    /// Begins to handle the request `id`; returns the response if there are too many.
     fn begin(
         &mut self,
         id: Box<RawValue>,

@@ -151,7 +151,7 @@ pub struct ListAuctions {
     /// Maximum number of closed auctions: default 50; the cluster retains 1,000.
     #[ts(optional)]
     pub limit: Option<u32>,
-    /// Allows a stale answer from the local copy, without a quorum; default `false`.
+    /// Allows a stale read from the local replica, without a quorum; default `false`.
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub stale: bool,
@@ -162,7 +162,7 @@ pub struct ListAuctions {
 #[serde(deny_unknown_fields)]
 pub struct GetAuction {
     pub auction: u64,
-    /// Allows a stale answer from the local copy, without a quorum; default `false`.
+    /// Allows a stale read from the local replica, without a quorum; default `false`.
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub stale: bool,

@@ -28,7 +28,7 @@ use crate::control::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct ListAccounts {
-    /// Allows a stale answer from the local copy, without a quorum; default `false`.
+    /// Allows a stale read from the local replica, without a quorum; default `false`.
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub stale: bool,
@@ -42,7 +42,7 @@ pub struct GetStatement {
     /// Number of the newest postings: default 100; the cluster retains 20,000.
     #[ts(optional)]
     pub limit: Option<u32>,
-    /// Allows a stale answer from the local copy, without a quorum; default `false`.
+    /// Allows a stale read from the local replica, without a quorum; default `false`.
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub stale: bool,
@@ -136,7 +136,7 @@ pub struct GetCosts {
     /// Time back from now in seconds: default 86,400. The cluster retains the newest 20,000 postings.
     #[ts(optional)]
     pub span_s: Option<u32>,
-    /// Allows a stale answer from the local copy, without a quorum; default `false`.
+    /// Allows a stale read from the local replica, without a quorum; default `false`.
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub stale: bool,

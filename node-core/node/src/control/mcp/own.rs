@@ -13,7 +13,7 @@ use crate::{
     serve::mcp::{McpError, McpTool, find_tools},
 };
 
-/// Tool of Covey. Its name has one `_` where those of agents have two.
+/// Builtin tool of Covey. Its name contains one `_`, while tools of agents contain two.
 struct OwnTool {
     name: &'static str,
     description: &'static str,
@@ -29,7 +29,7 @@ const CALL: &str = "call_tool";
 const MAX_FOUND: usize = 20;
 /// Time to wait for the end of a job, in milliseconds: clients give up after a minute.
 const JOB_WAIT_MS: u64 = 50_000;
-/// Time limit for the start of a server, in milliseconds, as of `covey start`.
+/// Timeout for the start of a server, in milliseconds, as of `covey start`.
 const START_MS: u64 = 60_000;
 
 /// Returns the tools of Covey that a client may use.

@@ -31,7 +31,7 @@ pub struct Publish {
     #[serde(default)]
     #[ts(type = "unknown")]
     pub body: serde_json::Value,
-    /// Time limit for delivery to the subscribers' mailboxes, in milliseconds: default
+    /// Timeout for delivery to the subscribers' mailboxes, in milliseconds: default
     /// `calls.timeout`, at most 600,000.
     pub timeout_ms: Option<u64>,
     /// Caller to whose rate limits the message counts; default `operator`.

@@ -15,8 +15,8 @@ use crate::observe::monitor::{MetricQuery, MetricResponse, MetricValue};
 pub struct GetMetricsNow {
     /// Node whose values are read; default: all members that are up.
     pub node: Option<NodeId>,
-    /// Reads averages over so many seconds instead, with their change since the preceding time span
-    /// of equal length; at most 450.
+    /// Reads averages over this many seconds instead, with their change since the preceding time
+    /// span of equal length; at most 450.
     pub average_s: Option<u32>,
 }
 

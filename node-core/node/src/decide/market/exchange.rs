@@ -125,7 +125,7 @@ impl Market {
         Ok(self.primitives.read_all(freshness, look).await?.0)
     }
 
-    /// Reads the local copy; returns `None` without a Raft group.
+    /// Reads the local replica; returns `None` without a Raft group.
     pub(super) fn read_local<T>(&self, look: impl FnOnce(&Economics, u64) -> T) -> Option<T> {
         let group = self.primitives.group().ok()?;
         let clock = group.raft_clock();

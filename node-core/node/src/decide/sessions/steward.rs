@@ -49,13 +49,13 @@ struct SessionProgress {
     round: u32,
     /// Idempotency key of the calls in this round.
     key: Arc<str>,
-    /// Participants without an answer, each with the latest instance that may get the question.
+    /// Participants without a response, each with the latest instance that may get the question.
     pending: Vec<(Name, Option<Epoch>)>,
     has_budget: bool,
     method: &'static str,
     params: serde_json::Value,
     left: Duration,
-    /// Maximum length of an answer in bytes.
+    /// Maximum length of a response in bytes.
     max_answer: usize,
     is_over: bool,
 }
@@ -169,7 +169,7 @@ impl SessionContext {
         })
     }
 
-    /// Proposes the collected answers, and removes those that were applied or rejected; returns
+    /// Proposes the collected responses, and removes those that were applied or rejected; returns
     /// `true` if none is left.
     async fn submit_responses(&self, round: u32, responses: &mut Vec<ParticipantResponse>) -> bool {
         if responses.is_empty() {
@@ -178,7 +178,7 @@ impl SessionContext {
         match self.propose_answers(round, responses.clone()).await {
             Ok(()) => responses.clear(),
             // The leader may not know the node of one of the agents yet, which delays no other
-            // answer.
+            // response.
             Err(ProposeError::Forbidden) if responses.len() > 1 => {
                 for one in std::mem::take(responses) {
                     if self.propose_answers(round, vec![one.clone()]).await.is_err() {
@@ -193,7 +193,7 @@ impl SessionContext {
         responses.is_empty()
     }
 
-    /// Proposes answers; a final rejection counts as success.
+    /// Proposes responses; a final rejection counts as success.
     async fn propose_answers(
         &self,
         round: u32,
@@ -308,7 +308,7 @@ impl RepeatedCall {
                 Err(AgentCallError::Crashed { .. }) if self.has_budget => {
                     return ParticipantAnswer::Nothing(ParticipantFailure::Gone);
                 }
-                // A repetition could reach the next instance, which does not know the answer.
+                // A repetition could reach the next instance, which does not know the response.
                 Err(AgentCallError::Lost { .. }) if self.has_budget && self.latest.is_none() => {
                     return ParticipantAnswer::Nothing(ParticipantFailure::Gone);
                 }

@@ -17,9 +17,10 @@ pub(super) struct LeaderWatch {
 }
 
 impl LeaderWatch {
-    /// Time in office that makes a leader lasting: twice the timeout of a proposal.
+    /// Time after which a leader counts as stable. It is twice the timeout of a proposal.
     const STABLE_AFTER: Duration = Duration::from_secs(10);
-    /// Time without a lasting leader that is a problem: dozens of elections.
+    /// Time without a stable leader after which a problem is reported. It allows dozens of
+    /// elections.
     const UNSTABLE_TIMEOUT: Duration = Duration::from_secs(30);
 
     /// Records the present state of the group, and returns the problem, if any.

@@ -6,7 +6,7 @@ use covey_core::problems::{ProblemKind, ProblemView, Remedy};
 use covey_state::schedules::{RunState, ScheduledRun};
 use covey_types::{Name, alert::Subject};
 
-/// Planned times that a run may outlast: a frequent schedule overlaps now and then.
+/// Number of planned times that a run may outlast. A frequent schedule overlaps occasionally.
 const TOLERATED_OVERLAPS: u32 = 2;
 /// Duration from which a run hangs if it outlasts a single planned time, in milliseconds.
 const LONG_RUN_MS: u64 = 3_600_000;

@@ -16,7 +16,7 @@ pub(super) struct SurvivorWatch {
 }
 
 impl SurvivorWatch {
-    /// Absence after which a recovery is offered: an update or a power cut ends sooner.
+    /// Absence after which a recovery is offered. An update or a power cut ends sooner.
     const RECOVERY_OFFER_DELAY: Duration = Duration::from_hours(1);
 
     /// Records the cluster in which this node continues alone, and returns the problem, if any.

@@ -75,8 +75,8 @@ struct PortTables {
 const TCP: PortTables = PortTables { tables: ["/proc/net/tcp", "/proc/net/tcp6"], state: "0A" };
 const UDP: PortTables = PortTables { tables: ["/proc/net/udp", "/proc/net/udp6"], state: "07" };
 
-/// Returns the sockets that listen at `ports`, as their inodes. Only Linux tells without a connection:
-/// `None` elsewhere.
+/// Returns the sockets that listen at `ports`, as their inodes. `None` on other systems than Linux,
+/// which cannot tell without a connection.
 pub(crate) fn tcp_listeners(ports: &[u16]) -> Option<BTreeMap<u16, u64>> {
     let PortTables { tables, state } = TCP;
     let tables: Vec<String> =

@@ -283,7 +283,7 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
         let name = facts.name(row.id);
         match row.state {
             NodeState::Alive => connected += 1,
-            // A graceful leave or an announced sleep is no fault.
+            // A graceful leave or an announced sleep is not a fault.
             NodeState::Left | NodeState::Sleeping => {}
             NodeState::Resuming => gone.push(format!("{name} is syncing after sleep.")),
             NodeState::Suspect | NodeState::Down | NodeState::Unseen if answers(row.id) => {

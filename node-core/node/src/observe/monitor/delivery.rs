@@ -24,12 +24,12 @@ pub(crate) enum DeliveryError {
     /// The mail server has not confirmed the email.
     #[error(transparent)]
     Mail(#[from] MailError),
-    /// The destination did not answer in time.
+    /// The destination did not respond in time.
     #[error("no answer within {} s", TIMEOUT.as_secs())]
     TimedOut,
 }
 
-/// Time limit of an attempt; a person may wait for the outcome.
+/// Timeout of an attempt; a person may wait for the outcome.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Sends a notification to a destination.

@@ -150,7 +150,7 @@ fn of_machine(
         values.push((Metric::ProcessMemory, count(kib.saturating_mul(1_024))));
     }
     let Some((before, span)) = past else { return values };
-    // Processor usage needs a previous sample.
+    // CPU usage needs a previous sample.
     values.push((Metric::Cpu, machine.busy / count(machine.cpus.max(1) as u64)));
     if let Some(((now, _), (then, _))) = machine.own.zip(before.own) {
         let now = now.as_millis();

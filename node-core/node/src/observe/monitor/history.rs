@@ -23,7 +23,7 @@ pub const MAX_LEN: u64 = 256 << 20;
 const MAGIC: &[u8; 8] = b"covey-m3";
 /// Number of hours kept besides the current one.
 const HOURS: u64 = 24;
-/// Maximum length of a record in bytes: more than 100,000 agents.
+/// Maximum length of a record in bytes, enough for more than 100,000 agents.
 const MAX_MINUTE: usize = 64 << 20;
 
 /// Hourly files in a folder.
@@ -100,7 +100,8 @@ impl MetricHistory {
         };
         // By number and not by age, so that a wrong clock costs one hour at most.
         while !files.is_empty() && (files.len() as u64 > HOURS || sizes(&files) >= self.max_len) {
-            // A clock that was ahead left files of future hours; the one that replaced it has lasted.
+            // A clock that was ahead left files of future hours. They are deleted first, but only
+            // after the corrected clock has also written the previous hour.
             let is_steady = files.iter().any(|(other, _)| other + 1 == hour);
             let future = files.iter().rposition(|(other, _)| is_steady && *other > hour + 1);
             fs::remove_file(files.remove(future.unwrap_or(0)).1)?;

@@ -28,7 +28,8 @@ pub(crate) struct TooManyMetrics;
 impl ReportedMetrics {
     /// Maximum number of metrics of an agent: as many as measured ones, and some for a new version.
     const MAX_METRICS: usize = 16;
-    /// Time that a value counts without a further report: a program that hangs has no metrics.
+    /// Time for which a value stays valid without a further report. A program that hangs should
+    /// show no metrics.
     const VALIDITY: Duration = Duration::from_mins(1);
     /// Time that a name counts toward the maximum: as long as its series stays in memory.
     const RETENTION: Duration = Duration::from_secs(Recorder::LIVE_SECONDS);

@@ -17,9 +17,9 @@ use crate::base::requests::RequestQueue;
 
 /// Time between two requests: people look for a trace some seconds after its end.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Time limit of a request; the default of OpenTelemetry.
+/// Timeout of a request; the default of OpenTelemetry.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Answers after which a request is repeated, by the OTLP specification.
+/// Responses after which a request is repeated, by the OTLP specification.
 const RETRYABLE: [StatusCode; 4] = [
     StatusCode::TOO_MANY_REQUESTS,
     StatusCode::BAD_GATEWAY,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{TraceSpan, TraceSummary, Traces};
 use crate::rpc::{NodeRpc, PeerQuery, RoundTrip};
 
-/// Time limit for traces, which a node has in memory.
+/// Timeout for traces, which a node has in memory.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Query for the newest traces.

@@ -26,13 +26,13 @@ const MAX_SPANS_OF_TRACE: usize = 1_000;
 const MAX_TEXT: usize = 200;
 /// Maximum encoded size of a span without its texts, in bytes.
 const SPAN_OVERHEAD: usize = 200;
-/// Maximum number of traces in an answer: twice as many as are listed, since each node knows other
+/// Maximum number of traces in a response: twice as many as are listed, since each node knows other
 /// traces.
 const MAX_SUMMARIES: usize = 200;
 /// Maximum number of spans that wait for the collector; the default of OpenTelemetry.
 const MAX_OUTGOING: usize = 2_048;
-/// Rate of traces that begin without a context: shows each kind of request, and costs little under
-/// load.
+/// Maximum rate of new traces for requests without a context. It samples every kind of request, and
+/// costs little under load.
 const NEW_TRACES: Quota = Quota { count: 10, per: Duration::from_secs(1), burst: 10 };
 
 // The spans of a trace travel in one frame.

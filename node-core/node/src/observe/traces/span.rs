@@ -20,7 +20,7 @@ pub struct TraceSpan {
     pub node: NodeId,
     /// Start in microseconds since the Unix epoch.
     pub start_us: u64,
-    /// Time until the answer, in microseconds.
+    /// Time until the response, in microseconds.
     pub duration_us: u64,
     /// Reason of a failure.
     pub error: Option<String>,

@@ -120,7 +120,7 @@ impl Gateway {
 }
 
 fn set_options(client: &TcpStream) -> io::Result<()> {
-    // Without the option, the parts of a streamed answer wait for acknowledgements.
+    // Without the option, the parts of a streamed response wait for acknowledgements.
     client.set_nodelay(true)?;
     // A phone that leaves the network closes no connection, and would keep its place for ever.
     SockRef::from(client).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_TIME))

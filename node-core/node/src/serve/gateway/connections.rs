@@ -14,8 +14,8 @@ use hyper::client::conn::http1::SendRequest;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
-/// Time for which a connection is used: long enough for a page or a burst, and short for a server
-/// that accepts the next connection only at the end of the last.
+/// Lifetime of a pooled connection. It is long enough for a page or a burst, and short because some
+/// servers accept only one connection at a time.
 const LIFETIME: Duration = Duration::from_secs(1);
 /// Maximum number of waiting connections: a quarter of the tunnels that a node may open.
 const MAX_IDLE: usize = 256;
@@ -33,7 +33,7 @@ struct ConnectionTable {
     turn: usize,
     /// Requests and open TCP connections of each instance.
     in_flight: BTreeMap<Name, usize>,
-    /// Waiting connections. Some are still busy with the end of an answer.
+    /// Waiting connections. Some are still busy with the end of a response.
     idle: VecDeque<HttpConnection>,
     /// Task that closes waiting connections at the end of their lifetime, while there are any.
     expiry: Option<Task>,
@@ -68,7 +68,7 @@ impl Connections {
         InFlight { connections: self.clone(), instance: instance.clone() }
     }
 
-    /// Keeps a connection for the next request, also while the end of an answer is still on its
+    /// Keeps a connection for the next request, also while the end of a response is still on its
     /// way.
     pub(super) fn keep(&self, connection: HttpConnection) {
         if connection.opened.elapsed() >= LIFETIME {

@@ -65,7 +65,7 @@ impl GrpcConnections {
     }
 }
 
-/// Returns `true` for a gRPC call; gRPC-Web is none.
+/// Returns `true` for a gRPC call, but not for gRPC-Web.
 pub(super) fn is_grpc(request: &Request) -> bool {
     let is_grpc_type = |kind: &HeaderValue| {
         let rest = kind.as_bytes().strip_prefix(b"application/grpc");
@@ -76,8 +76,8 @@ pub(super) fn is_grpc(request: &Request) -> bool {
 }
 
 impl Gateway {
-    /// Sends a call, and waits for the head of its answer. A call is sent again only if the agent had
-    /// closed the connection before.
+    /// Sends a call, and waits for the head of its response. A call is sent again only if the agent
+    /// had closed the connection before.
     pub(super) async fn forward_grpc(
         &self,
         agent: &Name,

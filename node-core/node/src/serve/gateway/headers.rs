@@ -1,4 +1,4 @@
-//! Headers of requests to agents, and of their answers (RFC 9110, section 7.6: intermediaries).
+//! Headers of requests to agents, and of their responses (RFC 9110, section 7.6: intermediaries).
 
 use std::net::IpAddr;
 
@@ -132,9 +132,9 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
     }
 }
 
-/// Returns `true` for a request that a page of another site makes without the person's action: such
-/// a page could read or control what the agents of this cluster serve. In a frame, the page of an
-/// agent would take clicks that a person means for the other page.
+/// Returns `true` for a cross-site request that the user did not initiate. The other site could
+/// otherwise read or control what the agents serve. Frames count too, since they enable
+/// clickjacking.
 pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool {
     let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
     let is_link = || {
@@ -143,8 +143,8 @@ pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool
             && text(FETCH_DEST).is_none_or(|place| place == "document")
     };
     let host = text(header::HOST);
-    // Browsers mark links only on the way to this machine; without the mark, other addresses would
-    // open from no page.
+    // Browsers mark a request as a link only if it goes to this machine. For other hosts the
+    // referer is ignored, since every link to them would otherwise be refused.
     let referer = || text(header::REFERER).filter(|_| host.is_none_or(is_local));
     let is_foreign = match text(header::ORIGIN).or_else(referer).map(host_of) {
         Some(page) => !is_local(page) && Some(page) != host,

@@ -35,18 +35,18 @@ use super::{
 };
 use crate::rpc::{AgentCallError, Routes};
 
-/// Attempts to send a request without an effect: one that ends its agent must not end every next
-/// instance, too.
+/// Maximum number of attempts of an idempotent request. A request that crashes its agent must not
+/// crash every following instance too.
 pub(super) const MAX_ATTEMPTS: u32 = 3;
-/// Interval at which a request without an answer checks the route: far below the seconds of silence
-/// after which a node is down.
+/// Interval at which a request without a response checks the route: far below the seconds of
+/// silence after which a node is down.
 const ROUTE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Interval of checks for lost instances. One that moves or stops has five seconds to finish its answers,
-/// and is killed within two more.
+/// Interval of checks for lost instances. An instance that moves or stops has five seconds to
+/// finish its responses, and is killed within two more.
 const LOSS_INTERVAL: Duration = Duration::from_secs(8);
 
-/// Body of an agent's answer. The request is in flight until the body is dropped.
+/// Body of an agent's response. The request is in flight until the body is dropped.
 struct AnswerBody {
     /// Part that was read ahead.
     first: Option<Frame<Bytes>>,
@@ -74,7 +74,7 @@ impl hyper::body::Body for AnswerBody {
 }
 
 impl Gateway {
-    /// Passes a request on to an agent, and its answer back.
+    /// Passes a request on to an agent, and its response back.
     pub(crate) async fn serve(
         &self,
         agent: &Name,
@@ -106,8 +106,8 @@ impl Gateway {
         answer
     }
 
-    /// Sends the request, again if it has no effect and its connection breaks or its instance is lost
-    /// before the answer.
+    /// Sends the request. An idempotent request is retried if its connection breaks, or its
+    /// instance is lost, before the response.
     async fn forward(
         &self,
         agent: &Name,
@@ -120,8 +120,9 @@ impl Gateway {
         state_framing(&mut parts, &body);
         let is_repeatable = parts.method.is_safe() && body.is_end_stream();
         let deadline = Instant::now() + CONNECT_TIMEOUT;
-        // The server may close a waiting connection at the same moment, so only a request that can
-        // be repeated uses it. Any other closes it: some servers accept the next only then.
+        // Only idempotent requests reuse an idle connection, since the server may close it at any
+        // moment. Other requests close it first, because single-threaded servers accept one
+        // connection at a time.
         let waiting = self.waiting(agent);
         let mut waiting = waiting.filter(|_| is_repeatable && !upgrades);
         let mut attempts = 0;
@@ -156,7 +157,7 @@ impl Gateway {
         }
     }
 
-    /// Passes an answer on. The request is in flight until the end of the body, or of the upgraded
+    /// Passes a response on. The request is in flight until the end of the body, or of the upgraded
     /// connection.
     fn pass_on(
         &self,
@@ -219,8 +220,8 @@ impl Gateway {
         let connection = if upgrades {
             connection.with_upgrades().map(drop).boxed()
         } else {
-            // A tunnel that is dropped open resets the other end, so the answer to a client that
-            // left ends there, too; after a shutdown, the agent could write on without a reader.
+            // Dropping an open tunnel resets the other end, which stops the response to a client
+            // that left. After a graceful shutdown, the agent could keep writing without a reader.
             connection.without_shutdown().map(drop).boxed()
         };
         let gateway = self.clone();
@@ -239,8 +240,8 @@ async fn loss(routes: &Routes, (name, route): &Instance) {
     }
 }
 
-/// Waits for an answer, and for the first bytes of a body of known length, which follow the head at once.
-/// Until then, the client has nothing, and the request can be repeated.
+/// Waits for a response, and for the first bytes of a body of known length, which follow the head
+/// at once. Until then, the client has nothing, and the request can be repeated.
 async fn begun(
     answer: impl Future<Output = hyper::Result<hyper::Response<Incoming>>>,
     in_flight: InFlight,
@@ -251,12 +252,13 @@ async fn begun(
     Ok(answer.map(|rest| AnswerBody { first, rest, in_flight }))
 }
 
-/// Reason why a request got no answer of an agent.
+/// Reason why a request got no response of an agent.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum GatewayError {
     #[error(transparent)]
     Connect(#[from] ConnectError),
-    /// The agent closed the connection before its answer, which was no valid HTTP, or did not begin.
+    /// The agent closed the connection before its response, which was no valid HTTP, or did not
+    /// begin.
     #[error("the connection to the agent broke before its answer: {0}")]
     Broken(#[from] hyper::Error),
 }

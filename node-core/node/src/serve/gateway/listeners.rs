@@ -21,8 +21,8 @@ use super::{AgentPort, CONNECT_TIMEOUT, Gateway, tunnel::pass_bytes};
 
 /// Interval between attempts to listen at a port that is in use.
 pub(super) const BIND_INTERVAL: Duration = Duration::from_millis(200);
-/// Failed attempts before the warning: killed processes of an agent that ran here close their
-/// sockets a moment after its end.
+/// Number of failed attempts before a warning. Killed processes of an agent that ran here close
+/// their sockets a moment after its end.
 const SILENT_FAILURES: u32 = 5;
 
 /// Places for clients: as many as for tunnels. Further ones wait in the system, so that no user of the

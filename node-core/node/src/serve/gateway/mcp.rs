@@ -14,7 +14,7 @@ use super::{
     connections::{InFlight, Instance},
 };
 
-/// Time after the end of a route in which an answer may still arrive: a server that is stopped has
+/// Time after the end of a route in which a response may still arrive: a server that is stopped has
 /// five seconds to finish.
 const GRACE: Duration = Duration::from_secs(6);
 /// Maximum length of a line in bytes: more than the longest message that the node of a server passes on.

@@ -1,8 +1,8 @@
 //! Requests to models, in the API of OpenAI, at `/v1` of every node.
 //!
-//! A request passes unchanged to a server that has the model, and to the next one if the server fails
-//! or is lost before the first bytes of its answer, unless the request may have had an effect. A client
-//! that leaves closes the connection to the server, which then stops its work.
+//! A request passes unchanged to a server that has the model, and to the next one if the server
+//! fails or is lost before the first bytes of its response, unless the request may have had an
+//! effect. A client that leaves closes the connection to the server, which then stops its work.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -45,14 +45,18 @@ use crate::serve::models::{ModelAnswer, ModelError, ModelQuery, ModelRequest};
 /// Time for which a request waits while the servers of its model start, load it or have no room, or their
 /// computer wakes up. Clients repeat a request that is refused afterwards.
 const QUEUE_TIME: Duration = Duration::from_secs(10);
-/// Pause between two rounds of attempts: a server that has no room loses little time.
+/// Pause between two rounds of attempts. It is short, so that a server is used soon after it has
+/// room again.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
-/// Servers that may be lost with a request: one that ends its server must not end all.
+/// Maximum number of servers that may be lost during one request. A request that crashes its server
+/// must not crash all of them.
 const MAX_LOST: u32 = 3;
-/// Time for which the rest of an answer is awaited from a server without a route. One that moves has a
-/// second to finish its answers; a node that lost its power or its cable closes no connection.
+/// Timeout for the rest of a response from a server without a route. A server that moves has a
+/// second to finish its responses. A timeout is needed because a node that lost its power or its
+/// cable closes no connection.
 const MOVE_TIME: Duration = Duration::from_secs(2);
-/// Maximum length of a request in bytes, which stays in memory until its answer begins: some images.
+/// Maximum length of a request in bytes, enough for some images. The request stays in memory until
+/// its response begins.
 const MAX_BODY_LEN: usize = 64 << 20;
 /// KiB of memory for the requests of all clients: eight of the longest. Every user of this computer may
 /// send some, and none may end the node by its lack of memory.
@@ -60,9 +64,9 @@ static ROOM: Semaphore = Semaphore::const_new(8 * (MAX_BODY_LEN >> 10));
 /// Maximum length of a program's name.
 const MAX_PROGRAM_LEN: usize = 32;
 
-/// Headers that stay here: keys, which may belong to a hosted API; the origin, which this node has checked
-/// and Ollama would refuse; `Expect`, as the whole body is here; and `Accept-Encoding`, as a compressed
-/// answer hides its tokens.
+/// Headers that stay here: keys, which may belong to a hosted API; the origin, which this node has
+/// checked and Ollama would refuse; `Expect`, as the whole body is here; and `Accept-Encoding`, as
+/// a compressed response hides its tokens.
 const OWN_HEADERS: [HeaderName; 6] = [
     header::AUTHORIZATION,
     HeaderName::from_static("x-api-key"),
@@ -72,13 +76,13 @@ const OWN_HEADERS: [HeaderName; 6] = [
     header::ACCEPT_ENCODING,
 ];
 
-/// Parts of an answer until its end, or the loss of the server.
+/// Parts of a response until its end, or the loss of the server.
 type AnswerParts = BoxStream<'static, Result<Frame<Bytes>, ServerFailure>>;
 
-/// Answer that has begun, its request, and the time at which the server got the request.
+/// Response that has begun, its request, and the time at which the server got the request.
 type ServerAnswer = (hyper::Response<AnswerParts>, ModelRequest, Instant);
 
-/// Failure of a server before the end of its answer.
+/// Failure of a server before the end of its response.
 #[derive(Debug, thiserror::Error)]
 enum ServerFailure {
     /// The server got no request.
@@ -87,7 +91,7 @@ enum ServerFailure {
     /// The connection broke.
     #[error("the connection to the model server broke: {0}")]
     Lost(#[from] hyper::Error),
-    /// The connection ended before the first bytes of the answer.
+    /// The connection ended before the first bytes of the response.
     #[error("the model server closed the connection without an answer")]
     Silent,
     /// The node of the server is down, or the server has ended.
@@ -123,7 +127,7 @@ impl Gateway {
         if parts.method != Method::POST || has_dot_segment(path) {
             return Err(ModelError::UnknownPath { path: path.to_owned() });
         }
-        // The room is held until the answer begins.
+        // The room is held until the response begins.
         let (body, _room) = read_body(body).await?;
         let query = ModelQuery::read(&body).ok_or(ModelError::NoModel)?;
         prepare(&mut parts, client, false);
@@ -158,7 +162,7 @@ impl Gateway {
         models.remove(&*id).ok_or_else(|| ModelError::UnknownModel { model: id.into_owned() })
     }
 
-    /// Sends a request to the servers of its model in turn, until the answer of one begins.
+    /// Sends a request to the servers of its model in turn, until the response of one begins.
     async fn send_to_model(
         &self,
         query: &ModelQuery,
@@ -238,7 +242,7 @@ impl Gateway {
         Ok(agents)
     }
 
-    /// Sends a request to a server, and waits for the first bytes of the answer.
+    /// Sends a request to a server, and waits for the first bytes of the response.
     async fn ask_server(
         &self,
         instance: &Instance,
@@ -272,7 +276,7 @@ impl Gateway {
         Ok((hyper::Response::from_parts(head, parts), in_flight, sent))
     }
 
-    /// Splits an answer into its parts, which arrive with time.
+    /// Splits a response into its parts, which arrive with time.
     fn parts_of_answer(&self, instance: Instance, body: Incoming) -> AnswerParts {
         let begun = (self.clone(), instance, body);
         let parts = stream::try_unfold(begun, |(gateway, instance, mut body)| async move {
@@ -288,7 +292,7 @@ impl Gateway {
         parts.boxed()
     }
 
-    /// Waits until a server has lost its route, and the time for the rest of its answer is over.
+    /// Waits until a server has lost its route, and the time for the rest of its response is over.
     async fn silence(&self, instance: &Instance) {
         self.end_of_route(instance).await;
         sleep(MOVE_TIME).await;
@@ -330,25 +334,25 @@ fn has_dot_segment(path: &str) -> bool {
     path.split('/').any(|part| matches!(part, "." | ".."))
 }
 
-/// Returns `true` for requests that only compute an answer. A lost server may have executed any other
-/// request, such as one that creates a model.
+/// Returns `true` for requests that only compute a response. A lost server may have executed any
+/// other request, such as one that creates a model.
 fn is_repeatable(path: &str) -> bool {
     let computes = ["/v1/chat/completions", "/v1/completions", "/v1/embeddings", "/v1/responses"];
     computes.contains(&path)
 }
 
-/// Returns `true` for the answers of a server that has no room, or still loads the model.
+/// Returns `true` for the responses of a server that has no room, or still loads the model.
 fn is_refusal(status: StatusCode) -> bool {
     matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE)
 }
 
-/// Returns `true` for the answers of a server that fails, or lacks the model or the address. Another
-/// server may succeed.
+/// Returns `true` for the responses of a server that fails, or lacks the model or the address.
+/// Another server may succeed.
 fn is_failure(status: StatusCode) -> bool {
     status == StatusCode::NOT_FOUND || status.is_server_error()
 }
 
-/// Passes an answer on. The request is in flight until the end of the body.
+/// Passes a response on. The request is in flight until the end of the body.
 fn pass_on((answer, in_flight, sent): ServerAnswer) -> Response {
     let (mut head, parts) = answer.into_parts();
     let body = ModelAnswer::new(StreamBody::new(parts), &head.headers, in_flight, sent);

@@ -31,8 +31,8 @@ use super::grpc::GrpcConnections;
 
 /// Maximum number of open requests on an HTTP/2 connection: the default of hyper.
 pub(crate) const MAX_STREAMS: u32 = 200;
-/// Flow-control window of an HTTP/2 stream in bytes: that of a tunnel. The window of a connection has room
-/// for all its streams, so those without a reader stop no other.
+/// Flow-control window of an HTTP/2 stream in bytes, equal to the window of a tunnel. The
+/// connection's window covers all its streams, so an unread stream blocks no other.
 pub(super) const STREAM_WINDOW: u32 = 256 << 10;
 
 /// Connection of a client.
@@ -61,8 +61,8 @@ impl Downstream {
     }
 }
 
-/// Answers the requests of a listener's clients until `closed` is ready, then waits for the answers that
-/// have begun. If the future is dropped, these answers are finished by `tasks`.
+/// Answers the requests of a listener's clients until `closed` is ready, then waits for the
+/// responses that have begun. If the future is dropped, these responses are finished by `tasks`.
 ///
 /// `streams` is the maximum number of open requests on an HTTP/2 connection.
 pub(crate) async fn serve<F>(

@@ -36,7 +36,7 @@ impl Gateway {
         Some((span, format!("{} {}", request.method(), request.uri().path())))
     }
 
-    /// Ends the span of a request to an agent once the answer has begun. `instance` is the agent
+    /// Ends the span of a request to an agent once the response has begun. `instance` is the agent
     /// itself, or the replica that answered.
     pub(super) fn end_span(
         &self,

@@ -31,7 +31,7 @@ impl TunnelRequest for PortRequest {
     const NAME: &'static str = "port";
 }
 
-/// Answer to a [`PortRequest`].
+/// Response to a [`PortRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum TunnelAnswer {
     /// The agent accepted the connection.
@@ -42,16 +42,16 @@ enum TunnelAnswer {
     NoPort,
 }
 
-/// Time limit for the answer: a connection within one machine, and a round trip.
+/// Timeout for the response: a connection within one machine, and a round trip.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Time limit of one connection within this machine, which takes some microseconds.
+/// Timeout of one connection within this machine, which takes some microseconds.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(40);
 /// Attempts within [`ANSWER_TIMEOUT`].
 const CONNECT_ATTEMPTS: u32 = 40;
-/// Buffer for each direction of a connection, in bytes: two frames of a tunnel. A smaller one makes
-/// frames of large bodies smaller, and a larger one takes more memory for a thousand connections than
-/// these 64 MiB.
+/// Buffer for each direction of a connection in bytes, which holds two tunnel frames. A smaller
+/// buffer would shrink the frames of large bodies. At this size, a thousand connections already
+/// take 64 MiB.
 const BUFFER_LEN: usize = 32 << 10;
 
 impl Gateway {

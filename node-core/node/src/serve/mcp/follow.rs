@@ -24,11 +24,12 @@ use crate::{base::Base, serve::gateway::Gateway};
 
 /// Minimum interval between two searches for servers: names of agents change in bursts.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
-/// Interval at which lists are read without a notification: not every server sends some. Also the time
-/// limit of a reading: a request without an answer must not keep the lists old forever.
+/// Interval at which lists are polled, because not every server sends notifications. Also the
+/// timeout of a poll, so that an unanswered request does not keep the lists stale forever.
 const REFRESH_INTERVAL: Duration = Duration::from_mins(1);
-/// Pause after a failure and between two readings: some servers send a notification whenever their lists
-/// are read. A connection waits for a server that starts or moves.
+/// Pause after a failure and between two polls. Some servers send a notification whenever their
+/// lists are read, which would otherwise cause a loop. A connection waits for a server that starts
+/// or moves.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Members of the description of a server that the node uses.

@@ -1,4 +1,4 @@
-//! Answers of model servers: passed on unchanged, while their tokens are counted.
+//! Responses of model servers: passed on unchanged, while their tokens are counted.
 
 use std::{
     error::Error,
@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::{ModelError, ModelRequest};
 
-/// Body of an answer.
+/// Body of a response.
 #[derive(Debug)]
 pub(crate) struct ModelAnswer<B> {
     /// Body as the server sends it; `None` after the end.
@@ -34,17 +34,17 @@ pub(crate) struct ModelAnswer<B> {
     request: ModelRequest,
 }
 
-/// Counts the tokens of an answer.
+/// Counts the tokens of a response.
 #[derive(Debug, Default)]
 struct TokenMeter {
-    /// End of the answer, where servers state the usage.
+    /// End of the response, where servers state the usage.
     tail: Vec<u8>,
     /// Complete events of a stream.
     events: u64,
     is_line_empty: bool,
 }
 
-/// Usage as servers state it: by the names of chats, or by those of responses.
+/// Token usage as servers report it, with the field names of the chat API or of the responses API.
 #[derive(Clone, Copy, Debug, Deserialize)]
 struct StatedUsage {
     prompt_tokens: Option<u64>,
@@ -133,14 +133,14 @@ impl TokenMeter {
         }
         self.tail.extend(data.get(data.len().saturating_sub(TAIL_LEN)..).unwrap_or_default());
         let surplus = self.tail.len().saturating_sub(TAIL_LEN);
-        // Rarely, as the remaining bytes move.
+        // Truncates rarely, because the remaining bytes have to be moved.
         if surplus > TAIL_LEN {
             drop(self.tail.drain(..surplus));
         }
     }
 
-    /// Returns the tokens of the request and of the answer. A stream without a statement has about as
-    /// many tokens as events.
+    /// Returns the tokens of the request and of the response. A stream without a statement has
+    /// about as many tokens as events.
     fn tokens(&self) -> (u64, u64) {
         match self.stated() {
             Some(stated) => (

@@ -6,8 +6,9 @@ use covey_types::Name;
 
 use super::ModelUsage;
 
-/// Requests that a server may have more than the least busy one before a conversation leaves the
-/// server: its cache saves the work on the earlier messages, and a queue costs more.
+/// Number of requests by which a server may exceed the least busy one before a conversation leaves
+/// it. Staying reuses the server's cache of the earlier messages, but a longer queue would cost
+/// more than that saves.
 const MAX_LEAD: u32 = 2;
 
 /// Server that has the requested model.
@@ -22,8 +23,8 @@ pub(super) struct ModelHost {
     pub(super) usage: ModelUsage,
 }
 
-/// Sorts servers by preference: the one that answered the conversation before, then the least busy,
-/// then the fastest. A server without a measured speed precedes the others, so that it gets one.
+/// Sorts servers by preference: the one that served the conversation before, then the least busy,
+/// then the fastest. A server without a measured speed comes first, so that it gets measured.
 pub(super) fn sort(hosts: &mut [ModelHost], last: Option<&Name>) {
     let least = hosts.iter().map(|host| host.in_flight).min().unwrap_or_default();
     hosts.sort_by_key(|host| {

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 /// Tokens that all members used today, by server and writer.
 ///
-/// A grow-only counter: each start of a node writes entries of its own, and members exchange all
-/// entries. The tokens of a node therefore count on after its loss.
+/// A grow-only counter. Each start of a node writes separate entries, and members exchange all
+/// entries. The tokens of a node therefore still count after its loss.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DailyTokens {
     /// Days since 1970, in UTC.

@@ -3,7 +3,7 @@
 use hyper::StatusCode;
 use serde_json::{Value, json};
 
-/// Reason why a request to a model has no answer.
+/// Reason why a request to a model has no response.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ModelError {
     /// Request of a page of another site.
@@ -39,7 +39,7 @@ pub(crate) enum ModelError {
     /// All servers with the model have used up their tokens of today.
     #[error("the daily budget of tokens for the model `{model}` is used up until midnight UTC")]
     UsedUp { model: String },
-    /// The server was lost before the end of its answer.
+    /// The server was lost before the end of its response.
     #[error("{0}")]
     Lost(String),
 }
@@ -48,7 +48,7 @@ pub(crate) enum ModelError {
 const QUOTA: &str = "insufficient_quota";
 
 impl ModelError {
-    /// Returns the status of the answer.
+    /// Returns the status of the response.
     pub(crate) fn status(&self) -> StatusCode {
         match self {
             Self::ForeignPage | Self::Observer => StatusCode::FORBIDDEN,
@@ -63,7 +63,7 @@ impl ModelError {
         }
     }
 
-    /// Returns the body of the answer, by which clients recognize the error.
+    /// Returns the body of the response, by which clients recognize the error.
     pub(crate) fn body(&self) -> Value {
         let (code, param) = match self {
             Self::ForeignPage => ("foreign_page", None),

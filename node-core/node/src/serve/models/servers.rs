@@ -23,17 +23,17 @@ use crate::observe::doctor::tcp_listeners;
 /// Server on this machine that no agent shares.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct FoundServer {
-    /// Program that listens at the port unless told otherwise.
+    /// Program that listens at the port by default.
     pub(crate) software: &'static str,
     pub(crate) port: u16,
     pub(crate) models: Vec<ServedModel>,
 }
 
-/// Answers of the servers of the agents on this node, by their ports.
+/// Responses of the servers of the agents on this node, by their ports.
 #[derive(Debug, Default)]
 pub(super) struct LocalServers(BTreeMap<u16, PortAnswer>);
 
-/// Answers of other programs, at the ports where model servers usually listen.
+/// Responses of other programs, at the ports where model servers usually listen.
 ///
 /// They are asked only while a person looks for servers: some programs, such as `nc`, end with the first
 /// connection.
@@ -74,10 +74,10 @@ struct ListedModel {
 /// Ports at which common model servers listen.
 const COMMON: [(&str, u16); 4] =
     [("ollama", 11_434), ("lm-studio", 1_234), ("llama-cpp", 8_080), ("vllm", 8_000)];
-/// Time until a server is asked for its models again: a person who has added a model waits so long at
-/// most, and the server logs few requests.
+/// Interval at which a server's models are polled. A newly added model appears within this time,
+/// and the server logs few requests.
 const REFRESH: Duration = Duration::from_secs(15);
-/// Time limit for an answer from this machine, which takes milliseconds.
+/// Timeout for a response from this machine, which takes milliseconds.
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum length of a list of models, in bytes: thousands of models.
 const MAX_LIST_LEN: usize = 1 << 20;
@@ -175,8 +175,8 @@ fn behind_urls(host: &Host) -> Vec<ModelServer> {
     host.residents().into_iter().filter_map(server).collect()
 }
 
-/// Returns the answer of the program at a port; `None` while nothing listens there. A program that
-/// serves no models gets a single request, and then only connections until it ends.
+/// Returns the response of the program at a port; `None` while nothing listens there. A program
+/// that serves no models gets a single request, and then only connections until it ends.
 async fn look_at(port: u16, last: Option<PortAnswer>) -> Option<PortAnswer> {
     let is_valid = |last: &PortAnswer| last.models.is_none() || last.at.elapsed() < REFRESH;
     if last.as_ref().is_some_and(is_valid) {
@@ -197,7 +197,7 @@ async fn look_at(port: u16, last: Option<PortAnswer>) -> Option<PortAnswer> {
     Some(PortAnswer { models, at: Instant::now() })
 }
 
-/// Returns the models in an answer; `None` if the answer is no list of models.
+/// Returns the models in a response; `None` if the response is no list of models.
 fn models_in(body: &[u8]) -> Option<Vec<ServedModel>> {
     let list: ModelList = serde_json::from_slice(body).ok()?;
     let is_list = list.object.map_or(list.data.is_some(), |object| object == "list");

@@ -25,7 +25,8 @@ pub(crate) async fn propose_results(
     interval: Duration,
 ) {
     let mut next = None;
-    // Ends of queues that may have another steward by now; aborted when the node stops.
+    // Reports for queues that may have another steward by now. They are aborted when the node
+    // stops.
     let mut former = JoinSet::new();
     loop {
         let first = match next.take() {
@@ -95,8 +96,8 @@ async fn propose_as_former_steward(consensus: ConsensusHandle, ends: Vec<Settlem
     }
 }
 
-/// Returns `true` if the cluster state would accept the end: that of the running attempt, or the
-/// result of an earlier one.
+/// Returns `true` if the cluster state would accept the report. It accepts any end of the running
+/// attempt, and the result of an earlier one.
 fn is_pending(tasks: &Tasks, end: &Settlement) -> bool {
     tasks.get(end.task).is_some_and(|task| {
         let is_running = matches!(task.state, TaskState::Running { .. });

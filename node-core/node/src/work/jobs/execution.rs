@@ -31,7 +31,7 @@ use tokio::{
 use super::{Jobs, lease::RunLease};
 use crate::{base::requests::RequestQueue, content::ContentFetchError};
 
-/// Maximum time that a job waits for a processor here. Afterwards another node may be free.
+/// Maximum time that a job waits for a CPU here. Afterwards another node may be free.
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Exit code of a shell for a program that it does not find.
 const NOT_FOUND: i32 = 127;
@@ -44,7 +44,7 @@ pub(crate) struct JobExecution {
     requests: RequestQueue,
     /// Parent of the jobs' folders; holds nothing else.
     folder: PathBuf,
-    /// Permits of each class of jobs, one per processor; see [`Queue::job_class`].
+    /// Permits of each class of jobs, one per CPU; see [`Queue::job_class`].
     processors: [Arc<Semaphore>; Queue::JOB_CLASSES],
 }
 
@@ -167,7 +167,7 @@ impl JobExecution {
         drop(spawn_blocking(move || fs::remove_dir(folder)));
     }
 
-    /// Waits for a processor, and writes the files of the job.
+    /// Waits for a CPU, and writes the files of the job.
     async fn prepare(
         &self,
         id: u64,
@@ -317,8 +317,8 @@ impl JobExecution {
     }
 }
 
-/// Returns the variables of a job: those of its specification, its identity, and its working folder `data`
-/// as its data folder. Without that variable, `rm -r "$COVEY_DATA"/*` would begin at the root.
+/// Returns the variables of a job: those of its specification, its identity, and its working folder
+/// `data` as `COVEY_DATA`. Without that variable, `rm -r "$COVEY_DATA"/*` would begin at the root.
 fn variables(
     stated: &BTreeMap<String, String>,
     job: u64,

@@ -86,7 +86,8 @@ struct OutputPosition {
 
 /// Time until another request to a node that has not begun a job yet.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// Last chunks of a file with at least [`JobSpool::END_LEN`] bytes: all but the last have 16 KiB or more.
+/// Number of last chunks that hold at least [`JobSpool::END_LEN`] bytes. Every chunk except the
+/// last has 16 KiB or more.
 const END_CHUNKS: usize = 5;
 /// Buffer of a reader on the same node, in bytes.
 const BUFFER_SIZE: usize = 64 << 10;

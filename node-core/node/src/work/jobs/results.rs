@@ -16,14 +16,15 @@ struct ResultFiles {
     nodes: [NodeId; 2],
 }
 
-/// Trees in one request to a node: their ids have 32 KiB, half the maximum of a message.
+/// Number of trees in one request to a node. Their ids take 32 KiB, half the maximum size of a
+/// message.
 const BATCH: usize = 1_000;
-/// Concurrent requests: an unreachable node delays the others little.
+/// Number of concurrent requests, so that an unreachable node hardly delays the others.
 const MAX_CONCURRENT: usize = 16;
 
 impl Jobs {
-    /// Returns those of `jobs` whose results have files that neither this node nor the nodes of the job
-    /// have any more.
+    /// Returns the jobs whose result files are gone both from this node and from the nodes that ran
+    /// them.
     pub(crate) async fn without_files(&self, jobs: Vec<u64>) -> BTreeSet<u64> {
         let Some(group) = self.consensus.group() else { return BTreeSet::new() };
         let mut files = group.read_tasks(|state| result_files(state, jobs));

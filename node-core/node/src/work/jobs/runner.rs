@@ -22,8 +22,8 @@ use crate::{base::stewardship::Stewardship, work::balancer::propose_results};
 
 /// Capacity of the queue of ends: a burst of short jobs.
 const EXIT_CAPACITY: usize = 1_024;
-/// Minimum interval between two proposals of ends: many short jobs share an entry of the Raft log. This
-/// node runs others meanwhile, since the steward assigns enough short jobs for 250 ms.
+/// Minimum interval between two proposals of results, so that many short jobs share a log entry.
+/// The node does not idle meanwhile, because the steward assigns enough short jobs for 250 ms.
 const REPORT_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Jobs that are assigned to this node.
@@ -53,7 +53,7 @@ struct AssignedJob {
 enum JobPhase {
     /// Runs until the sender is dropped.
     Running { _stop: oneshot::Sender<()> },
-    /// Was told to end.
+    /// The job was ordered to end.
     Stopping,
     /// Ended, and was reported for the latest attempt.
     Ended(AttemptEnd),

@@ -17,7 +17,8 @@ use crate::{
 
 /// Delay that logind grants unless `InhibitDelayMaxSec` is set.
 const DEFAULT_DELAY: Duration = Duration::from_secs(5);
-/// Longest hand-over, however long logind would wait: a closed laptop is about to go into a bag.
+/// Timeout of a hand-over, even if logind would wait longer. A closed laptop may be about to go
+/// into a bag.
 const MAX_DELAY: Duration = Duration::from_secs(30);
 /// Part of the delay that remains after the hand-over, for the last messages.
 const RESERVE: Duration = Duration::from_millis(500);

@@ -106,7 +106,7 @@ impl Calendar {
         })
     }
 
-    /// Returns the right latest decided time, if that of `schedule` stems from a wrong clock.
+    /// Returns the corrected latest decided time, if the one in `schedule` came from a wrong clock.
     pub(super) fn realigned(&self, schedule: &Schedule, now: Wall) -> Option<Wall> {
         let last = schedule.last;
         if !now.is_set() {

@@ -56,8 +56,8 @@ async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
     }
 }
 
-/// Corrects the schedules that a wrong clock has moved. The later of this clock and that of the
-/// other nodes decides: while either agrees with a schedule, its times may have passed.
+/// Corrects the schedules that a wrong clock has moved. The later of this clock and the peers'
+/// clock counts, because a planned time may have passed as long as either says so.
 async fn realign(stewardship: &Stewardship, monitor: &Monitor) {
     let now = clock::wall().max(monitor.time_of_others().unwrap_or_default());
     let correction = |(name, schedule): (&Name, &Schedule)| {
@@ -125,6 +125,6 @@ async fn propose(stewardship: &Stewardship, name: Name, command: ScheduleCommand
 
 /// Returns the wall clock, corrected if most other nodes have another time.
 fn majority_clock(monitor: &Monitor, rpc: &NodeRpc) -> Wall {
-    // With two clocks, the wrong one cannot be told.
+    // With only two clocks, the wrong one cannot be identified.
     monitor.time_of_others().filter(|_| rpc.peers().len() > 1).unwrap_or_else(clock::wall)
 }

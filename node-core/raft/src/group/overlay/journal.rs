@@ -11,7 +11,8 @@ use covey_state::cluster_state::{Overlay, ProposalEntry};
 use covey_types::wire;
 use serde::{Serialize, de::DeserializeOwned};
 
-/// Bytes of entries that never lead to a compaction: a day of a schedule by the minute.
+/// Journal size in bytes below which no compaction happens. It holds a day of a schedule that runs
+/// every minute.
 const SHORT: u64 = 1 << 20;
 
 /// Journal of an overlay; by default a closed one.

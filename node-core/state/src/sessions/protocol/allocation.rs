@@ -18,13 +18,13 @@ pub(in crate::sessions) struct Allocation {
     resources: Vec<(String, u64)>,
     agents: Vec<Name>,
     weights: Vec<u64>,
-    /// Demand of each participant for each resource; `None` without an answer.
+    /// Demand of each participant for each resource; `None` without a response.
     demands: Vec<Option<Vec<u64>>>,
     /// Share of each participant of each resource, set at the end.
     shares: Vec<Vec<u64>>,
 }
 
-/// Answer of a participant.
+/// Response of a participant.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct AllocationAnswer {

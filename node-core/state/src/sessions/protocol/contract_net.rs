@@ -34,7 +34,7 @@ enum ContractAnswer {
     Declined(String),
 }
 
-/// Answer to the announcement.
+/// Response to the announcement.
 #[derive(Deserialize)]
 #[serde(untagged, deny_unknown_fields)]
 enum BidAnswer {
@@ -48,7 +48,7 @@ enum BidAnswer {
     },
 }
 
-/// Answer to the award.
+/// Response to the award.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct AcceptAnswer {
@@ -228,7 +228,7 @@ impl ContractNet {
         bids.into_iter().map(|(_, place)| place).collect()
     }
 
-    /// Counts a missing answer to the award as a refusal.
+    /// Counts a missing response to the award as a refusal.
     fn expire_offer(&mut self) {
         if let Some(&place) = self.ranking.get(self.offered)
             && self.refusals.iter().all(|(refused, _)| *refused != place)

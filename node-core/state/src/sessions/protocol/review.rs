@@ -42,7 +42,7 @@ struct ReviewVerdict {
     critique: String,
 }
 
-/// Answer of the proposer.
+/// Response of the proposer.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct ProposerAnswer {
@@ -50,7 +50,7 @@ struct ProposerAnswer {
     tokens: Option<u64>,
 }
 
-/// Answer of a reviewer.
+/// Response of a reviewer.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct ReviewerAnswer {

@@ -11,8 +11,8 @@ use crate::sessions::{
     InvalidOption, ProtocolOption, ProtocolOptionKind, SessionError, SessionOptions,
 };
 
-/// Maximum length of an answer in bytes: about 1,200 words. With at most [`MAX_AUTHORS`] participants
-/// and five rounds, all running sessions take less than variables may.
+/// Maximum length of a response in bytes: about 1,200 words. With at most [`MAX_AUTHORS`]
+/// participants and five rounds, all running sessions take less than variables may.
 pub(super) const MAX_ANSWER: usize = 8 * 1_024;
 /// Maximum number of participants.
 pub(super) const MAX_AUTHORS: usize = 8;
@@ -43,7 +43,7 @@ pub struct TextResult {
 pub(super) struct TokenMeter {
     budget: Option<u64>,
     used: Option<u64>,
-    /// Tokens for each answer of the current round.
+    /// Tokens for each response of the current round.
     share: Option<u64>,
     /// Budget in thousandths of a credit.
     credits: Option<u64>,
@@ -138,8 +138,8 @@ impl TokenMeter {
         !self.is_used_up()
     }
 
-    /// Returns the tokens for each answer; `None` without a budget. Constant during a round, since
-    /// a new steward repeats the same question.
+    /// Returns the tokens for each response; `None` without a budget. Constant during a round,
+    /// since a new steward repeats the same question.
     pub(super) fn share(&self) -> Option<u64> {
         self.share
     }

@@ -14,8 +14,8 @@ use crate::sessions::{
 
 /// Run of a vote.
 ///
-/// The required number of ballots refers to all participants, including those without an answer. An
-/// abstention is an answer for no option.
+/// The required number of ballots refers to all participants, including those without a response.
+/// An abstention is a response for no option.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Vote {
     options: Vec<String>,
@@ -42,7 +42,7 @@ struct VoteBallot {
     reason: String,
 }
 
-/// Answer of a participant.
+/// Response of a participant.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct VoteAnswer {

@@ -1,4 +1,4 @@
-//! Weighted vote: each answer counts by the weight and the confidence of the participant.
+//! Weighted vote: each response counts by the weight and the confidence of the participant.
 
 use covey_types::ids::Name;
 use serde::{Deserialize, Serialize};
@@ -15,9 +15,9 @@ use crate::sessions::{
 
 /// Run of a weighted vote.
 ///
-/// An answer adds weight × confidence × vote to the support, which is measured against the total
-/// weight: a missing answer adds nothing. Weights are derived from the records of earlier sessions
-/// at the start, and then fixed.
+/// A response adds weight × confidence × vote to the support, which is measured against the total
+/// weight: a missing response adds nothing. Weights are derived from the records of earlier
+/// sessions at the start, and then fixed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Weighted {
     threshold: u64,
@@ -44,7 +44,7 @@ struct WeightedBallot {
     reason: String,
 }
 
-/// Answer of a participant.
+/// Response of a participant.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct WeightedAnswer {
@@ -197,7 +197,7 @@ impl Weighted {
         BANDS.iter().find(reached).map_or("reject", |(_, answer)| answer)
     }
 
-    /// Returns `true` if no pending answer can change the verdict: support only grows.
+    /// Returns `true` if no pending response can change the verdict: support only grows.
     fn is_decided(&self, awaited: &[usize]) -> bool {
         let weight = |place: &usize| self.voters.get(*place).map_or(0, |voter| voter.weight);
         let low = self.support();

@@ -70,7 +70,7 @@ enum BiddingState {
     Wants(AuctionOffer),
     /// Accepts the lot up to this price.
     Limit(Credits),
-    /// Passed, or cannot bid any more.
+    /// Passed, or cannot bid anymore.
     Done,
     /// Did not respond in time.
     Silent,
