@@ -192,7 +192,7 @@ memory_mib: number,
 handle_ms: number, 
 /**
  * Maximum time from the start of a program to its response to `initialize`, in milliseconds.
- * Time counts in full only while every starting program on the node has a processor to itself.
+ * Time counts in full only while every starting program on the node has a CPU to itself.
  */
 start_ms: number, 
 /**
@@ -369,17 +369,14 @@ owner: string,
 /**
  * Restarts since the last start by a user.
  */
-restarts: number, 
-/**
- * Hosting fee per minute, in credits; `None` for an unpaid or unplaced agent.
- */
-hosting_fee: Credits | null, last_exit: AgentExit | null, replica_of: string | null, 
+restarts: number, last_exit: AgentExit | null, replica_of: string | null, 
 /**
  * Reasons why the agent does not run although it should, as sentences.
  */
 waiting: Array<string>, 
 /**
- * Newest copy of the data folder; `None` without such a folder, and before the first copy.
+ * Newest snapshot of the data folder; `None` without such a folder, and before the first
+ * snapshot.
  */
 data?: DataView, 
 /**
@@ -420,7 +417,11 @@ cleared: number | null,
 /**
  * Number of times raised until then, if the events stand for several alerts.
  */
-times: number, };
+times: number, 
+/**
+ * Description of the condition that raised the alert.
+ */
+sentence: Sentence, };
 
 /**
  * Mute of notifications.
@@ -432,6 +433,31 @@ export type AlertMuted = { by: string,
 until: number | null, };
 
 /**
+ * Latest alert of a rule and a subject, with its description for people.
+ */
+export type AlertRow = { 
+/**
+ * Description of the condition that raised the alert.
+ */
+sentence: Sentence, rule: AlertRule, subject: Subject, severity: AlertSeverity, state: AlertState, 
+/**
+ * Value when raised, in whole units of the rule: percent, exits, or milliseconds.
+ */
+value: number | null, raised: number, 
+/**
+ * Time of the clearance.
+ */
+cleared: number | null, 
+/**
+ * Acknowledgement, if present.
+ */
+acknowledged: AlertAcknowledged | null, muted: AlertMuted | null, 
+/**
+ * Number of times raised, each within a day after the previous clearance.
+ */
+times: number, };
+
+/**
  * Alert rule; its thresholds are settings.
  */
 export type AlertRule = "node_lost" | "no_quorum" | "cpu" | "memory" | "disk" | "errors" | "restarts" | "mailbox" | "clock_skew" | { "own": string } | { "problem": ProblemKind };
@@ -439,7 +465,15 @@ export type AlertRule = "node_lost" | "no_quorum" | "cpu" | "memory" | "disk" | 
 /**
  * Alert rule.
  */
-export type AlertRuleRow = { rule: AlertRule, subject_kind: MetricSubject, severity: AlertSeverity, 
+export type AlertRuleRow = { rule: AlertRule, 
+/**
+ * Name of the rule for people.
+ */
+title: string, 
+/**
+ * Sentence that states when the rule raises and resolves an alert.
+ */
+condition: string, subject_kind: MetricSubject, severity: AlertSeverity, 
 /**
  * Threshold to raise an alert: percent, exits within five minutes, milliseconds, or in the unit of
  * a user's metric. `None` for lost nodes and lost quorum, or if the rule is off.
@@ -490,27 +524,6 @@ export type AlertTargetOutcome = { target: string,
 error: string | null, };
 
 /**
- * Latest alert of a rule and a subject.
- */
-export type AlertView = { rule: AlertRule, subject: Subject, severity: AlertSeverity, state: AlertState, 
-/**
- * Value when raised, in whole units of the rule: percent, exits, or milliseconds.
- */
-value: number | null, raised: number, 
-/**
- * Time of the clearance.
- */
-cleared: number | null, 
-/**
- * Acknowledgement, if present.
- */
-acknowledged: AlertAcknowledged | null, muted: AlertMuted | null, 
-/**
- * Number of times raised, each within a day after the previous clearance.
- */
-times: number, };
-
-/**
  * Rule of a schedule for the computer without a majority, in a cluster of two whose other computer is lost.
  */
 export type AloneRule = "run" | "wait";
@@ -525,11 +538,11 @@ export type AnswerForm = "approval" | { "choice": { options: Array<string>, } } 
 schema: string, } };
 
 /**
- * Submits an answer of an agent of this node to a session.
+ * Submits a response of an agent of this node to a session.
  */
 export type AnswerInSession = { session: number, 
 /**
- * Round of the answer; default: the current round.
+ * Round of the response; default: the current round.
  */
 round?: number, 
 /**
@@ -537,7 +550,7 @@ round?: number,
  */
 agent?: string, 
 /**
- * Answer in the format of the protocol.
+ * Response in the format of the protocol.
  */
 answer: unknown, };
 
@@ -1154,6 +1167,15 @@ agent?: string,
 key?: string, };
 
 /**
+ * Amount and nonce from which the commitment of a sealed bid was computed.
+ */
+export type BidOpening = { amount: Credits, 
+/**
+ * Nonce of the commitment, 64 hexadecimal digits.
+ */
+nonce: string, };
+
+/**
  * Bid, for display.
  */
 export type BidRow = { 
@@ -1236,7 +1258,7 @@ capabilities?: Array<string>, method: string,
  */
 params: unknown, 
 /**
- * Time limit for all replies, in milliseconds: default `calls.timeout`, at most 600,000.
+ * Timeout for all replies, in milliseconds: default `calls.timeout`, at most 600,000.
  */
 timeout_ms?: number, 
 /**
@@ -1262,7 +1284,7 @@ export type CallAgent = { name: string, method: string,
  */
 params: unknown, 
 /**
- * Time limit in milliseconds: default `calls.timeout`, at most 600,000.
+ * Timeout in milliseconds: default `calls.timeout`, at most 600,000.
  */
 timeout_ms?: number, 
 /**
@@ -1275,7 +1297,7 @@ session?: string,
  */
 key?: string, 
 /**
- * Trace context of W3C; default: that of the call that the calling agent handles.
+ * W3C trace context; default: the context of the call that the calling agent handles.
  */
 traceparent?: string, };
 
@@ -1356,14 +1378,14 @@ export type CancelWorkflow = { name: string, };
 export type CandidateView = { node: string, name: string, 
 /**
  * Score by the agent's strategy, the highest wins; `None` for an excluded node. Rendezvous
- * score, idle percent of a processor, or share of the node that the agent would have.
+ * score, idle percent of a CPU, or share of the node that the agent would have.
  */
 score: number | null, 
 /**
- * Ask for a minute, in credits, which is the score of an auctioned agent: the lowest wins,
- * raised by placements since the ask.
+ * Ask of the node, if the agent is placed by auction: the lowest wins, raised by placements
+ * since the ask.
  */
-hosting_fee: Credits | null, 
+ask: NodeAsk | null, 
 /**
  * Number of other replicas of the agent in the same location; the fewest take precedence over
  * the highest score.
@@ -1444,7 +1466,7 @@ export type ChatMessage = {
 role: string, content: string, };
 
 /**
- * Sends a chat to a model, and waits for the whole answer.
+ * Sends a chat to a model, and waits for the whole response.
  */
 export type ChatWithModel = { model: string, 
 /**
@@ -1519,7 +1541,7 @@ description: string,
 keywords: Array<string>, };
 
 /**
- * Places a sealed bid. The client computes the commitment, so that the amount remains secret.
+ * Places a sealed bid. Other nodes learn only the commitment until the bid is revealed.
  */
 export type CommitBid = { auction: number, 
 /**
@@ -1527,9 +1549,9 @@ export type CommitBid = { auction: number,
  */
 commitment: string, 
 /**
- * Opening of the bid, encrypted with `market.key`: this node reveals the bid automatically.
+ * Opening of the bid: this node keeps it secret, and reveals the bid automatically.
  */
-opening?: SealedOpening, 
+opening?: BidOpening, 
 /**
  * Idempotency key: a repeated request returns the first response.
  */
@@ -1671,7 +1693,7 @@ group: GroupView | null,
  */
 index: number, 
 /**
- * Held locks, elections, semaphores and leases of nodes, at most [`Primitives::LISTED`].
+ * Held locks, elections, semaphores and leases of nodes, at most [`Primitives::MAX_LISTED`].
  */
 locks: Array<LockView>, 
 /**
@@ -1708,7 +1730,7 @@ on: boolean, };
 /**
  * Purpose of a payment.
  */
-export type CostPurpose = { "kind": "hosting", agent: string, } | { "kind": "task" } | { "kind": "auction" } | { "kind": "transfer" };
+export type CostPurpose = { "kind": "task" } | { "kind": "auction" } | { "kind": "transfer" };
 
 /**
  * Credits that an account paid and received for one purpose.
@@ -1738,7 +1760,8 @@ value: string, };
  */
 export type CounterRead = { found: CounterView, 
 /**
- * Log index of the read; `null` for scope `global`, where the value is this node's copy.
+ * Log index of the read; `null` for scope `global`, where the value comes from this node's
+ * replica.
  */
 index: number | null, };
 
@@ -1797,17 +1820,13 @@ key?: string, };
  */
 export type CreditHoldView = { hold: number, from: Account, 
 /**
- * Beneficiary; `None` for holds of auctions, tasks and hosting.
+ * Beneficiary; `None` for holds of auctions and tasks.
  */
 to: Account | null, amount: Credits, 
 /**
- * Remaining time in milliseconds; `None` for holds of auctions, tasks and hosting.
+ * Remaining time in milliseconds; `None` for holds of auctions and tasks.
  */
-remaining_ms: number | null, auction: number | null, task: number | null, 
-/**
- * Agent whose hosting is paid.
- */
-hosted_agent: string | null, };
+remaining_ms: number | null, auction: number | null, task: number | null, };
 
 /**
  * Amount in whole credits, from zero to [`Credits::MAX`].
@@ -1874,7 +1893,7 @@ wait: DataWaitView | null,
 risk: string | null, };
 
 /**
- * Newest copy of an agent's data folder.
+ * Newest snapshot of an agent's data folder.
  */
 export type DataView = { 
 /**
@@ -1882,7 +1901,7 @@ export type DataView = {
  */
 content: string, 
 /**
- * Nodes with the copy, in addition to the folder on the agent's node.
+ * Nodes with the snapshot, in addition to the folder on the agent's node.
  */
 nodes: Array<string>, taken: number, 
 /**
@@ -1890,7 +1909,7 @@ nodes: Array<string>, taken: number,
  */
 size: number, 
 /**
- * Time for which the program stood still, in microseconds; `None` if it had ended.
+ * Time for which the program was paused, in microseconds; `None` if it had ended.
  */
 pause_us: number | null, };
 
@@ -2067,7 +2086,7 @@ folder: string, };
  */
 export type DrainNode = { node: string, 
 /**
- * Time limit of the hand-over in milliseconds; default `drains.deadline`. The remaining agents
+ * Timeout of the hand-over in milliseconds; default `drains.deadline`. The remaining agents
  * are then stopped, and started elsewhere.
  */
 deadline_ms?: number, 
@@ -2100,7 +2119,7 @@ failed: Array<MigrationFailure>, };
 /**
  * Error of a command, equal on every node; nothing changed.
  */
-export type EconomicsError = { "ledger": LedgerError } | { "auction": AuctionError } | { "hosting": HostingError };
+export type EconomicsError = { "ledger": LedgerError } | { "auction": AuctionError };
 
 /**
  * Result of the verification.
@@ -2132,7 +2151,7 @@ to: number, };
 /**
  * Content of an event.
  */
-export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacedFor, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, keeper: string, } | { "kind": "state_lost", name: string, keeper: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, how: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "agent_unpaid", name: string, reason: Excerpt, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, };
+export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacedFor, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, keeper: string, } | { "kind": "state_lost", name: string, keeper: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, how: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, };
 
 /**
  * Replication lag of a member.
@@ -2176,7 +2195,7 @@ export type EventPage = {
 /**
  * Events in the requested order.
  */
-events: Array<EventRecord>, 
+events: Array<EventView>, 
 /**
  * Cursor of the last event, for `before` or `after` of the next page; `None` on the last page.
  */
@@ -2285,11 +2304,40 @@ export type EventTrace = {
 /**
  * Events, at most 1,000: parents before children, otherwise ordered by timestamp.
  */
-events: Array<EventRecord>, 
+events: Array<EventView>, 
 /**
  * `true` if more events exist.
  */
 more: boolean, };
+
+/**
+ * Stored event, with its description for people.
+ */
+export type EventView = { 
+/**
+ * Description of one occurrence, without the body of an application event.
+ */
+sentence: Sentence, 
+/**
+ * Remark for an event that stands for several occurrences, such as `12 times in 5 min`.
+ */
+repeats?: string, 
+/**
+ * Node that recorded the event.
+ */
+origin: string, 
+/**
+ * Number among the events of that node, from 1, without gaps.
+ */
+seq: number, 
+/**
+ * Time of the event, in an order that follows causality across nodes.
+ */
+stamp: { wall: number; counter: number; node: string }, 
+/**
+ * Node of the user who caused the event, if a user did.
+ */
+actor: string | null, fact: EventKind & Partial<Repeats>, };
 
 /**
  * Acknowledgement of appended events.
@@ -2311,7 +2359,7 @@ export type EventsFollowed = {
 /**
  * Events, each exactly once, in order for each node.
  */
-events: Array<EventRecord>, 
+events: Array<EventView>, 
 /**
  * Ranges of events that were deleted by retention.
  */
@@ -2464,7 +2512,7 @@ to: string | null,
 waiting: Array<string>, };
 
 /**
- * Reaction to a participant that is lost, silent, or gives an invalid answer.
+ * Reaction to a participant that is lost, silent, or gives an invalid response.
  */
 export type FailurePolicy = "continue" | "replace" | "abort";
 
@@ -2648,7 +2696,7 @@ id: number, };
  */
 export type GetAuction = { auction: number, 
 /**
- * Allows a stale answer from the local copy, without a quorum; default `false`.
+ * Allows a stale read from the local replica, without a quorum; default `false`.
  */
 stale?: boolean, };
 
@@ -2671,7 +2719,7 @@ export type GetCosts = {
  */
 span_s?: number, 
 /**
- * Allows a stale answer from the local copy, without a quorum; default `false`.
+ * Allows a stale read from the local replica, without a quorum; default `false`.
  */
 stale?: boolean, };
 
@@ -2736,11 +2784,6 @@ export type GetJobOutput = { job: number, };
 export type GetJoinPlan = Record<symbol, never>;
 
 /**
- * Reads the public key that encrypts openings for this node's user.
- */
-export type GetMarketKey = Record<symbol, never>;
-
-/**
  * Reads time series of a node or an agent. Series of an agent combine all nodes that ran the
  * agent.
  */
@@ -2773,8 +2816,8 @@ export type GetMetricsNow = {
  */
 node?: string, 
 /**
- * Reads averages over so many seconds instead, with their change since the preceding time span
- * of equal length; at most 450.
+ * Reads averages over this many seconds instead, with their change since the preceding time
+ * span of equal length; at most 450.
  */
 average_s?: number, };
 
@@ -2825,7 +2868,7 @@ export type GetStatement = { account: Account,
  */
 limit?: number, 
 /**
- * Allows a stale answer from the local copy, without a quorum; default `false`.
+ * Allows a stale read from the local replica, without a quorum; default `false`.
  */
 stale?: boolean, };
 
@@ -2986,8 +3029,8 @@ export type Handoff = {
  */
 state: boolean, 
 /**
- * Interval of copies of a changed state to a second node, in milliseconds; after a crash the
- * agent resumes from the latest copy.
+ * Interval of snapshots of a changed state, which a second node stores, in milliseconds. After
+ * a crash the agent resumes from the latest snapshot.
  */
 checkpoint_ms: number, };
 
@@ -3012,7 +3055,7 @@ every_ms: number,
  */
 failures: number, 
 /**
- * Time limit for the answer to the request, in milliseconds; `None`: the interval.
+ * Timeout for the response to the request, in milliseconds; `None`: the interval.
  */
 timeout_ms?: number | null, };
 
@@ -3087,23 +3130,6 @@ duration_ms: number,
 key?: string, };
 
 /**
- * Error of a hosting-fee command, equal on every node; nothing changed.
- */
-export type HostingError = { "ledger": LedgerError } | { "no_order": { agent: string, } } | { "too_expensive": { agent: string, 
-/**
- * Maximum price of the order.
- */
-max: Credits, 
-/**
- * Price per minute.
- */
-price: Credits, } } | { "already_placed": { agent: string, node: string, } } | { "already_settled": { agent: string, hold: number, } } | { "full": { 
-/**
- * Maximum number.
- */
-capacity: number, } };
-
-/**
  * Agents of one node that a rebalance cannot move, for one reason.
  */
 export type ImmovableAgents = { node: string, agents: number, reason: string, };
@@ -3135,7 +3161,7 @@ taken: number,
 missing_secrets: Array<string>, };
 
 /**
- * Reason why an option or an answer is invalid.
+ * Reason why an option or a response is invalid.
  */
 export type InvalidOption = "unknown" | { "invalid_choice": { choices: Array<string>, } } | "not_integer" | { "out_of_range": { 
 /**
@@ -3546,7 +3572,7 @@ issued: Credits,
 /**
  * Maximum total.
  */
-max: Credits, } } | { "not_payable": { account: Account, } } | { "same_account": { account: Account, } } | { "stale_instance": { agent: string, } } | { "wrong_node": { agent: string, node: string, } } | { "unknown_hold": { hold: number, } } | { "not_beneficiary": { hold: number, account: Account, } } | { "auction_hold": { hold: number, auction: number, } } | { "task_hold": { hold: number, task: number, } } | { "hosting_hold": { hold: number, agent: string, } } | { "exceeds_hold": { hold: number, 
+max: Credits, } } | { "not_payable": { account: Account, } } | { "same_account": { account: Account, } } | { "stale_instance": { agent: string, } } | { "wrong_node": { agent: string, node: string, } } | { "unknown_hold": { hold: number, } } | { "not_beneficiary": { hold: number, account: Account, } } | { "auction_hold": { hold: number, auction: number, } } | { "task_hold": { hold: number, task: number, } } | { "exceeds_hold": { hold: number, 
 /**
  * Credits on hold.
  */
@@ -3587,15 +3613,7 @@ held: Credits,
 /**
  * Price of the task; zero without an open task.
  */
-pays: Credits, } } | { "hosting": { agent: string, 
-/**
- * Credits on hold.
- */
-held: Credits, 
-/**
- * Price of the minute; zero without a placement.
- */
-costs: Credits, } } | { "gap": { 
+pays: Credits, } } | { "gap": { 
 /**
  * Last number before the gap.
  */
@@ -3644,7 +3662,7 @@ late_percent: number, };
  */
 export type ListAccounts = { 
 /**
- * Allows a stale answer from the local copy, without a quorum; default `false`.
+ * Allows a stale read from the local replica, without a quorum; default `false`.
  */
 stale?: boolean, };
 
@@ -3682,7 +3700,7 @@ export type ListAuctions = {
  */
 limit?: number, 
 /**
- * Allows a stale answer from the local copy, without a quorum; default `false`.
+ * Allows a stale read from the local replica, without a quorum; default `false`.
  */
 stale?: boolean, };
 
@@ -3988,15 +4006,6 @@ name: string,
 linearizable: boolean, };
 
 /**
- * Public key for openings of sealed bids.
- */
-export type MarketKey = { 
-/**
- * Uncompressed point of P-256, 130 hexadecimal digits.
- */
-key: string, };
-
-/**
  * Member with its agents.
  */
 export type MemberDetails = { 
@@ -4062,11 +4071,11 @@ calls: number,
  */
 failed: number, 
 /**
- * Median response time in microseconds; `None` without answers.
+ * Median response time in microseconds; `None` without responses.
  */
 p50_us: number | null, 
 /**
- * 95th percentile of the response time in microseconds; `None` without answers.
+ * 95th percentile of the response time in microseconds; `None` without responses.
  */
 p95_us: number | null, };
 
@@ -4212,7 +4221,7 @@ node: string | null,
  */
 in_flight: number, 
 /**
- * Average speed of the answers; `None` without a measurement.
+ * Average speed of the responses; `None` without a measurement.
  */
 tokens_per_s: number | null, 
 /**
@@ -4452,7 +4461,7 @@ agents: number,
 nodes: Array<NodeNames>, };
 
 /**
- * Nearby node that is no member.
+ * Nearby node that is not a member.
  */
 export type NearbyView = { node: string, name: string, cluster: string, cluster_name: string, members: number, 
 /**
@@ -4531,13 +4540,13 @@ priority?: TaskPriority,
  */
 ttl_ms?: number, 
 /**
- * Time limit for an attempt, from its start by the agent, in milliseconds: default 120,000, at
+ * Timeout for an attempt, from its start by the agent, in milliseconds: default 120,000, at
  * most 2,592,000,000.
  */
 timeout_ms?: number, 
 /**
- * Number of attempts that may fail by the loss of the agent or a missing answer: default 5, at
- * most 100.
+ * Number of attempts that may fail by the loss of the agent or a missing response: default 5,
+ * at most 100.
  */
 attempts?: number, 
 /**
@@ -4552,8 +4561,8 @@ key?: string,
  */
 pay?: Credits, 
 /**
- * JSON Schema for the answer, without references, at most 32 KiB. An invalid answer fails the
- * attempt.
+ * JSON Schema for the response, without references, at most 32 KiB. An invalid response fails
+ * the attempt.
  */
 check?: unknown, };
 
@@ -4607,11 +4616,11 @@ since: number, version: string,
  */
 os: string, 
 /**
- * Processor architecture.
+ * CPU architecture.
  */
 arch: string, 
 /**
- * Logical processors.
+ * Logical CPUs.
  */
 cpus: number, 
 /**
@@ -4619,7 +4628,7 @@ cpus: number,
  */
 memory_mib: number, 
 /**
- * Busy processors, in percent of one processor.
+ * CPU usage, in percent of one CPU.
  */
 cpu_percent: number, 
 /**
@@ -4701,11 +4710,11 @@ node: string | null,
  */
 epoch: string | null, 
 /**
- * Node that submitted the answer.
+ * Node that submitted the response.
  */
 submitted_by: string | null, 
 /**
- * Answer, phase, or reason of a failure.
+ * Response, phase, or reason of a failure.
  */
 text: string, 
 /**
@@ -4723,7 +4732,7 @@ export type Notified = { node: string,
 duration_us: number, };
 
 /**
- * Sends an agent a notification, which has no reply: the time limit is for the delivery to the
+ * Sends an agent a notification, which has no reply: the timeout is for the delivery to the
  * agent's mailbox.
  */
 export type NotifyAgent = CallAgent;
@@ -4956,8 +4965,7 @@ capabilities: Array<string>,
  */
 free_memory_mib: number, 
 /**
- * Idle processor time required on the node at the start of the agent, in percent of one
- * processor.
+ * Idle CPU time required on the node at the start of the agent, in percent of one CPU.
  */
 free_cpu_percent: number, 
 /**
@@ -4977,12 +4985,7 @@ spread_by: string | null,
  * `true` if a joining node takes over its share of the agents; only agents with state hand-off
  * are moved.
  */
-redistribute: boolean, 
-/**
- * With [`PlacementStrategy::Auction`]: maximum price per minute and replica, in credits; zero for an
- * unpaid agent.
- */
-pay_per_minute: Credits, };
+redistribute: boolean, };
 
 /**
  * Strategy that selects a node among those permitted. All but the first two depend on existing
@@ -5054,7 +5057,7 @@ export type Port = {
 name: string, speaks: PortProtocol, 
 /**
  * Port number, which the program gets as `PORT` and `PORT_NAME`; `None`: a free port. A TCP
- * port gets its number once, for good.
+ * port keeps its first number permanently.
  */
 number: number | null, health: HealthCheck, reach?: PortReach, };
 
@@ -5098,10 +5101,6 @@ proposal: number,
  * Proposing node.
  */
 by: string, reason: PostingReason, auction: number | null, task: number | null, 
-/**
- * Agent whose hosting was paid.
- */
-hosted_agent: string | null, 
 /**
  * Payer.
  */
@@ -5298,7 +5297,7 @@ min_participants: number,
  */
 max_participants: number, 
 /**
- * Default percentage of participants that must answer for a result.
+ * Default percentage of participants that must respond for a result.
  */
 quorum_percent: number, options: Array<ProtocolOption>, };
 
@@ -5311,7 +5310,7 @@ export type Publish = {
  */
 topic: string, body: unknown, 
 /**
- * Time limit for delivery to the subscribers' mailboxes, in milliseconds: default
+ * Timeout for delivery to the subscribers' mailboxes, in milliseconds: default
  * `calls.timeout`, at most 600,000.
  */
 timeout_ms?: number, 
@@ -5418,7 +5417,11 @@ export type QueueView = {
 /**
  * Required capabilities of the tasks, joined by `+`.
  */
-queue: string, strategy: StrategyKind, 
+queue: string, 
+/**
+ * `true` for a queue of jobs.
+ */
+is_job?: boolean, strategy: StrategyKind, 
 /**
  * `true` if the queue has its own strategy.
  */
@@ -5532,7 +5535,7 @@ export type ReadCounter = { counter: string,
  */
 scope?: ReplicationScope, 
 /**
- * Allows a stale answer from the local copy, without a quorum; default `false`.
+ * Allows a stale read from the local replica, without a quorum; default `false`.
  */
 stale?: boolean, };
 
@@ -5541,7 +5544,7 @@ stale?: boolean, };
  */
 export type ReadDecision = { question: string, 
 /**
- * Allows a stale answer from the local copy, without a quorum; default `false`.
+ * Allows a stale read from the local replica, without a quorum; default `false`.
  */
 stale?: boolean, };
 
@@ -5567,7 +5570,7 @@ export type ReadVariable = { variable: string,
  */
 scope?: ReplicationScope, 
 /**
- * Allows a stale answer from the local copy, without a quorum; default `false`.
+ * Allows a stale read from the local replica, without a quorum; default `false`.
  */
 stale?: boolean, };
 
@@ -6115,7 +6118,7 @@ name?: string,
  */
 attempts?: number, 
 /**
- * Job whose program submits these jobs: they do not wait for its processor.
+ * Job whose program submits these jobs: they do not wait for its CPU.
  */
 parent?: number, };
 
@@ -6266,23 +6269,6 @@ leaving: boolean,
 drain: DrainView | null, };
 
 /**
- * Encrypted opening of a sealed bid, in hexadecimal.
- */
-export type SealedOpening = { 
-/**
- * Ephemeral public key: an uncompressed P-256 point of 65 bytes.
- */
-key: string, 
-/**
- * Nonce of the cipher: 12 bytes, used once per key.
- */
-iv: string, 
-/**
- * Ciphertext with its tag; the plaintext is the opening as JSON.
- */
-sealed: string, };
-
-/**
  * Secret without its value.
  */
 export type SecretView = { name: string, 
@@ -6302,6 +6288,16 @@ readers: Array<string>,
  * Names of former members that could read the value, which should be changed therefore.
  */
 exposed_to: Array<string>, };
+
+/**
+ * Sentence for people, without a full stop.
+ */
+export type Sentence = Array<SentencePart>;
+
+/**
+ * Text, or a reference that a client renders.
+ */
+export type SentencePart = { "node": string } | { "agent": string } | { "schedule": string } | { "session": number } | { "auction": number } | { "time": number } | string;
 
 /**
  * Time series with one value for each step; `null` marks steps without a measurement.
@@ -6375,11 +6371,11 @@ node: string, } } | { "stale_instance": { agent: string, } } | { "malformed": { 
  */
 export type SessionFeedback = { 
 /**
- * Correctness of the answer, 0 to 100.
+ * Correctness of the response, 0 to 100.
  */
 accuracy: number, 
 /**
- * Efficiency of the answer, 0 to 100.
+ * Efficiency of the response, 0 to 100.
  */
 efficiency: number, };
 
@@ -6431,7 +6427,7 @@ remaining_ms: number,
  */
 summary: string, tags: Array<string>, 
 /**
- * Number of participants that must answer for a result.
+ * Number of participants that must respond for a result.
  */
 quorum: number, };
 
@@ -6959,15 +6955,15 @@ capabilities?: Array<string>,
  */
 spares?: string[], 
 /**
- * Time limit for an answer in milliseconds; default 10,000.
+ * Timeout for a response in milliseconds; default 10,000.
  */
 answer_timeout_ms?: number, 
 /**
- * Time limit for the session in milliseconds; default 60,000.
+ * Timeout for the session in milliseconds; default 60,000.
  */
 timeout_ms?: number, 
 /**
- * Percentage of participants that must answer for a result; default: that of the protocol.
+ * Percentage of participants that must respond for a result; default: that of the protocol.
  */
 quorum_percent?: number, 
 /**
@@ -7029,7 +7025,7 @@ steps: { [key in string]: WorkflowStep },
  */
 key?: string, 
 /**
- * Job whose program starts the workflow: the commands do not wait for its processor.
+ * Job whose program starts the workflow: the commands do not wait for its CPU.
  */
 parent?: number, };
 
@@ -7071,10 +7067,6 @@ proposal: number,
  */
 by: string, reason: PostingReason, auction: number | null, task: number | null, 
 /**
- * Agent whose hosting was paid.
- */
-hosted_agent: string | null, 
-/**
  * Counterparty.
  */
 counterparty: Account, 
@@ -7113,7 +7105,8 @@ messages_per_s: number,
  */
 writable: boolean, 
 /**
- * Means by which this node tells the loss of a member from the loss of its own network.
+ * Means by which this node distinguishes the loss of a member from the loss of its own
+ * network.
  */
 witness: Witness, 
 /**
@@ -7259,7 +7252,7 @@ tasks: Array<NewTaskRequest>,
  */
 session?: string, 
 /**
- * Trace context of W3C; default: that of the call that the submitting agent handles.
+ * W3C trace context; default: the context of the call that the submitting agent handles.
  */
 traceparent?: string, };
 
@@ -7380,7 +7373,11 @@ export type TaskView = { task: number,
 /**
  * Required capabilities, joined by `+`.
  */
-queue: string, method: string, priority: TaskPriority, state: TaskPhase, 
+queue: string, 
+/**
+ * `true` for a job, which a node runs.
+ */
+is_job?: boolean, method: string, priority: TaskPriority, state: TaskPhase, 
 /**
  * Current or last agent.
  */
@@ -7506,7 +7503,8 @@ export type Threshold = { label: string, amount: number, };
  */
 export type ToolView = { agent: string, name: string, title?: string, description?: string, 
 /**
- * JSON Schema of the arguments, as text: the order of its members is that of a form.
+ * JSON Schema of the arguments. It is kept as text, because forms follow the order of its
+ * members.
  */
 schema: string, };
 
@@ -7549,7 +7547,7 @@ node: string,
  */
 start_us: number, 
 /**
- * Time until the answer, in microseconds.
+ * Time until the response, in microseconds.
  */
 duration_us: number, 
 /**
@@ -7706,8 +7704,8 @@ export type VariableRead = {
  */
 found: VariableView | null, 
 /**
- * Log index of the read; `null` for the scopes `global` and `local`, where the value is this
- * node's copy.
+ * Log index of the read; `null` for the scopes `global` and `local`, where the value comes
+ * from this node's replica.
  */
 index: number | null, };
 
@@ -7815,7 +7813,7 @@ key?: string, };
  */
 export type WaitForName = { name: string, 
 /**
- * Time limit in milliseconds, at most one hour.
+ * Timeout in milliseconds, at most one hour.
  */
 timeout_ms: number, };
 
@@ -7906,7 +7904,7 @@ export type WithdrawSetting = {
 id: string, };
 
 /**
- * Means by which a node tells the loss of a member from the loss of its own network.
+ * Means by which a node distinguishes the loss of a member from the loss of its own network.
  */
 export type Witness = "link" | "router" | "none";
 
@@ -8185,7 +8183,7 @@ export type Commands = {
   "event.subscribe": { args: SubscribeEvents; reply: null };
   "event.unsubscribe": { args: UnsubscribeEvents; reply: null };
   "event.query": { args: EventQuery; reply: EventPage };
-  "event.get": { args: GetEvent; reply: EventRecord | null };
+  "event.get": { args: GetEvent; reply: EventView | null };
   "event.trace": { args: TraceEvents; reply: EventTrace };
   "event.follow": { args: FollowEvents; reply: EventsFollowed };
   "event.statistics": { args: GetEventStatistics; reply: EventStatistics };
@@ -8200,7 +8198,6 @@ export type Commands = {
   "auction.list": { args: ListAuctions; reply: Array<AuctionView> };
   "auction.get": { args: GetAuction; reply: AuctionView };
   "auction.kinds": { args: ListAuctionKinds; reply: Array<AuctionKindView> };
-  "market.key": { args: GetMarketKey; reply: MarketKey };
   "ledger.accounts": { args: ListAccounts; reply: Array<AccountView> };
   "ledger.statement": { args: GetStatement; reply: Statement };
   "ledger.issue": { args: IssueCredits; reply: PostingMade };
@@ -8218,7 +8215,7 @@ export type Commands = {
   "metrics.heat": { args: GetHeat; reply: HeatView };
   "metrics.now": { args: GetMetricsNow; reply: Array<MetricsNow> };
   "metrics.export": { args: ExportMetrics; reply: MetricsExport };
-  "alert.list": { args: ListAlerts; reply: Array<AlertView> };
+  "alert.list": { args: ListAlerts; reply: Array<AlertRow> };
   "alert.rules": { args: ListAlertRules; reply: Array<AlertRuleRow> };
   "alert.history": { args: ListPastAlerts; reply: Array<AlertEpisode> };
   "alert.test": { args: TestAlertTargets; reply: Array<AlertTargetOutcome> };
@@ -8252,8 +8249,8 @@ export type Topics = {
   agents: { params: Nothing; row: AgentView & { id: string } };
   pairing: { params: Nothing; row: PairingView & { id: string } };
   traffic: { params: Nothing; row: TrafficView & { id: string } };
-  alerts: { params: Nothing; row: AlertView & { id: string } };
-  events: { params: Nothing; row: EventRecord & { id: string } };
+  alerts: { params: Nothing; row: AlertRow & { id: string } };
+  events: { params: Nothing; row: EventView & { id: string } };
   logs: { params: { name: string }; row: LogLine & { id: string } };
   names: { params: { prefix?: string }; row: ChangeView & { id: string } };
   settings: { params: { after?: number | null }; row: SettingsVersionView & { id: string } };
@@ -8422,7 +8419,6 @@ export const COMMANDS = [
   {"description":"List open and recent auctions.","keywords":["market","ls","show"],"name":"auction.list","role":"observer","tier":"t0","title":"List auctions"},
   {"description":"Show an auction with its bids and outcome.","keywords":["market","show","bids","outcome"],"name":"auction.get","role":"observer","tier":"t0","title":"Show an auction"},
   {"description":"List the kinds of auctions with their rules and options.","keywords":["market","rules","options"],"name":"auction.kinds","role":"observer","tier":"t0","title":"List kinds of auctions"},
-  {"description":"Show the public key that encrypts the sealed bids of this node's user.","keywords":["seal","commit","envelope"],"name":"market.key","role":"observer","tier":"t0","title":"Show the key for sealed bids"},
   {"description":"List all accounts and balances.","keywords":["balance","money","credits"],"name":"ledger.accounts","role":"observer","tier":"t0","title":"List accounts"},
   {"description":"Show the opening balance and the postings of an account.","keywords":["account","credits","history"],"name":"ledger.statement","role":"observer","tier":"t0","title":"Show a statement"},
   {"description":"Issue new credits to an account.","keywords":["mint","fund","grant"],"name":"ledger.issue","role":"admin","tier":"t1","title":"Issue credits"},
@@ -8433,7 +8429,7 @@ export const COMMANDS = [
   {"description":"List held credits and their expiry.","keywords":["escrow"],"name":"ledger.holds","role":"observer","tier":"t0","title":"List holds"},
   {"description":"Recompute every balance, and list faults.","keywords":["check","verify","conservation"],"name":"ledger.audit","role":"observer","tier":"t0","title":"Audit the ledger"},
   {"description":"Export all postings with their causes.","keywords":["csv","json","entries"],"name":"ledger.export","role":"observer","tier":"t0","title":"Export the ledger"},
-  {"description":"Sum the payments of each account by purpose.","keywords":["budget","spending","price","hosting","money"],"name":"ledger.costs","role":"observer","tier":"t0","title":"Show costs"},
+  {"description":"Sum the payments of each account by purpose.","keywords":["budget","spending","price","money"],"name":"ledger.costs","role":"observer","tier":"t0","title":"Show costs"},
   {"description":"List the metrics of nodes and agents with their units.","keywords":["measure","monitor","names"],"name":"metrics.list","role":"observer","tier":"t0","title":"List metrics"},
   {"description":"Report a number that an agent of this node counts or measures.","keywords":["measure","gauge","queue","custom"],"name":"metrics.report","role":"worker","tier":"t0","title":"Report a metric"},
   {"description":"Read time series of a node or an agent: 15 minutes by the second, a day by the minute.","keywords":["chart","history","latency","cpu","memory"],"name":"metrics.get","role":"observer","tier":"t0","title":"Read metrics"},
