@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, Node, Volume, eventually, hold, processes_of};
+use covey_cluster::{Cluster, Lan, Node, Volume, eventually, hold, processes_of};
 use covey_sim::rng::SimRng;
 use serde_json::{Value, json};
 
@@ -137,9 +137,12 @@ fn strike(cluster: &mut Cluster, victim: usize, rng: &mut SimRng) -> (&'static s
             ("power failure", is_long)
         }
         3 => {
-            lan.separate(&[node.host()]);
+            let hosts = (1..=3).filter(|host| *host != node.host()).map(Lan::address);
+            let hosts = hosts.map(|address| address.to_string()).collect::<Vec<_>>().join(", ");
+            let rules = ["saddr", "daddr"].map(|end| format!("ip {end} {{ {hosts} }}"));
+            lan.shut(node.host(), &[&rules[0]], &[&rules[1]]);
             hold(time);
-            lan.separate(&[]);
+            lan.shut(node.host(), &[], &[]);
             ("split beside the router", is_long)
         }
         4 => {
