@@ -66,7 +66,9 @@ pub(crate) fn filled() -> Option<Node> {
     let mut tally = builtin("tally", "counter");
     tally["capabilities"] = json!(["count"]);
     tally["handoff"] = json!({ "state": true, "checkpoint_ms": 100 });
-    for spec in [tally, builtin("jury", "delegate")] {
+    for mut spec in [tally, builtin("jury", "delegate")] {
+        // The default class would wait a minute for the absent member after each start.
+        spec["class"] = json!("any_partition");
         drop(ben.get("agent.start", &json!({ "spec": spec, "pin": ben.id() })));
         let name = spec["name"].as_str()?;
         eventually("its agents run", PATIENCE, || {
