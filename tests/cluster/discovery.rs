@@ -119,7 +119,11 @@ fn joining_by_address_works_where_multicast_is_blocked() {
     host.does(&["accept", shown["digits"].as_str().unwrap()]);
 
     eventually("both are one cluster", PATIENCE, || whole(&nodes));
-    drop(host.get("agent.start", &json!({ "spec": builtin("echo", "echo"), "pin": joiner.id() })));
+    // A member is alive a moment before its summary, which a placement needs, has arrived.
+    let request = json!({ "spec": builtin("echo", "echo"), "pin": joiner.id() });
+    eventually("the joiner accepts an agent", PATIENCE, || {
+        host.ask("agent.start", &request).map_err(|error| error.to_string())
+    });
     eventually("agents are called across", PATIENCE, || {
         host.call("echo", "echo", PATIENCE).map_err(|error| error.text)
     });
