@@ -340,6 +340,7 @@ test("lost node greys the page, counts down, and the panel comes back by itself"
       .filter({ hasNotText: /In sync|problems/ })
       .waitFor();
     world.fact({ kind: "agent_start_requested", name: "came-later" });
+    node.restart();
     await page
       .getByRole("alert")
       .waitFor({ state: "detached", timeout: 10_000 });

@@ -66,7 +66,12 @@ export async function serve(world, { port = 0, token = "test-token" } = {}) {
     noServer: true,
     handleProtocols: (offered) => (offered.has("covey") ? "covey" : false),
   });
+  let isDown = false;
   server.on("upgrade", (request, socket, head) => {
+    if (isDown) {
+      socket.destroy();
+      return;
+    }
     const offered = (request.headers["sec-websocket-protocol"] ?? "").split(
       /,\s*/,
     );
@@ -176,9 +181,14 @@ export async function serve(world, { port = 0, token = "test-token" } = {}) {
   return {
     origin,
     url: `${origin}/#token=${token}`,
-    /** Drops every panel, as a node that is killed does. */
+    /** Drops every panel, as a node that is killed does, and accepts none until `restart`. */
     drop() {
+      isDown = true;
       for (const ws of sockets.clients) ws.terminate();
+    },
+    /** Accepts panels again. */
+    restart() {
+      isDown = false;
     },
     async close() {
       for (const ws of sockets.clients) ws.terminate();
