@@ -80,7 +80,7 @@ fn passes_through_the_older(cluster: &mut Cluster, from: usize, to: usize) {
 
     cluster.nodes[from].start();
     drop(cluster.nodes[from].get("agent.start", &json!({ "spec": spec })));
-    let (reported, _) = eventually("its start is told", PATIENCE, || {
+    let (reported, _) = eventually("its start is logged", PATIENCE, || {
         let last = last(&cluster.nodes[from]);
         if last > before { Ok(last) } else { Err(format!("{last:?}")) }
     });

@@ -349,7 +349,7 @@ impl Scenario {
             return wrong("a word counts twice");
         }
         if self.events.len() != 2 {
-            return wrong(&format!("{} facts are told", self.events.len()));
+            return wrong(&format!("{} events are logged", self.events.len()));
         }
         Ok(())
     }

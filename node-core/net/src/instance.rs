@@ -1,4 +1,4 @@
-//! Process of a node, by which two machines with one identity are told apart.
+//! Process of a node, by which two machines with one identity are distinguished.
 
 use std::time::{Duration, Instant};
 

@@ -29,7 +29,7 @@ use crate::base::tunnel;
 /// the round trip between requests costs little.
 const BATCH: usize = 64;
 /// Number of missing objects, about a megabyte, up to which a download uses only the known holders.
-/// It searches for further members if these fail.
+/// The download searches for further members if these fail.
 const SMALL_DOWNLOAD_OBJECTS: usize = 16;
 /// Time for which a small download uses only the known holders before it searches. It covers a few
 /// round trips.

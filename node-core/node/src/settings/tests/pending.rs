@@ -66,7 +66,7 @@ async fn each_change_is_one_event() {
     let here = json!({ "changes": [{ "key": "logs.lines", "value": "30" }] });
     node.ask("setting.override", here).await.unwrap();
 
-    let events = eventually("all is told", async || {
+    let events = eventually("all is logged", async || {
         let events = node.events().await;
         (events.len() >= 4).then_some(events)
     })

@@ -8,7 +8,7 @@ use super::{CandidateState, PoolSlot, RandomSource, TaskStrategy};
 pub(super) const ABOUT: &str = "Picks the less busy of two random agents.";
 
 /// Cost of an agent without a measured latency while its first task is in flight, in microseconds.
-/// It exceeds any measured cost, so a new agent gets only one task at first.
+/// The value exceeds any measured cost, so a new agent gets only one task at first.
 const UNMEASURED_COST: u64 = u64::MAX / (1 << 24);
 
 /// Draws both candidates from a shuffled deck that holds each agent once, so no agent is overlooked
